@@ -61,6 +61,9 @@ class Semantics:
     """Whether the default delta of differential privacy derives from a rounded count."""
     refuses_cox_batch_of_one: bool = True
     """Whether the Cox loss, which compares patients, needs at least two in a batch."""
+    has_fair_baselines: bool = True
+    """Whether baselines get all rounds, a lone hospital trains on its L, and validation stops the
+    pooled model; otherwise all train as one hospital does in the coalition."""
 
     # Aggregation
     limits_moments: bool = True
@@ -107,6 +110,7 @@ _RELEASE_0_6: Final = replace(
     CURRENT_SEMANTICS,
     number=5,
     stratifies_by_rarest=False,
+    has_fair_baselines=False,
     holds_written_timeouts=False,
     shortens_partial_sums=False,
     forgives_near_misses=False,

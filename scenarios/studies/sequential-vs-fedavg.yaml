@@ -1,5 +1,5 @@
 # Sequential training and federated averaging, scored on the same test set T. The baselines train locally and on
-# pooled data, for as long as one hospital trains in the coalition.
+# pooled data, for all rounds.
 study: sequential-vs-fedavg
 description: Test accuracy by number of rounds, for sequential training and federated averaging.
 fidelity: learning

@@ -219,7 +219,7 @@ def test_baselines_call_a_loop_once_in_each_round(tmp_path):
     code = LOOP.format("0") + logging
     training = FEDAVG | {"loop": "mine.py", "steps": 1}
     assert run(tmp_path, code, model=LOGISTIC, training=training, rounds=2)[0] == 0
-    trial, coalition, baselines = "11212", "11112222", "12" * 10
+    trial, coalition, baselines = "11212", "11112222", "12" * 11  # pooled tries two rates
     assert "".join(log.read_text().split()) == trial + coalition + baselines
 
 

@@ -11,7 +11,7 @@ from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.round import Combination
 from tclearn.fl.tasks import TASKS
-from tclearn.fl.training.baselines import train_baselines
+from tclearn.fl.training.baselines import list_learners, train_baselines
 from tclearn.fl.training.numerics import pin
 from tests.support.learning import ADMISSION, COHORT, SPEC, TRAINING, honest
 
@@ -76,7 +76,7 @@ def test_pooled_data_teach_more_than_one_hospital_alone() -> None:
     start = initial_weights(SPEC, 1)
     found = {
         name: np.mean([evaluate(SPEC, each, COHORT.test_set, "balanced-accuracy") for each in own])
-        for name, own in train_baselines(SPEC, start, COHORT, TRAINING, 10).items()
+        for name, own in train_baselines(SPEC, start, list_learners(SPEC, COHORT), TRAINING, 10).items()
     }
     assert found.keys() == {"global", "local", "local_with_global", "pooled"}
     assert found["pooled"] >= found["local"] >= 850_000

@@ -38,6 +38,7 @@ CASES = (
     Case("quarantine DATA/flamby --seeds 1", "|4 sites, 16 rounds|# / #|# / #|"),
     Case("auto_tolerance DATA/flamby/heart.csv --seeds 1", "|sign-flip|auto|# of #|# of #|#|#|"),
     Case("barriers --rounds 4 --every 2", "ratio: #"),
+    Case("baselines --tasks rare-disease --seeds 2", "|rare-disease, auroc|# …|"),
     Case("consensus_speed --sizes 4 --seconds 0", "| pbft | 4 | # | # |"),
     Case("cost_profile --repeat 1", "gflop_ns: #"),
     Case(f"data_marks {_XRAYS} --batches 1 --names 20 --figures .", "JPEG 70 #"),

@@ -7,10 +7,9 @@ import torch
 
 from tclearn.config.permission import code_allowed
 from tclearn.fl.models.model import from_bytes
-from tclearn.fl.training.baselines import count_baseline_rows
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.base import Aggregation
-from tclearn.simulation.coalition.baselines import select_baseline_data
+from tclearn.simulation.coalition.baselines import list_run_learners
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning import guide
@@ -191,7 +190,8 @@ def test_a_hiding_leader_shows_as_many_updates_as_the_key_needs_openers():
 
 def test_all_baselines_but_a_lone_hospital_get_the_root_set():
     def count_rows(*settings):
-        return count_baseline_rows(select_baseline_data(bootstrap(load("guided.yaml", settings))))
+        scenario = load("guided.yaml", settings)
+        return [learner.row_count for learner in list_run_learners(scenario, bootstrap(scenario))]
 
     pairs = zip(count_rows(), count_rows("proof=none", "data.root_fraction=10 %"), strict=True)
     assert [guided - plain for guided, plain in pairs] == [56, 56, *[0] * 4, *[56] * 4]

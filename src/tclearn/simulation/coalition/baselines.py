@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.plugin_refs import is_plugin
@@ -12,7 +12,7 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.loading.scenario import iter_files
 
 if TYPE_CHECKING:
-    from tclearn.fl.data import Cohort
+    from tclearn.fl.training.baselines import Learner
     from tclearn.fl.validation.validate import Score
 
     from .bootstrap import Coalition
@@ -27,7 +27,18 @@ Progress = Callable[[int, int], None]
 
 _PROGRESS: Final[ContextVar[Progress]] = ContextVar("progress", default=lambda _done, _total: None)
 
-_CACHE: Final[dict[Digest, Mapping[str, int]]] = {}
+
+@dataclass(frozen=True, slots=True)
+class BaselineScores:
+    """The mean scores of the models without a coalition, in millionths."""
+
+    on_all: Mapping[str, int] = field(default_factory=dict)
+    """On all of T, by baseline."""
+    at_sites: Mapping[str, int | None] = field(default_factory=dict)
+    """On each site's own test patients, by the keys of `sites.OWN_MODELS`."""
+
+
+_CACHE: Final[dict[Digest, BaselineScores]] = {}
 _CACHE_SIZE_MAX: Final = 1000
 
 _LEARNING_SECTIONS: Final = ("task", "model", "training")
@@ -45,21 +56,27 @@ def watching_baselines(progress: Progress) -> Iterator[None]:
 
 def measure_baselines(
     scenario: Scenario, coalition: "Coalition", score: "Score", workers: "Workers"
-) -> tuple[Mapping[str, int], ScoredBaselines | None]:
+) -> tuple[BaselineScores, ScoredBaselines | None]:
     """Return the mean scores on T without a coalition, and each model's if they were trained now.
 
     The scores are cached for the replications of a study. With a user's code they are not: it may
     read any file.
     """
+    from .sites import assign_own_models, list_sites
+
     if scenario.training.baselines == "none":
-        return {}, {}
+        return BaselineScores(), {}
     files = iter_files(scenario)
     has_code = any(path[0] in _LEARNING_SECTIONS and is_plugin(file.name) for path, file in files)
     key = None if has_code else digest_baseline_inputs(scenario, coalition, score)
     if key is not None and key in _CACHE:
         return _CACHE[key], None
     models = score_run_baselines(scenario, coalition, workers)
-    scores = {name: sum(each.score_ppm for each in own) // len(own) for name, own in models.items()}
+    own_models = assign_own_models(list_sites(scenario, coalition), models)
+    scores = BaselineScores(
+        {name: sum(model.score_ppm for model in own) // len(own) for name, own in models.items()},
+        {name: assignment.score(score) for name, assignment in own_models.items()},
+    )
     if key is not None:
         if len(_CACHE) >= _CACHE_SIZE_MAX:
             _CACHE.clear()
@@ -77,14 +94,16 @@ def score_run_baselines(
     from .held_out import score_held_out
 
     plan = coalition.plan
-    turns = count_turns(scenario)
+    training = plan.training
+    if plan.semantics.has_fair_baselines:
+        training = replace(training, prox=0.0)  # there is no common model to stay close to
     start = from_bytes(plan.model, coalition.first_model.file)
     models = train_baselines(
         plan.model,
         start,
-        select_baseline_data(coalition),
-        plan.training,
-        turns,
+        list_run_learners(scenario, coalition),
+        training,
+        count_baseline_rounds(scenario),
         _PROGRESS.get(),
         workers.starmap,
         has_workers=workers.engine is not None,
@@ -92,14 +111,19 @@ def score_run_baselines(
     return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
 
 
-def select_baseline_data(coalition: "Coalition") -> "Cohort":
-    """The cohort, with its root set only if a guide has added those rows to the model."""
+def list_run_learners(scenario: Scenario, coalition: "Coalition") -> "list[Learner]":
+    """The models of a run's baselines. They get the root set only if a guide trains on it too."""
     import numpy as np
 
-    cohort = coalition.cohort
-    if coalition.plan.guide is not None or not len(cohort.root_set):
-        return cohort
-    return replace(cohort, root_set=cohort.root_set.take(np.arange(0)))
+    from tclearn.fl.training.baselines import list_learners
+
+    from .sites import list_sites
+
+    cohort, plan = coalition.cohort, coalition.plan
+    if plan.guide is None and len(cohort.root_set):
+        cohort = replace(cohort, root_set=cohort.root_set.take(np.arange(0)))
+    by_site = bool(list_sites(scenario, coalition))
+    return list_learners(plan.model, cohort, plan.semantics, by_site=by_site)
 
 
 def count_authors(scenario: Scenario) -> int:
@@ -108,8 +132,10 @@ def count_authors(scenario: Scenario) -> int:
     return training.sample_size(len(scenario.hospitals)) if training.scheme == "fedavg" else 1
 
 
-def count_turns(scenario: Scenario) -> int:
-    """The number of rounds in which one hospital trains; every baseline trains as long."""
+def count_baseline_rounds(scenario: Scenario) -> int:
+    """The rounds of a baseline: all, or in earlier releases those in which one hospital trains."""
+    if scenario.data.behaviour.has_fair_baselines:
+        return scenario.rounds
     return -(-scenario.rounds * count_authors(scenario) // len(scenario.hospitals))
 
 
@@ -117,12 +143,15 @@ def digest_baseline_inputs(scenario: Scenario, coalition: "Coalition", score: "S
     """The digest of the settings, the first model and the content of the data."""
     from tclearn.fl.data import samples_digest
 
+    from .sites import list_sites
+
     cohort = coalition.cohort
     sets = cohort.global_set, cohort.test_set, *(share.train for share in cohort.shares)
+    sets = *sets, *(share.local for share in cohort.shares)
     if coalition.plan.guide is not None:
         sets = *sets, cohort.root_set
     settings = scenario.model_dump_json(include={*_LEARNING_SECTIONS, "rounds"})
     first_model = coalition.first_model.claim.file_digest
-    return digest(
-        "tclearn/baselines/v1", [settings, score, first_model, *map(samples_digest, sets)]
-    )
+    site_rows = [site.test_rows.tobytes() for site in list_sites(scenario, coalition)]
+    inputs = settings, scenario.data.semantics, score, first_model, site_rows
+    return digest("tclearn/baselines/v1", [inputs, *map(samples_digest, sets)])

@@ -18,10 +18,11 @@ from tclearn.fl.models.model import Weights, from_bytes
 from tclearn.fl.tasks import Tallies
 from tclearn.ledger.format.selection import count_tolerated
 
-from .baselines import ScoredBaselines, measure_baselines, score_run_baselines
+from .baselines import BaselineScores, ScoredBaselines, measure_baselines, score_run_baselines
 from .bootstrap import Coalition
 from .held_out import score_held_out
 from .learning.scorable import reported_score
+from .sites import assign_to_sites, list_sites
 from .workers import NO_WORKERS, Workers
 
 
@@ -39,7 +40,7 @@ class HeldOutScores:
     """By number of hospitals: the share classified correctly for any updates of that many in the
     last round. Only for linear classifiers with norm proofs."""
     without: Mapping[str, int]
-    """Baselines with the same training budget: on G alone (`global`), at each hospital alone
+    """The baselines, which train on G alone (`global`), at each hospital alone
     (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`, and
     after an interruption."""
     tallies: Tallies = field(compare=False, repr=False)
@@ -48,6 +49,8 @@ class HeldOutScores:
     """The results of their models; None if the scores came from the cache."""
     rows: Evaluation | None = field(default=None, compare=False, repr=False)
     """The results of the last accepted model on each row; None for a policy."""
+    site_gains: Mapping[str, int] = field(default_factory=dict)
+    """Its lead over each of `sites.OWN_MODELS`, on each site's own patients; empty without them."""
 
 
 def evaluate_on_test(
@@ -66,19 +69,27 @@ def evaluate_on_test(
     weights = from_bytes(plan.model, file)
     own = score_held_out(coalition, weights)
     reported = reported_score(plan.model.task, plan.thresholds.score)
-    without: Mapping[str, int] = {}
+    without = BaselineScores()
     baselines = None
     if not is_interrupted:  # they would train for all planned rounds, while the user waits
         without, baselines = measure_baselines(scenario, coalition, reported, workers)
+    sites = list_sites(scenario, coalition) if without.at_sites else []
+    joint_ppm = assign_to_sites(sites, [own.rows] * len(sites)).score(reported)
+    site_gains = {
+        name: joint_ppm - own_ppm
+        for name, own_ppm in without.at_sites.items()
+        if joint_ppm is not None and own_ppm is not None
+    }
     return HeldOutScores(
         coalition=own.score_ppm,
         recalls=own.recalls,
         triggered=trigger_success(coalition, weights),
         certified=_certify(coalition, weights, updates),
-        without=without,
+        without=without.on_all,
         tallies=own.tallies,
         baselines=baselines,
         rows=own.rows,
+        site_gains=site_gains,
     )
 
 

@@ -153,3 +153,23 @@ MODEL: Final = {
         missing="no update was poisoned",
     ),
 }
+
+
+def _site_gain(own_model: str, what: str, rival: str) -> Measure:
+    return replace(
+        _score_on_t(what, lambda run: run.on_test.site_gains.get(own_model) if run.on_test else None),
+        quantity=SCORE.difference,
+        detail=f"It is the final model's score on a site's own patients, minus that of {rival}. "
+        "The sites count by their rows.",
+        missing="the hospitals were not compared as sites",
+    )
+
+
+SITES: Final = {
+    "site_gain": _site_gain(
+        "own_with_global", "gain of the sites", "the site's own model with the public rows"
+    ),
+    "site_gain_alone": _site_gain(
+        "own", "gain of the sites over training alone", "the model that the site trains alone"
+    ),
+}

@@ -15,6 +15,7 @@ from tclearn.fl.evaluation.scoring import Score
 from tclearn.simulation.coalition.baselines import digest_baseline_inputs, score_run_baselines
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.evaluation import HeldOutScores
+from tclearn.simulation.coalition.sites import assign_own_models, assign_to_sites, list_sites
 from tclearn.simulation.coalition.workers import NO_WORKERS
 
 from ..results_schema import Origin, PatientSet
@@ -88,9 +89,19 @@ def jackknife_test_set(
     if on_test.without:
         scores |= _jackknife_baselines(scenario, coalition, on_test, reported, subsets)
     if alone := scores.get("test_local_with_global"):
-        pairs = zip(scores["test_score"], alone, strict=True)
-        scores["test_gain"] = [None if a is None or b is None else a - b for a, b in pairs]
+        scores["test_gain"] = _subtract(scores["test_score"], alone)
+    if "own" in scores:
+        sites = list_sites(scenario, coalition)
+        joint = assign_to_sites(sites, [model] * len(sites))
+        at_sites = [joint.score(reported, rows) for rows in subsets]
+        scores["site_gain"] = _subtract(at_sites, scores.pop("own_with_global"))
+        scores["site_gain_alone"] = _subtract(at_sites, scores.pop("own"))
     return scores
+
+
+def _subtract(scores: _Scores, others: _Scores) -> _Scores:
+    pairs = zip(scores, others, strict=True)
+    return [None if score is None or other is None else score - other for score, other in pairs]
 
 
 def _jackknife_baselines(
@@ -106,11 +117,14 @@ def _jackknife_baselines(
     baselines = on_test.baselines or score_run_baselines(scenario, coalition, NO_WORKERS)
     if len(_BASELINES) >= _BASELINES_SIZE_MAX:
         _BASELINES.clear()
-    _BASELINES[key] = {
+    scores = {
         f"test_{name}": _score_subsets([e.rows for e in models if e.rows], reported, subsets)
         for name, models in baselines.items()
     }
-    return _BASELINES[key]
+    for name, assignment in assign_own_models(list_sites(scenario, coalition), baselines).items():
+        scores[name] = [assignment.score(reported, rows) for rows in subsets]
+    _BASELINES[key] = scores
+    return scores
 
 
 def _score_subsets(models: Sequence[Evaluation], score: Score, subsets: _Subsets) -> _Scores:

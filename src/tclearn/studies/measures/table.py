@@ -14,7 +14,7 @@ from .definition import NUMBER, Fidelity, Measure
 from .of_agreement import AGREEMENT
 from .of_costs import COSTS
 from .of_defences import UPDATES, VOTES
-from .of_model import MODEL
+from .of_model import MODEL, SITES
 
 BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
     {"test_score": {f"test_{key}": name for key, name in BASELINE_NAMES.items()}}
@@ -31,6 +31,7 @@ TOPICS: Final[Mapping[str, Mapping[str, Measure]]] = {
     "Updates": UPDATES,
     "Costs": COSTS,
     "Votes": VOTES,
+    "Sites": SITES,
 }
 """The measures under the headings of their reference page."""
 

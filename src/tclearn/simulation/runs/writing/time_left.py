@@ -12,12 +12,11 @@ from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.tasks import CLASSIFICATION
-from tclearn.fl.training.baselines import count_baseline_rows
 from tclearn.fl.training.learning import count_work
 from tclearn.fl.training.stopwatch import Stopwatch, timing_training
 from tclearn.formatting.humanize import plural, rough_time, size
 
-from ...coalition.baselines import count_authors, count_turns, select_baseline_data
+from ...coalition.baselines import count_authors, count_baseline_rounds, list_run_learners
 from ...coalition.bootstrap import Coalition
 from ...coalition.monitor.run_monitor import Progress
 from ...coalition.outcome import RoundRow
@@ -143,20 +142,20 @@ class _RoundTimer:
 
     def _extrapolate(self, done_count: int, elapsed_s: float) -> TimeLeft:
         scenario = self._scenario
-        cohort = select_baseline_data(self._coalition)
+        cohort = self._coalition.cohort
         plan = self._coalition.plan
         round_s = elapsed_s / (done_count - self._start_count)
         sample_s = self._time_sample(round_s)
         has_baselines = scenario.training.baselines != "none" and len(cohort.test_set) > 0
-        row_counts = count_baseline_rows(cohort) if has_baselines else []
-        per_baseline = [count_work(plan.model, plan.training, each) for each in row_counts]
+        learners = list_run_learners(scenario, self._coalition) if has_baselines else []
+        per_baseline = [learner.training_count * count_work(plan.model, plan.training, learner.row_count) for learner in learners]
         # The workers share the baselines, but one of them trains the largest alone.
         per_round = max([sum(per_baseline) / self._worker_count, *per_baseline])
-        trained_count = count_turns(scenario) * per_round
+        trained_count = count_baseline_rounds(scenario) * per_round
         scored_rows = len(cohort.test_set)
         if scored_rows and plan.model.task is CLASSIFICATION and plan.model.class_count == 2:
             scored_rows += len(cohort.global_set)  # each model's cut-off is chosen on G
-        scored_count = (1 + len(row_counts)) * scored_rows
+        scored_count = (1 + len(learners)) * scored_rows
         work = self._coalition.operations
         forward_share = work.forward / work.training if work.training else 1 / 3
         return TimeLeft(

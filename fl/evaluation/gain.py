@@ -1,0 +1,107 @@
+"""By how much one way to serve the patients of a test set beats another, with a paired interval.
+
+The standard error is that of the delete-a-group jackknife over patients. It is too small if the
+models differ on only a few patients, so one imagined patient counts for each side. For an accuracy,
+that resembles the adjusted Wald interval of paired proportions.
+"""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..tasks import MILLION
+from ..validation.sampling_error import GROUPS_MAX, standard_error
+from .performance import Evaluation, Metric
+from .scoring import Score
+
+PATIENTS_MIN: Final = 30
+"""Fewer patients give no interval."""
+_T_QUANTILE: Final = 2.05
+"""The 97.5 % quantile of Student's t for `PATIENTS_MIN` groups, rounded up."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Assignment:
+    """Models, each with the rows of one test set on which it is scored."""
+
+    models: Sequence[Evaluation]
+    rows: Sequence[NDArray[np.intp]]
+    """The rows of each model."""
+
+    def score(self, name: Score, subset: NDArray[np.intp] | None = None) -> int | None:
+        """The mean of the models' scores, weighted by their rows; None if no score is defined.
+
+        Predictions are not pooled, because the risks of different models have no common ranking.
+        """
+        total = row_count = 0
+        for model, own_rows in zip(self.models, self.rows, strict=True):
+            rows = own_rows if subset is None else own_rows[np.isin(own_rows, subset)]
+            score_ppm = model.score(Metric(name, name), rows)
+            if score_ppm is not None:
+                total += score_ppm * len(rows)
+                row_count += len(rows)
+        return total // row_count if row_count else None
+
+
+def estimate_gain(
+    joint: Assignment, rivals: Sequence[Assignment], score: Score
+) -> tuple[int | None, tuple[int, int] | None]:
+    """Return the lead of `joint` over the best rival, and its 95 % interval, in millionths.
+
+    The interval is above zero only if that against each rival is. The lead is None if the rows
+    define no score, and the interval also if they are too few.
+    """
+    leads = _measure_leads(joint, rivals, score)
+    if leads is None:
+        return None, None
+    samples = joint.models[0].samples
+    rows = np.concatenate(joint.rows)
+    patients = rows if samples.patients is None else samples.patients[rows]
+    _, first_rows, patient_numbers = np.unique(patients, return_index=True, return_inverse=True)
+    if len(first_rows) < PATIENTS_MIN:
+        return min(leads), None
+
+    groups = patient_numbers % GROUPS_MAX
+    replicates = []
+    for group in np.unique(groups):
+        replicate = _measure_leads(joint, rivals, score, rows[groups != group])
+        if replicate is None:
+            return min(leads), None
+        replicates.append(replicate)
+
+    patient_ppm = _weigh_one_patient(samples.labels[rows[first_rows]], score)
+    lows, highs = [], []
+    for lead, own_replicates in zip(leads, zip(*replicates, strict=True), strict=True):
+        variance = standard_error(own_replicates) ** 2 + 2 * patient_ppm**2
+        radius = math.ceil(_T_QUANTILE * math.sqrt(variance))
+        lows.append(lead - radius)
+        highs.append(lead + radius)
+    return min(leads), (max(-MILLION, min(lows)), min(MILLION, *highs))
+
+
+def _measure_leads(
+    joint: Assignment,
+    rivals: Sequence[Assignment],
+    score: Score,
+    subset: NDArray[np.intp] | None = None,
+) -> list[int] | None:
+    joint_ppm = joint.score(score, subset)
+    leads = []
+    for rival in rivals:
+        rival_ppm = rival.score(score, subset)
+        if joint_ppm is None or rival_ppm is None:
+            return None
+        leads.append(joint_ppm - rival_ppm)
+    return leads
+
+
+def _weigh_one_patient(strata: NDArray[np.int64], score: Score) -> int:
+    """About how far one patient can move a score; most scores rest on their rarest stratum."""
+    if score == "accuracy":
+        return MILLION // len(strata)
+    counts = np.unique(strata, return_counts=True)[1]
+    return MILLION // (len(counts) * int(counts.min()))

@@ -1,0 +1,66 @@
+"""The test patients of each hospital, if the hospitals are the sites of the data."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.config.scenario import BY_SITE, Scenario
+from tclearn.fl.data import Share
+from tclearn.fl.evaluation.gain import Assignment
+from tclearn.fl.evaluation.performance import Evaluation
+from tclearn.fl.training.baselines import sample_lone_hospitals
+
+from .bootstrap import Coalition
+from .held_out import HeldOutModel
+
+OWN_MODELS: Final = {"own": "local", "own_with_global": "local_with_global"}
+"""The keys of a site's own models, each with the baseline that trains them."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Site:
+    """A hospital that is a site."""
+
+    name: str
+    """As the data spell it."""
+    share: Share
+    """The hospital's private data."""
+    test_rows: NDArray[np.intp]
+    """The positions of its patients' rows in T; there may be none."""
+
+
+def list_sites(scenario: Scenario, coalition: Coalition) -> list[Site]:
+    """The sites that train alone, in the order of their models; empty if T has none of theirs."""
+    cohort, data = coalition.cohort, scenario.data
+    if cohort.sites is None or data.partition != BY_SITE or data.wards > 1:
+        return []
+    if coalition.plan.model.task.is_policy or not data.behaviour.has_fair_baselines:
+        return []
+    test_sites = cohort.sites[cohort.test_set.source_rows]
+    sites = []
+    for position in sample_lone_hospitals(coalition.plan.model, len(cohort.shares)):
+        share = cohort.shares[position]
+        # Copies of a row stay together, so a hospital may hold a few rows of other sites.
+        number = np.bincount(cohort.sites[share.train.source_rows], minlength=1).argmax()
+        sites.append(Site(cohort.site_names[number], share, np.flatnonzero(test_sites == number)))
+    return sites if any(len(site.test_rows) for site in sites) else []
+
+
+def assign_to_sites(sites: Sequence[Site], models: Iterable[Evaluation | None]) -> Assignment:
+    """Let one model for each site serve that site's test patients."""
+    return Assignment([model for model in models if model], [site.test_rows for site in sites])
+
+
+def assign_own_models(
+    sites: Sequence[Site], baselines: Mapping[str, Sequence[HeldOutModel]]
+) -> dict[str, Assignment]:
+    """Let each site's own models serve its test patients; empty without sites or baselines."""
+    if not (sites and baselines):
+        return {}
+    return {
+        key: assign_to_sites(sites, (model.rows for model in baselines[baseline]))
+        for key, baseline in OWN_MODELS.items()
+    }
