@@ -10,6 +10,7 @@ from tclearn.config.errors import SimulationError
 from tclearn.config.network import NetworkSection
 from tclearn.config.sections import Protocol
 from tclearn.simulation.consensus_only.minimise import trace_lines
+from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
 from tclearn.simulation.engine.calendar_clock import CalendarClock
 from tclearn.simulation.engine.network import Traffic
@@ -44,6 +45,19 @@ def test_with_constant_latencies_both_give_the_same_run(
     assert swift[0] == plain[0]
     assert swift[1] == plain[1]
     assert len(swift[0]) >= 20
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.parametrize("early", ["5 ms", "70 ms", "3 s"])
+def test_both_give_the_same_run_before_and_after_gst(protocol: Protocol, early: str) -> None:
+    before = {"latency": {"distribution": "constant", "value": early}}
+    network = NetworkSection.model_validate({**CONSTANT, "gst": "100 ms", "before_gst": before})
+    assert supports_uniform(network, Disturbances())
+    assert not supports_uniform(network, collect_disturbances(faults(*CUTS)))
+    trial = Trial(coalition(5), protocol, network, mode="judged")
+    plain = replace(trial, uniform=False)
+    assert trace_lines(trial) == trace_lines(plain)
+    assert run_trial(trial).latencies == run_trial(plain).latencies
 
 
 @pytest.mark.slow
@@ -92,7 +106,8 @@ def test_as_many_messages_get_lost_in_both() -> None:
         {"duplication": "1 %"},
         {"reordering": "1 %"},
         {"order": "fifo"},
-        {"gst": "1 s"},
+        {"gst": "1 s", "loss": "1 %", "retransmit": "never"},
+        {"before_gst": {"loss": "1 %"}, "gst": "1 s"},
         {"regions": {"preset": "europe"}},
     ],
     ids=lambda each: next(iter(each)),

@@ -9,8 +9,9 @@ from tclearn.studies.definition.source import load
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.reproducing import read_cell
 from tclearn.studies.running import run_study
+from tclearn.studies.storage.restoring import restore_task
 from tests.support.places import ROOT
-from tests.support.studies import Here
+from tests.support.studies import Here, planned
 
 STORED = ROOT / "tests" / "cases" / "studies" / "stored-by-0.6.0"
 
@@ -31,3 +32,19 @@ def test_a_repeat_keeps_the_placements_and_gets_the_corrections(tmp_path):
     assert (groups.broken, whole.placement) == (1, "last")
     task = read_cell(tmp_path, "0002-f001").task
     assert (task.placement, task.has_early_network) == ("last", False)
+
+
+def test_a_shown_replication_keeps_its_delays_before_gst():
+    (family,) = planned("""
+study: slow
+scenario:
+  hospitals: 4
+  rounds: 1
+  protocol: {name: pbft}
+  network:
+    gst: 1 s
+    before_gst: {latency: {distribution: lognormal, mean: 90 ms, deviation: 50 ms}}
+question: {of: termination}
+""").families
+    (line,) = replications(restore_task(family.task, STORED), 0, 1).lines
+    assert json.loads(line)["latency_us"] == 481139  # computed by 0.6.0

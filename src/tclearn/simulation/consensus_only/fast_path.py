@@ -107,6 +107,7 @@ def supports_fast_path(trial: Trial) -> bool:
         and trial.slots == 1
         and not trial.faults
         and not trial.network.loss_ppm
+        and not trial.network.gst_us
         and len(trial.quorum_sets) > 1
         and uniform.supports_uniform(trial.network, Disturbances())
     )

@@ -125,7 +125,8 @@ def build_trial(scenario: Scenario, *, has_early_network: bool = False) -> Trial
     """The part of a scenario that agreement alone needs; verdicts are random.
 
     `has_early_network` repeats a trial of the releases up to 0.6.0. They linked the hospitals in
-    the order of their names, and did not fit the timeouts to the latency.
+    the order of their names, did not fit the timeouts to the latency, and gave each pair its own
+    channel if the network had a GST.
 
     Raises:
         SimulationError: A split cannot be computed, or members change.
@@ -158,6 +159,7 @@ def build_trial(scenario: Scenario, *, has_early_network: bool = False) -> Trial
             rebroadcast_us=section.catch_up_us,
         ),
         "judged",
+        uniform=not (has_early_network and scenario.network.gst_us is not None),
         arguments=section.arguments,
         authority=section.authority,
         signature_bytes=Algorithm(scenario.signature).signature_size,
