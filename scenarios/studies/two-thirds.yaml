@@ -20,6 +20,7 @@ sweep:
   adversary:
     two-faced:
       question.adversaries: [split, guided, twins, equivocation]
+      question.turns: 8         # further attacks find less than the guided search, which stays whole
       faulty.count: theory      # zero, and both sides of the threshold
       question.of: agreement
     silent:

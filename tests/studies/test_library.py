@@ -123,3 +123,13 @@ def test_two_thirds_covers_sizes_protocols_and_adversaries() -> None:
         31: 60,
         64: 60,
     }
+
+
+@pytest.mark.parametrize(("count", "turns"), [(40, 8), (7, 2)])
+def test_two_thirds_limits_its_fixed_attacks_but_not_its_guided_search(count, turns, tmp_path):
+    small = "sweep.hospitals=[4]", "sweep.protocol.name=[majority]", "replications=40"
+    study = plan(load("two-thirds", (*small, f"sweep.adversary.two-faced.question.budget={count}")))
+    agreement, termination, *_ = run(study, Here(), tmp_path)["thresholds"]
+    attacked = next(probe for probe in agreement["probes"] if probe["faulty"] == 1)
+    assert (attacked["replications"], attacked["guided"]["runs"]) == (1 + 3 * turns, 5 * count)
+    assert max(probe["replications"] for probe in termination["probes"]) == 40

@@ -234,6 +234,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         ),
     ),
     # adversaries
+    (HEAD + "question: {of: agreement, turns: 5}\n", (), "x.yaml:3: question.turns: applies to"),
     (
         HEAD + "question: {of: agreement, budget: 5}\n",
         (),

@@ -41,6 +41,8 @@ class Question:
     """The axis over which the worst value counts, if there is one."""
     margin_ppm: int | None = None
     """For the threshold of a score: the tolerated drop of its mean."""
+    turns: int | None = None
+    """The most attacks of each adversary; None if only the budget limits them."""
 
     @property
     def breaks_once(self) -> bool:

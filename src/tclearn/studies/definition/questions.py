@@ -68,6 +68,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         (section.against or {}) if compares else {},
         section.worst_over,
         section.margin_ppm,
+        section.turns,
     )
 
 
@@ -156,9 +157,10 @@ def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
     """Check that a question with adversaries asks for a threshold of safety, without training."""
     path: YamlPath = ("question", "adversaries")
     if not section.adversaries:
-        if section.budget is not None:
-            wanted = "applies to adversaries; name them, such as 'adversaries: portfolio'"
-            raise MisfitError(("question", "budget"), wanted)
+        wanted = "applies to adversaries; name them, such as 'adversaries: portfolio'"
+        for key in ("budget", "turns"):
+            if getattr(section, key) is not None:
+                raise MisfitError(("question", key), wanted)
         return
     if fidelity != "protocol":
         raise MisfitError(path, "attack agreement alone: the fidelity 'protocol'")

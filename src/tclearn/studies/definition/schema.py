@@ -262,6 +262,10 @@ class QuestionSection(Section):
     """Attacks for each number of faulty hospitals; by default `replications`. The `guided` search
     counts as one, and searches longer with a larger budget."""
 
+    turns: Annotated[int, Field(ge=1, le=REPLICATIONS_MAX)] | None = None
+    """The most attacks of each adversary, within the `budget`. The `guided` search keeps the length
+    that the budget gives it."""
+
 
 class OtherReplications(Section):
     """A selection of cells with their own number of replications."""

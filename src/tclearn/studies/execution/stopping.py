@@ -102,12 +102,21 @@ def choose_stopping_rule(family: Family) -> Rule:
             question.confidence,
         )
     count = question.budget or replications
+    if question.turns is not None:
+        count = min(count, _count_attacks(family.task.adversaries, question.turns))
     if question.breaks_once and question.search != "every":
         return FirstViolationStop(count, count)
     if family.bisects:
         least = fewest(question.level, family.error)
         return SequentialTestStop(least, replications, question.level, family.error)
     return FixedCountStop(count, count)
+
+
+def _count_attacks(adversaries: Sequence[str], turns: int) -> int:
+    """The attacks of some turns. Beside other adversaries, the guided search has only one turn."""
+    search_count = adversaries.count("guided")
+    other_count = len(adversaries) - search_count
+    return search_count + turns * other_count if other_count else turns
 
 
 def count_successes(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
