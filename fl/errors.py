@@ -6,6 +6,9 @@ is an output (`fl.validation.validate.Reason`), not an exception.
 
 from tclearn.errors import Error
 
+FLOAT32_ADVICE = "end the constructor with self.float(), or return model.float()"
+"""The remedy for a module with other types, such as a checkpoint in bfloat16."""
+
 
 class FlError(Error):
     """The base of every error that this package raises."""

@@ -18,7 +18,7 @@ from torch.func import functional_call
 
 from tclearn.errors import Error, raise_if_out_of_memory
 
-from ..errors import SpecError
+from ..errors import FLOAT32_ADVICE, SpecError
 from .batch_norm import (
     DifferentiableStatistics,
     as_state,
@@ -329,7 +329,8 @@ def _build_net(
         raise SpecError(f"{name} has no trainable parameters")
     for own, value in parameters.items():
         if value.dtype != torch.float32:
-            raise SpecError(f"{name}: expected '{own}' to be float32, found {value.dtype}")
+            advice = f"; {FLOAT32_ADVICE}" if value.is_floating_point() else ""
+            raise SpecError(f"{name}: expected '{own}' to be float32, found {value.dtype}{advice}")
     weights = parameters | statistics
     net = Net(
         name=name,
@@ -456,8 +457,18 @@ def _differs_by_rounding(actual: torch.Tensor, original: torch.Tensor) -> bool:
 
 def _find_difference(first: Tensors, second: Tensors) -> str:
     """The name of a tensor that differs; empty if none does."""
-    same = {name for name in first.keys() & second.keys() if first[name].equal(second[name])}
+    same = {name for name in first.keys() & second.keys() if _are_equal(first[name], second[name])}
     return min({*first, *second} - same, default="")
+
+
+def _are_equal(first: torch.Tensor, second: torch.Tensor) -> bool:
+    if first.layout == second.layout == torch.strided:
+        return first.equal(second)
+    # Sparse tensors have no `equal`, and their dense forms may be huge.
+    first = first.to_sparse_coo().coalesce()
+    second = second.to_sparse_coo().coalesce()
+    has_same_places = first.shape == second.shape and first.indices().equal(second.indices())
+    return has_same_places and first.values().equal(second.values())
 
 
 def _guard(name: str, call: Callable[[], Any], context: str) -> Any:

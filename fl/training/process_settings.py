@@ -4,16 +4,26 @@ A command owns its process, and keeps them. A call from Python borrows them, and
 back. This module never loads torch itself, because most audits do without it.
 """
 
+import re
 import sys
 import threading
+import warnings
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from importlib import import_module
-from typing import Final
+from typing import Any, Final
 
-_DETERMINISTIC: Final = 2
-"""The debug mode `error`. Unlike `use_deterministic_algorithms`, it does not load the compiler."""
+_DETERMINISTIC: Final = 1
+"""The debug mode `warn`. Unlike `use_deterministic_algorithms`, it does not load the compiler.
+
+It chooses the same algorithms as `error`, which refuses operations such as `MaxUnpool2d`. On a CPU,
+those differ only if threads race, and there is one thread.
+"""
+
+_RACE_WARNING: Final = re.compile(".* does not have a deterministic implementation", re.IGNORECASE)
+_RACE_FILTER: Final = ("ignore", _RACE_WARNING, UserWarning, None, 0)
+"""The entry of `warnings.filters` that hides the warning about such an operation."""
 
 
 @dataclass(slots=True)
@@ -64,16 +74,44 @@ def pin_torch() -> None:
         torch.set_num_threads(1)
     if torch.get_deterministic_debug_mode() != _DETERMINISTIC:
         torch.set_deterministic_debug_mode(_DETERMINISTIC)
+    if _RACE_FILTER not in warnings.filters[:1]:  # each change lets all other warnings show again
+        warnings.filterwarnings("ignore", _RACE_WARNING.pattern, UserWarning)
 
 
 def _save_torch(undo: ExitStack) -> None:
-    """Note how to restore the settings of torch, and return to its default type."""
+    """Note how to restore the settings of torch, and return to its default type and kernels."""
     import torch
 
     undo.callback(torch.set_num_threads, torch.get_num_threads())
     undo.callback(torch.set_deterministic_debug_mode, torch.get_deterministic_debug_mode())
     undo.callback(torch.set_default_dtype, torch.get_default_dtype())
     torch.set_default_dtype(torch.float32)
+    undo.callback(_remove_race_filter)
+
+    backends: Any = torch.backends  # its switches have no annotations
+    onednn = backends.mkldnn
+    _set_attribute(undo, onednn, "enabled", True)
+    for operation in (onednn.matmul, onednn.conv, onednn.rnn):
+        if operation.fp32_precision != "none":  # as after `set_float32_matmul_precision`
+            _set_attribute(undo, operation, "fp32_precision", "ieee")
+    for is_enabled, enable in (
+        (backends.mha.get_fastpath_enabled, backends.mha.set_fastpath_enabled),
+        # These two choose the attention of the CPU as well.
+        (backends.cuda.flash_sdp_enabled, backends.cuda.enable_flash_sdp),
+        (backends.cuda.math_sdp_enabled, backends.cuda.enable_math_sdp),
+    ):
+        undo.callback(enable, is_enabled())
+        enable(True)
+
+
+def _set_attribute(undo: ExitStack, owner: object, name: str, value: object) -> None:
+    undo.callback(setattr, owner, name, getattr(owner, name, None))
+    setattr(owner, name, value)
+
+
+def _remove_race_filter() -> None:
+    with suppress(ValueError):
+        warnings.filters.remove(_RACE_FILTER)  # type: ignore[attr-defined]  # it is a list
 
 
 def _limit_blas() -> None:
@@ -86,11 +124,31 @@ def _limit_blas() -> None:
 
 @contextmanager
 def _default_modes() -> Iterator[None]:
-    """Leave the caller's `no_grad`, `inference_mode` and `autocast`, which belong to its thread."""
+    """Leave the caller's modes of gradients, `autocast` and device, which belong to its thread."""
     if "torch" not in sys.modules:
         yield
         return
     import torch
 
-    with torch.inference_mode(False), torch.enable_grad(), torch.autocast("cpu", enabled=False):
+    with (
+        torch.inference_mode(False),
+        torch.enable_grad(),
+        torch.autocast("cpu", enabled=False),
+        _without_default_device(),
+    ):
+        yield
+
+
+@contextmanager
+def _without_default_device() -> Iterator[None]:
+    """Leave `set_default_device` and `with torch.device(…)`, for which torch has no public way.
+
+    To choose the CPU would not do: under any default device, attention takes other kernels.
+    """
+    torch: Any = sys.modules["torch"]
+    with ExitStack() as undo:
+        for _ in torch.overrides._get_current_function_mode_stack():
+            undo.enter_context(torch.overrides._pop_mode_temporarily())
+        _set_attribute(undo, torch._GLOBAL_DEVICE_CONTEXT, "device_context", None)
+        undo.callback(torch.set_default_device, None)  # a model's file may set its own
         yield

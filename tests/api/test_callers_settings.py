@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import warnings
 
 import pytest
 import torch
@@ -9,6 +10,8 @@ from threadpoolctl import threadpool_info, threadpool_limits
 
 import tclearn
 from tclearn.osutil.library_call import library_call
+from tests.support.places import ROOT
+from tests.support.program import summary
 
 MODEL = """
 import torch
@@ -24,7 +27,7 @@ class Model(torch.nn.Linear):
 
     def forward(self, rows):
         assert torch.get_num_threads() == 1
-        assert torch.get_deterministic_debug_mode() == 2
+        assert torch.get_deterministic_debug_mode() == 1
         assert all(each["num_threads"] == 1 for each in BLAS.info())
         return super().forward(rows)
 """
@@ -47,7 +50,7 @@ def notebook(tmp_path, monkeypatch):
     threads, mode = torch.get_num_threads(), torch.get_deterministic_debug_mode()
     with threadpool_limits(2, "blas"), torch.inference_mode(), torch.autocast("cpu"):
         torch.set_num_threads(3)
-        torch.set_deterministic_debug_mode("warn")
+        torch.set_deterministic_debug_mode("error")
         torch.set_default_dtype(torch.float64)
         yield read_settings()
     torch.set_num_threads(threads)
@@ -77,6 +80,41 @@ def test_the_outermost_call_restores_the_settings_even_if_it_fails(notebook):
             pass
         assert read_settings() == own != notebook
     assert read_settings() == notebook
+
+
+@pytest.mark.slow
+def test_the_callers_kernels_and_device_do_not_change_the_chain(tmp_path, monkeypatch, request):
+    def chain_head(name):
+        model = str(ROOT / "tests/cases/inputs/caller-backend/net.py")
+        training = {"baselines": "none", "scheme": "fedavg", "epochs": 1}
+        scenario = {"hospitals": 2, "rounds": 1, "model": model, "training": training}
+        tclearn.run(scenario, tmp_path / name, workers=1, allow_code=True)
+        return summary(tmp_path / name)["chain_head"]
+
+    plain = chain_head("plain")
+    monkeypatch.setattr(torch.backends.mkldnn, "enabled", False)
+    with torch.device("meta"):
+        assert chain_head("in-a-block") == plain
+        assert torch.zeros(1).is_meta
+    request.addfinalizer(lambda: torch.set_default_device(None))
+    torch.set_default_device("meta")
+    assert chain_head("by-default") == plain
+    assert torch.zeros(1).is_meta
+    assert not torch.backends.mkldnn.enabled
+
+
+def test_precision_attention_and_warnings_are_the_callers_again_after_a_call(request):
+    matmul = torch.backends.mkldnn.matmul
+    request.addfinalizer(lambda: setattr(matmul, "fp32_precision", "none"))
+    matmul.fp32_precision = "bf16"
+    warnings.resetwarnings()
+    with torch.nn.attention.sdpa_kernel(torch.nn.attention.SDPBackend.MATH):
+        with library_call():
+            assert matmul.fp32_precision == "ieee"
+            assert torch.backends.cuda.flash_sdp_enabled()
+        assert not torch.backends.cuda.flash_sdp_enabled()
+    assert matmul.fp32_precision == "bf16"
+    assert not warnings.filters
 
 
 @pytest.mark.slow
