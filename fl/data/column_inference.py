@@ -21,6 +21,7 @@ from ..readers.dates import looks_like_date
 from ..readers.measurements import are_measurements, parse_unit
 from ..readers.missing_values import is_missing_marker, may_be_name
 from ..readers.numbers import infer_decimal_separator
+from ..readers.redcap import find_bookkeeping
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
 from ..readers.text import fold_text, format_names
@@ -114,6 +115,7 @@ def infer_columns(
     check_length(table.path, len(table))
     spec = replace(declared, missing=tuple(dict.fromkeys((*declared.missing, *_gaps_in(table)))))
     remarks: list[str] = []
+    spec = _leave_out_bookkeeping(table, spec, remarks)
     proposal = propose_for_frame(table, spec) if only_label else propose_targets(table, spec, task)
     spec = proposal.spec
     remarks += proposal.remarks
@@ -157,6 +159,14 @@ def _leave_out(spec: TableSpec, reasons: Mapping[str, str], remarks: list[str]) 
     )
 
 
+def _leave_out_bookkeeping(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Drop REDCap's own columns, unless they are declared, so that no guess takes one."""
+    names = [name for name in find_bookkeeping(table) if name not in dict(spec.named())]
+    if names:
+        remarks.append(f"REDCap's bookkeeping is left out: {format_names(names)}")
+    return replace(spec, drop=(*spec.drop, *names))
+
+
 def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> str:
     """Say why a table cannot be split even for one hospital."""
     if not spec.outcomes:
@@ -193,6 +203,7 @@ def infer_image_roles(table: Table, declared: TableSpec, task: str | None = None
     for name in paths:
         table.check(name, "column of paths")
         spec = drop_if_incomplete(table, spec, name)
+    spec = _leave_out_bookkeeping(table, spec, [])  # beside images, no column is a feature
     if spec.mask is None:
         proposal = propose_targets(table, spec, task)
     else:

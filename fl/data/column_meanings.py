@@ -101,8 +101,6 @@ def non_feature_reason(name: str, texts: Collection[str], row_count: int) -> str
     words = split_words(name)
     if is_fold_column(name, texts):
         return "it seems to assign rows to training and test sets"
-    if words >= {"redcap", "repeat"} or fold_text(name) in ("repeat instrument", "repeat instance"):
-        return "REDCap numbers its repeating forms with it"
     if fold_text(name) in ("rownames", "row.names", "row names"):
         return "R names the rows with it"
     if len(texts) <= _FEW or any(re.fullmatch(r"\d+[.,]\d*[1-9]", text) for text in texts):

@@ -4,6 +4,7 @@ They do not change the data. Each says what to declare for the other meaning.
 """
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
@@ -11,17 +12,17 @@ import numpy as np
 
 from ..readers.codes import group_equal_numbers
 from ..readers.missing_values import as_number, is_missing_marker, may_be_name
-from ..readers.text import group_spellings
+from ..readers.text import fold_text, format_names, group_spellings
 from .column_meanings import likely_positive
-from .dataset import Dataset, Labels, Measurements
+from .dataset import Dataset, Labels, Measurements, Rows
+from .remarks import Remark, join_remarks
+from .unit_warnings import remark_on_units
 
 ROWS_MAX: Final = 20_000
 """Rows by which it is judged whether a column tells the outcome."""
 CODES_MAX: Final = 10
 """Whole numbers of which a column has so few may be codes."""
 NEARLY_ALL: Final = 0.995
-UNIT_FACTOR: Final = 5.0
-"""Between the medians of two sites, from which on they may measure in other units."""
 
 _CHANCE_MAX: Final = 1e-9
 """That all rows with one value share their outcome; strong risk factors reach far below 1 %."""
@@ -33,72 +34,77 @@ SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 888
 
 
 def warn_of_numbers(
-    name: str, column: Measurements, labels: Labels, medians: Mapping[str, float | None]
-) -> Iterator[str]:
+    name: str, column: Measurements, labels: Labels, by_site: Mapping[str, Rows]
+) -> Iterator[Remark]:
     """Say what looks odd in numbers.
 
     Args:
         name: The column.
         column: float64[n], NaN where a value is missing.
         labels: The class of each row.
-        medians: The median of each site.
+        by_site: The rows of each site.
     """
     present = column[~np.isnan(column)]
     values, counts = np.unique(present, return_counts=True)
     if len(values) <= 1:
-        yield "has one value in all rows" if len(values) else "has no value: drop it"
+        yield Remark("has one value in all rows" if len(values) else "has no value: drop it")
         return
-    whole = bool((values == np.floor(values)).all())
-    if whole and len(values) == len(present):
-        if _counts_rows(present):
-            yield _ROW_COUNTER
-        elif _ID.search(re.sub("(?<=[a-z])(?=[A-Z])", " ", name).lower()):
-            yield "is a different number in each row: an id? drop it"
-    elif whole and len(values) > len(present) / CODES_MAX and re.search(r"(?i)(\b|_)id$", name):
-        yield "looks like an id: name it under data.patient, or drop it"
-    elif whole and 2 < len(values) <= CODES_MAX and values[-1] < 100:
-        yield (
-            f"contains the numbers {', '.join(f'{value:g}' for value in values)} only: if they "
-            "are codes, list it under data.columns.categories"
-        )
-    yield from _warn_of_sentinels(name, values, counts)
-    yield from _warn_of_units(medians)
-    yield from _warn_of_label_leak(column, labels)
+    is_whole = bool((values == np.floor(values)).all())
+    if is_whole and (text := _warn_of_id(name, present, len(values))):
+        yield Remark(text)  # that also explains why its numbers differ between sites
+    else:
+        placeholders = _count_placeholders(values, counts)
+        if is_whole and 2 < len(values) - len(placeholders) <= CODES_MAX and values[-1] < 100:
+            numbers = ", ".join(f"{value:g}" for value in values)
+            advice = "only: if they are codes, list it under data.columns.categories"
+            yield Remark(f"contains the numbers {numbers} {advice}")
+        yield from _warn_of_values(name, column, placeholders, by_site)
+    yield from map(Remark, _warn_of_label_leak(column, labels))
+
+
+def _warn_of_id(name: str, numbers: Measurements, distinct_count: int) -> str:
+    """Say why whole numbers may identify rows or patients; empty if nothing suggests it."""
+    if distinct_count == len(numbers):
+        if _counts_rows(numbers):
+            return _ROW_COUNTER
+        if _ID.search(re.sub("(?<=[a-z])(?=[A-Z])", " ", name).lower()):
+            return "is a different number in each row: an id? drop it"
+    elif distinct_count > len(numbers) / CODES_MAX and re.search(r"(?i)(\b|_)id$", name):
+        return "looks like an id: name it under data.patient, or drop it"
+    return ""
 
 
 def warn_of_target(
-    name: str, column: Measurements, medians: Mapping[str, float | None]
-) -> Iterator[str]:
-    """Say what looks odd in a target, given its median at each site."""
+    name: str, column: Measurements, by_site: Mapping[str, Rows]
+) -> Iterator[Remark]:
+    """Say what looks odd in a target, given the rows of each site."""
     values, counts = np.unique(column, return_counts=True)
     if len(values) == 1:
-        yield "has one value in all rows"
+        yield Remark("has one value in all rows")
         return
-    for remark in _warn_of_sentinels(name, values, counts):
-        yield f"{remark}, and add the column to data.missing.drop_rows"
-    yield from _warn_of_units(medians)
+    advice = ", and add the column to data.missing.drop_rows"
+    yield from _warn_of_values(name, column, _count_placeholders(values, counts), by_site, advice)
 
 
-def _warn_of_sentinels(name: str, values: Measurements, counts: Labels) -> Iterator[str]:
-    for at in (0, -1):
-        if (value := _find_sentinel(values, counts, at)) is not None:
-            yield (
-                f"is {value:g} in {counts[at]} rows, far from all others: if that marks a missing "
-                f"value, set data.missing.where: {{{name}: {value:g}}}"
-            )
-
-
-def _warn_of_units(medians: Mapping[str, float | None]) -> Iterator[str]:
-    positive = {site: median for site, median in medians.items() if median and median > 0}
-    if not positive:
-        return
-    low = min(positive, key=positive.__getitem__)
-    high = max(positive, key=positive.__getitem__)
-    if positive[high] >= UNIT_FACTOR * positive[low]:
-        yield (
-            f"has a median of {positive[low]:g} at {low} and {positive[high]:g} at {high}: "
-            "another unit?"
+def _warn_of_values(
+    name: str,
+    column: Measurements,
+    placeholders: Mapping[float, int],
+    by_site: Mapping[str, Rows],
+    advice: str = "",
+) -> Iterator[Remark]:
+    """Remark on placeholders, with further `advice`, and on the units of the other values."""
+    doubt = "far from all others: if that marks a missing value"
+    for value, count in placeholders.items():
+        setting = f"data.missing.where: {{{name}: {value:g}}}"
+        yield Remark(
+            f"is {value:g} in {count} rows, {doubt}, set {setting}{advice}",
+            f"is {value:g} in some rows, {doubt}, list it under data.missing.where{advice}",
         )
+    is_measured = ~np.isnan(column) & ~np.isin(column, list(placeholders))
+    measured = {site: column[rows[is_measured[rows]]] for site, rows in by_site.items()}
+    if remark := remark_on_units(measured):
+        yield remark
 
 
 def warn_of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
@@ -189,16 +195,20 @@ def collect_warnings(dataset: Dataset) -> Iterator[str]:
         counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
         yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
         yield from warn_of_positive(dataset.class_names)
-    elif not dataset.has_masks:
+    yield from join_remarks(_remark_on_columns(dataset))
+
+
+def _remark_on_columns(dataset: Dataset) -> Iterator[tuple[str, Remark]]:
+    if dataset.targets is not None and not dataset.has_masks:
         for name, column in zip(dataset.target_names, dataset.targets.T, strict=False):
-            yield from (f"{name}: {remark}" for remark in warn_of_target(name, column, {}))
+            yield from ((name, remark) for remark in warn_of_target(name, column, {}))
     for index, names in dataset.categories.items():
-        for remark in _spellings(names, "categories"):
-            yield f"{dataset.feature_names[index]}: {remark}"
+        for text in _spellings(names, "categories"):
+            yield dataset.feature_names[index], Remark(text)
     for index in dataset.rules:
         is_numeric = index not in dataset.categories
         if is_numeric and _counts_rows(dataset.measurements[:ROWS_MAX, index]):
-            yield f"{dataset.feature_names[index]}: {_ROW_COUNTER}"
+            yield dataset.feature_names[index], Remark(_ROW_COUNTER)
 
 
 def _counts_rows(column: Measurements) -> bool:
@@ -209,26 +219,42 @@ def _counts_rows(column: Measurements) -> bool:
 
 
 def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
-    for group in group_spellings(names):
-        yield f"{_format_list(group)} differ in spelling only, and are {len(group)} {what}"
+    if groups := group_spellings(names):
+        others = "".join(f"; so do {_format_list(group)}" for group in groups[1:_EXAMPLES_MAX])
+        if len(groups) > _EXAMPLES_MAX:
+            others += f"; {len(groups)} names have several spellings"
+        first = groups[0]
+        yield f"{_format_list(first)} differ in spelling only, and are {len(first)} {what}{others}"
     for codes in group_equal_numbers(names)[:_EXAMPLES_MAX]:
         yield f"{_format_list(codes)} are the same number, and stay {len(codes)} {what}"
 
 
 def warn_of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
-    """Say which site uses none of the categories of the others."""
-    for site, own in names.items():
-        others = {name for other, each in names.items() if other != site for name in each}
-        if own and others and not own.keys() & others:
-            theirs = _format_list(sorted(others)[:3])
-            yield f"{site} writes {_format_list([*own][:3])}, and the others write {theirs}"
+    """Say which sites use none of the categories of the others, in any spelling."""
+    keys = {site: set(map(fold_text, own)) for site, own in names.items() if own}
+    site_counts = Counter(key for own in keys.values() for key in own)
+    odd_sites = [site for site, own in keys.items() if all(site_counts[key] == 1 for key in own)]
+    if len(keys) < 2 or not odd_sites:
+        return
+    first, *further = odd_sites
+    others = sorted({name for site, own in names.items() if site != first for name in own})
+    text = f"{first} writes {_format_list([*names[first]][:_EXAMPLES_MAX])}"
+    text += f", and the others write {_format_list(others[:_EXAMPLES_MAX])}"
+    if further and len(keys) > 2:
+        text += f"; no other site shares the values of {format_names(further)} either"
+    yield text
 
 
 def missing_codes(column: Measurements) -> list[float]:
     """Return the numbers of a column that look like codes for a missing value, such as 999."""
     values, counts = np.unique(column[~np.isnan(column)], return_counts=True)
-    ends = (_find_sentinel(values, counts, at) for at in (0, -1) if len(values) > 1)
-    return [value for value in ends if value is not None]
+    return list(_count_placeholders(values, counts))
+
+
+def _count_placeholders(values: Measurements, counts: Labels) -> dict[float, int]:
+    """Return the likely codes for a missing value among distinct values, with their counts."""
+    ends = {at: _find_sentinel(values, counts, at) for at in (0, -1) if len(values) > 1}
+    return {value: int(counts[at]) for at, value in ends.items() if value is not None}
 
 
 def _find_sentinel(values: Measurements, counts: Labels, at: int) -> float | None:

@@ -4,7 +4,7 @@ It is computed from the parsed data, so it shows how every cell was read.
 """
 
 from collections import Counter
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Literal
@@ -23,6 +23,7 @@ from .column_warnings import (
 )
 from .dataset import Dataset, Labels, Measurements, Rows
 from .id_inference import COLUMNS_MAX, ROWS_MAX, warn_of_patient_column
+from .remarks import Remark, join_remarks
 from .series import read_channels
 from .site_inference import warn_of_site_column
 from .spec import TableSpec
@@ -75,6 +76,8 @@ class ColumnSummary:
     """By site, where there are sites."""
     remarks: tuple[str, ...] = ()
     """Oddities, one sentence each."""
+    causes: Mapping[str, str] = field(default_factory=dict)
+    """The cause of each remark that has figures of its own; other columns may share it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,6 +161,15 @@ def build_dictionary(
     return ColumnDictionary(tuple(entries), remarks, events)
 
 
+def list_column_remarks(entries: Iterable[ColumnSummary]) -> Iterator[str]:
+    """Yield the remarks on some columns; a cause that many of them share stands once."""
+    return join_remarks(
+        (entry.name, Remark(text, entry.causes.get(text, "")))
+        for entry in entries
+        for text in entry.remarks
+    )
+
+
 def _warn_of_undeclared_groups(
     dataset: Dataset,
     columns: Mapping[str, Measurements],
@@ -182,8 +194,7 @@ def _describe_target(name: str, column: Measurements, by_site: Mapping[str, Rows
     entry = _describe_numeric_column(name, "outcome", column, by_site)
     if not len(column):
         return entry
-    remarks = warn_of_target(name, column, _site_medians(entry))
-    return replace(entry, remarks=tuple(remarks))
+    return _with_remarks(entry, list(warn_of_target(name, column, by_site)))
 
 
 def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:
@@ -201,11 +212,9 @@ def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows])
         )
         return replace(entry, kind="categories", remarks=remarks)
     entry = _describe_numeric_column(name, "feature", column, by_site)
-    remarks = (
-        *warn_of_numbers(name, column, dataset.labels, _site_medians(entry)),
-        *warn_of_later_fact(column, (), dataset),
-    )
-    return replace(entry, remarks=remarks)
+    on_numbers = warn_of_numbers(name, column, dataset.labels, by_site)
+    on_outcome = map(Remark, warn_of_later_fact(column, (), dataset))
+    return _with_remarks(entry, [*on_numbers, *on_outcome])
 
 
 def _describe_numeric_column(
@@ -222,8 +231,9 @@ def _describe_numeric_column(
     )
 
 
-def _site_medians(entry: ColumnSummary) -> dict[str, float | None]:
-    return {site: values.median for site, values in entry.sites.items()}
+def _with_remarks(entry: ColumnSummary, remarks: Sequence[Remark]) -> ColumnSummary:
+    causes = {remark.text: remark.cause for remark in remarks if remark.cause}
+    return replace(entry, remarks=tuple(remark.text for remark in remarks), causes=causes)
 
 
 def _describe_numbers(column: Measurements) -> ValueSummary:

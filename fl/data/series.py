@@ -5,15 +5,15 @@ from typing import Final
 
 import numpy as np
 
-from .column_warnings import UNIT_FACTOR, missing_codes
+from .column_warnings import missing_codes
 from .dataset import Dataset, Measurements
+from .remarks import Remark, join_remarks
+from .unit_warnings import SITE_ROWS_MIN, UNIT_FACTOR, describe_odd_site
 
 CHANNELS_MAX: Final = 200
 """The channels that are described and checked."""
 
 _SAMPLE_VALUES_MAX: Final = 10**6
-_SITE_ROWS_MIN: Final = 10
-"""Fewer patients may all be unusual."""
 _STEPS_MIN: Final = 8
 """A shorter axis is not taken for time by its values alone."""
 
@@ -35,8 +35,11 @@ def warn_of_series(dataset: Dataset) -> Iterator[str]:
             "[n, steps, channels]"
         )
         return
-    for name, values in read_channels(dataset):
-        yield from (f"{name}: {remark}" for remark in _warn_of_channel(values, dataset))
+    yield from join_remarks(
+        (name, remark)
+        for name, values in read_channels(dataset)
+        for remark in _warn_of_channel(values, dataset)
+    )
     if channels > CHANNELS_MAX:
         yield f"only the first {CHANNELS_MAX} of the {channels} channels are checked"
 
@@ -61,28 +64,29 @@ def _typical_change(series: Measurements, axis: int) -> float:
     return float(np.median(changes)) if len(changes) else np.nan
 
 
-def _warn_of_channel(values: Measurements, dataset: Dataset) -> Iterator[str]:
+def _warn_of_channel(values: Measurements, dataset: Dataset) -> Iterator[Remark]:
     present = values[~np.isnan(values)]
     if not len(present) or present.min() == present.max():
-        yield "has one value in all rows" if len(present) else "has no value: remove it"
+        yield Remark("has one value in all rows" if len(present) else "has no value: remove it")
         return
     codes = missing_codes(present)
+    advice = "far from all others: if that marks a missing value, save NaN instead"
     for code in codes:
-        yield (
-            f"is {code:g} at {(present == code).sum()} steps, far from all others: if that marks a "
-            "missing value, save NaN instead"
+        yield Remark(
+            f"is {code:g} at {(present == code).sum()} steps, {advice}",
+            f"is {code:g} at some steps, {advice}",
         )
     yield from _warn_of_sites(np.where(np.isin(values, codes), np.nan, values), dataset)
 
 
-def _warn_of_sites(values: Measurements, dataset: Dataset) -> Iterator[str]:
+def _warn_of_sites(values: Measurements, dataset: Dataset) -> Iterator[Remark]:
     # Signals such as an ECG have a median near 0 in any unit, so magnitudes are compared.
     low, median, high = {}, {}, {}
     for number, site in enumerate(dataset.site_names):
         own = np.abs(values[dataset.sites == number])
         if np.isnan(own).all():
-            yield f"has no value at {site}"
-        elif (own > 0).any(axis=1).sum() >= _SITE_ROWS_MIN:
+            yield Remark(f"has no value at {site}")
+        elif (own > 0).any(axis=1).sum() >= SITE_ROWS_MIN:
             low[site], median[site], high[site] = np.percentile(own[own > 0], (5, 50, 95))
     if not median:
         return
@@ -90,7 +94,8 @@ def _warn_of_sites(values: Measurements, dataset: Dataset) -> Iterator[str]:
     most = max(median, key=median.__getitem__)
     # Celsius and Fahrenheit differ by a small factor, but their ranges do not meet.
     if median[most] >= UNIT_FACTOR * median[least] or low[most] > high[least]:
-        yield (
+        yield Remark(
             f"has a typical size of {median[least]:.3g} at {least} and {median[most]:.3g} at "
-            f"{most}: another unit?"
+            f"{most}: another unit?",
+            describe_odd_site(median, least, most),
         )

@@ -108,7 +108,7 @@ def offer_regression(table: Table, spec: TableSpec, *, is_guess: bool) -> Iterat
     """Remark on a number that may be the outcome: the label, or a last column beside a guess."""
     name = spec.label
     if is_guess and not suggests_outcome(name):
-        name = table.names[-1]
+        name = next((column for column in reversed(table.names) if column not in spec.drop), "")
     if not name or spec.positive or _names_censored_time(name):
         return
     if (count := _count_numbers(table, name, spec)) > CLASSES_MAX:

@@ -16,7 +16,7 @@ from .cells import as_text, text_at, whole_numbers
 from .header import looks_like_number
 from .missing_values import is_missing_marker
 from .redcap import remark_on_repeats
-from .table import BoolArray, Column, Table, equals, is_text, to_mask
+from .table import BoolArray, Column, Rows, Table, equals, is_text, to_mask
 from .text import fold_text, quote_cell
 
 _TOTALS: Final = re.compile(
@@ -25,8 +25,10 @@ _TOTALS: Final = re.compile(
     r"|gemiddelde|итого|всего|σύνολο|合計|合计|总计)"
     r"( général| patients| sites| rows)?\s*(:.*|\(.*)?"
 )
-"""The first cell of a summary row, as `fl.readers.text.folded` gives it."""
+"""The first cell of a summary row, as `fl.readers.text.fold_text` gives it."""
 _FOOTER_ROWS_MAX: Final = 10
+_PLACES_MAX: Final = 5
+"""The most rows that a message lists."""
 _SAMPLE: Final = 100
 """Rows that decide whether a column is numeric."""
 
@@ -48,9 +50,13 @@ def drop_non_data(table: Table, numbers: Sequence[int] = ()) -> Table:
     """
     table = _drop_empty_rows(table)
     is_data, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
+    skipped: dict[str, list[int]] = {}
     for row, what in _rows_without_data(table):
-        is_data[row] = False
-        remarks.append(f"{table.place(row)} contains {what} and is skipped")
+        skipped.setdefault(what, []).append(row)
+    for what, rows in skipped.items():
+        is_data[rows] = False
+        fate = f"contains {what} and is" if len(rows) == 1 else f"contain {what} and are"
+        remarks.append(f"{_list_places(table, np.sort(rows))} {fate} skipped")
     table = table.keep(is_data)
     table = replace(table, remarks=(*remarks, *remark_on_repeats(table)))
     return mark_index_columns(_drop_unnamed(table, numbers or range(1, len(table.names) + 1)))
@@ -85,16 +91,25 @@ def _drop_unnamed(table: Table, numbers: Sequence[int]) -> Table:
             continue
         if name:
             remaining[name] = column
-        elif not remaining and _labels_rows(column):
-            remarks.append(f"column {number} has no name, labels the rows and is skipped")
+            continue
+        filled = np.flatnonzero(~_is_empty(column))
+        are_strays = len(filled) == 1 or 2 * len(filled) < len(table)
+        cells = f"{'cell' if len(filled) == 1 else 'cells'} in {_list_places(table, filled)}"
+        if not remaining and _labels_rows(column):
+            content = f"has only the {cells}," if are_strays else "labels the rows"
+            remarks.append(f"column {number} has no name, {content} and is skipped")
         else:
             where = f"{table.path}, line {table.header_line}"
-            filled = np.flatnonzero(~_is_empty(column))
-            stray = f", or clear its cell in {table.place(filled[0])}" if len(filled) == 1 else ""
+            stray = f", or clear its {cells}" if are_strays else ""
             raise DataError(f"{where}: column {number} has no name; name it in the header{stray}")
     return replace(
         table, names=tuple(remaining), columns=tuple(remaining.values()), remarks=tuple(remarks)
     )
+
+
+def _list_places(table: Table, rows: Rows) -> str:
+    more = f" and {len(rows) - _PLACES_MAX} more" if len(rows) > _PLACES_MAX else ""
+    return ", ".join(map(table.place, rows[:_PLACES_MAX])) + more
 
 
 def _labels_rows(column: Column) -> bool:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from tclearn.config.data_section import DataSection
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data.column_inference import InferredTable, infer_columns
+from tclearn.fl.data.dictionary import list_column_remarks
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.text import format_names
@@ -34,9 +35,7 @@ def review_frame(scenario: Scenario) -> tuple[Scenario, list[str]]:
     scenario = scenario.model_copy(update={"data": data})
     dictionary = inspect_scenario_data(scenario).dictionary
     remarks += dictionary.remarks
-    for entry in dictionary.entries:
-        if entry.role == "feature":
-            remarks += (f"{entry.name}: {remark}" for remark in entry.remarks)
+    remarks += list_column_remarks(entry for entry in dictionary.entries if entry.role == "feature")
     return scenario, [f"data: {remark}" for remark in remarks]
 
 

@@ -12,7 +12,7 @@ import numpy as np
 from tclearn.config.errors import sanitise_input
 from tclearn.fl.data import Dataset
 from tclearn.fl.data.arrivals import format_day
-from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary
+from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary, list_column_remarks
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.readers.text import format_names
@@ -180,7 +180,10 @@ def as_json(check: DataCheck) -> dict[str, Any]:
         "sites": sites,
         **image_figures(dataset, check.preparation),
         "hospitals": dict(check.hospitals),
-        "columns": [asdict(entry) for entry in check.dictionary.entries],
+        "columns": [
+            {key: value for key, value in asdict(entry).items() if key != "causes"}
+            for entry in check.dictionary.entries
+        ],
         "remarks": list(check.dictionary.remarks),
         **({} if events is None else {"events": events._asdict()}),
         **first,
@@ -242,10 +245,7 @@ def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> 
 
 def collect_remarks(check: DataCheck) -> tuple[str, ...]:
     """Return the remarks on skipped parts and suspicious values."""
-    odd = (
-        f"{entry.name}: {remark}" for entry in check.dictionary.entries for remark in entry.remarks
-    )
-    return (*check.dictionary.remarks, *odd)
+    return (*check.dictionary.remarks, *list_column_remarks(check.dictionary.entries))
 
 
 def _grids(check: DataCheck) -> Iterator[Grid]:
