@@ -1,8 +1,8 @@
 """The ids of patients, as a table has them and as a list of withdrawals names them."""
 
-import csv
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -10,9 +10,10 @@ import numpy as np
 
 from ..errors import DataError
 from ..readers.codes import code_as_number, plain_code
-from ..readers.encodings import as_utf8
 from ..readers.files import read_bytes
+from ..readers.small_tables import read_rows
 from ..readers.text import fold_text, normalise_text
+from ..readers.text_rows import Row
 from .consent_register import find_withdrawn_lines
 from .spec import TableSpec
 from .timeline import PatientIds
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
 LIST_BYTES_MAX: Final = 2**24
 _TITLE_LINES_MAX: Final = 10
 """A header is searched for in this many lines."""
-_SEPARATORS: Final = "\t,;|"
 
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
@@ -75,51 +75,44 @@ def ids_in_list(file: Path, header: str | None) -> Iterator[tuple[int, str]]:
     Raises:
         DataError: The file cannot be read. No message quotes its content.
     """
-    content = read_bytes(file, LIST_BYTES_MAX)
-    try:
-        lines = as_utf8(file, content, None).decode().splitlines()
-    except DataError:
-        raise DataError(f"{file}: expected one id per line; save it as UTF-8 text") from None
-    try:
-        layout = None if header is None else _find_header(lines, header)
-        entries = _plain_entries(lines) if layout is None else (_read_column(file, lines, *layout))
-    except csv.Error:
-        raise DataError(f"{file}: a quotation mark is misplaced, or a cell is too long") from None
+
+    def rate_header(rows: Iterator[Row]) -> int:
+        names = _find_header(rows, header)
+        return 0 if names is None else len(names.cells)
+
+    rows = read_rows(file, read_bytes(file, LIST_BYTES_MAX), rate_header)
+    names = _find_header(rows, header)
+    if header is None or names is None:
+        entries = [(row.line, "\t".join(row.cells).strip().rstrip(",;").strip('"')) for row in rows]
+    else:
+        entries = _read_column(file, names.cells, rows[rows.index(names) + 1 :], header)
     return ((number, canonical_id(entry)) for number, entry in entries if normalise_text(entry))
 
 
-def _plain_entries(lines: Sequence[str]) -> list[tuple[int, str]]:
-    return list(enumerate((line.strip().rstrip(",;").strip('"') for line in lines), 1))
-
-
-def _find_header(lines: Sequence[str], header: str) -> tuple[int, str, int] | None:
-    """The number of the line that names the column of ids, its separator, and the column."""
-    for number, line in enumerate(lines[:_TITLE_LINES_MAX], 1):
-        for separator in sorted(_SEPARATORS, key=line.count, reverse=True):
-            names = [fold_text(each) for each in next(csv.reader([line], delimiter=separator), [])]
-            if fold_text(header) in names:
-                return number, separator, names.index(fold_text(header))
+def _find_header(rows: Iterable[Row], header: str | None) -> Row | None:
+    """Return the row that names the column of ids, if there is one."""
+    for row in islice(rows, _TITLE_LINES_MAX):
+        if header is not None and fold_text(header) in map(fold_text, row.cells):
+            return row
     return None
 
 
 def _read_column(
-    file: Path, lines: Sequence[str], start: int, separator: str, column: int
+    file: Path, names: Sequence[str], rows: Sequence[Row], header: str
 ) -> list[tuple[int, str]]:
     """A row that cannot be understood is an error: to skip it would ignore a withdrawal."""
-    (names,) = csv.reader(lines[start - 1 : start], delimiter=separator)
-    rows = csv.reader(lines[start:], delimiter=separator, strict=True, skipinitialspace=True)
+    column = [*map(fold_text, names)].index(fold_text(header))
     by_line = {}
-    for row in rows:
-        number, cells = start + rows.line_num, [normalise_text(each) for each in row]
+    for number, _, cells in rows:
         if any(cells[len(names) :]):
             raise DataError(f"{file}, line {number}: more cells than the header has")
         if any(cells[column : column + 1]):
             by_line[number] = [*cells, *[""] * (len(names) - len(cells))]
-        elif any(cells):
+        else:
             raise DataError(f"{file}, line {number}: the id is missing")
     others = {
         name: {number: cells[index] for number, cells in by_line.items()}
-        for index, name in enumerate(map(normalise_text, names))
+        for index, name in enumerate(names)
         if index != column
     }
     withdrawn = find_withdrawn_lines(file, others)

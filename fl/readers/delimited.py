@@ -4,13 +4,9 @@ Arrow reads regular files. The slower module `csv` reads the others, and finds t
 error messages.
 """
 
-import csv
-import io
 import re
 from array import array
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
 from functools import cache
 from itertools import chain, islice
 from pathlib import Path
@@ -24,14 +20,13 @@ from ..errors import DataError
 from .buffers import text_array
 from .encodings import as_utf8
 from .files import read_bytes
-from .header import ROWS_ABOVE_MAX, Row, clean_column_name, find_header_row, read_header
+from .header import ROWS_ABOVE_MAX, clean_column_name, find_header_row, read_header
 from .non_data_rows import drop_non_data
 from .rules import DecimalSeparator
 from .table import ROW_COUNT_MAX, Column, Table, normalise_column
+from .text_rows import Row, TextRows
 
-_SEPARATORS: Final = (",", ";", "\t", "|")
-_STATED: Final = re.compile(rb'"?sep=(.)"?[;,\t|]*\r?\n')
-"""The line by which Excel knows the separator."""
+_SEPARATORS: Final = ",;\t|"
 _ROWS_AT_ONCE: Final = 20_000
 
 LineOf = Callable[[int], int]
@@ -54,10 +49,7 @@ def read_delimited(
         DataError: One sentence with the file and the line of the first problem.
     """
     data = as_utf8(path, read_bytes(path), encoding)
-    stated = _STATED.match(data)
-    start, line = (stated.end(), 1) if stated else (0, 0)
-    separators = (stated.group(1).decode(),) if stated else _SEPARATORS
-    body = _best_split([_Body(path, data, start, line, each) for each in separators], label)
+    body = _best_split(_Body.candidates(path, data, _SEPARATORS), label)
     remarks: tuple[str, ...] = ()
     header_line = 0
     if not names:
@@ -85,52 +77,12 @@ def read_delimited(
     return drop_non_data(table)
 
 
-@dataclass(frozen=True, slots=True)
-class _Body:
-    """The rows of a file from some place on."""
-
-    path: Path
-    data: bytes
-    """The whole file, in UTF-8."""
-    start: int
-    """Where the first of these rows begins, in bytes."""
-    line: int
-    """The number of lines above."""
-    separator: str
-
-    def rows(self) -> Iterator[Row]:
-        """Yield the rows that are not blank.
-
-        Raises:
-            DataError: The quotes of one do not fit.
-        """
-        end, text = self.start, io.BytesIO(self.data)
-        text.seek(self.start)
-
-        def lines() -> Iterator[str]:
-            nonlocal end
-            for line in io.TextIOWrapper(text, "utf-8", newline=""):
-                end += len(line.encode())
-                yield line
-
-        reader = csv.reader(lines(), strict=True, delimiter=self.separator)
-        try:
-            for cells in reader:
-                if any(map(str.strip, cells)) or len(cells) > 1:
-                    yield Row(self.line + reader.line_num, end, cells)
-        except csv.Error as error:
-            raise DataError(
-                f"{self.path}, line {self.line + reader.line_num}: not CSV ({error}); correct the "
-                f"quotes or line ends"
-            ) from error
+class _Body(TextRows):
+    """The rows of a file from some place on, to be read as columns."""
 
     def head(self) -> list[Row]:
         """Return the first rows, as far as they can be read."""
-        first_rows: list[Row] = []
-        with suppress(DataError):
-            for row in islice(self.rows(), ROWS_ABOVE_MAX):
-                first_rows.append(row)  # noqa: PERF402 (what was read before a fault is kept)
-        return first_rows
+        return list(islice(self.readable_rows(), ROWS_ABOVE_MAX))
 
     def read(self, names: tuple[str, ...]) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
         """Return the columns as text, their names, and how the line of a row is found."""

@@ -11,21 +11,12 @@ from ..errors import DataError
 from .missing_values import as_number
 from .table import COLUMN_COUNT_MAX
 from .text import normalise_text, unescape_cell
+from .text_rows import Row
 
 ROWS_ABOVE_MAX: Final = 50
 """Among how many rows the names are looked for."""
 
 _DIGITS: Final = re.compile(r"[+\-\u2212]?[.,' ]*\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
-
-
-class Row(NamedTuple):
-    """A row of a file that is not blank."""
-
-    line: int
-    """The number of its (last) line."""
-    end: int
-    """Where the next one begins, in bytes; 0 where the file is no text."""
-    cells: Sequence[str]
 
 
 def looks_like_number(cell: str) -> bool:

@@ -18,11 +18,12 @@ from openpyxl.utils.exceptions import InvalidFileException
 
 from ..errors import DataError
 from .files import FILE_BYTES_MAX
-from .header import ROWS_ABOVE_MAX, Row, clean_column_name, read_header
+from .header import ROWS_ABOVE_MAX, clean_column_name, read_header
 from .non_data_rows import drop_non_data
 from .rules import DecimalSeparator
 from .table import Column, Table, normalise_column
 from .text import format_names, normalise_text
+from .text_rows import Row
 
 _ROWS_MIN: Final = 10
 """Rows of a sheet that holds a table, where nothing else tells it from notes."""
@@ -47,6 +48,26 @@ def read_workbook(
     Raises:
         DataError: It is no workbook, or several of its sheets may be meant.
     """
+    sheets = _read_sheets(path, sheet)
+    title = _choose_sheet(path, sheets, label)
+    return _table(path, sheets[title], label, decimal)
+
+
+def read_sheets_as_text(path: Path) -> dict[str, list[Row]]:
+    """Return the rows of each visible sheet from its first filled column on, by its title.
+
+    Raises:
+        DataError: It is no workbook.
+    """
+    sheets = {}
+    for title, rows in _read_sheets(path, None).items():
+        filled = (at for _, cells in rows for at, cell in enumerate(cells) if cell is not None)
+        margin = min(filled, default=0)
+        sheets[title] = [Row(line, 0, [*map(_format_cell, cells[margin:])]) for line, cells in rows]
+    return sheets
+
+
+def _read_sheets(path: Path, sheet: str | None) -> dict[str, list[tuple[int, Cells]]]:
     try:
         with zipfile.ZipFile(path) as archive:
             size_bytes = sum(each.file_size for each in archive.infolist())
@@ -58,14 +79,12 @@ def read_workbook(
         # openpyxl warns about styles that it does not support.
         with warnings.catch_warnings(action="ignore"), path.open("rb") as file:
             book = openpyxl.load_workbook(file, read_only=True, data_only=True)
-            sheets = {each.title: list(_rows(each)) for each in _eligible(path, book, sheet)}
+            return {each.title: list(_rows(each)) for each in _eligible(path, book, sheet)}
     except _DAMAGED as error:
         raise DataError(f"{path}: not a readable workbook ({error}); save it as CSV") from None
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
         raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
-    title = _choose_sheet(path, sheets, label)
-    return _table(path, sheets[title], label, decimal)
 
 
 def _eligible(path: Path, book: Any, name: str | None) -> list[Any]:

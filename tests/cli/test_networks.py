@@ -101,3 +101,10 @@ def test_on_slow_links_both_fidelities_give_the_same_score(tmp_path, written):
 def test_threshold_takes_full_runs_where_messages_may_be_late(written, fidelity):
     scenario = parse(json.dumps({"scenario": "s"} | SMALL | SLOW | written), "s.yaml")
     assert design_model_study(scenario, (), "3 %", 1)["fidelity"] == fidelity
+
+
+@pytest.mark.parametrize("when", [{"heal": "30 s"}, {"from_round": 1}])
+def test_a_run_says_that_relayed_messages_passed_a_partition(tmp_path, when):
+    partition = {"kind": "partition", "groups": [["b"], ["a", "c", "d"]], **when}
+    _, warnings = run(tmp_path, "r", rounds=1, network={"graph": "path"}, faults=[partition])
+    assert "from a to c over the link a - b" in warnings

@@ -53,6 +53,8 @@ def test_advice_never_changes_the_size_of_a_quantity(read, text, advice):
         "Delay [sec]\n0,0125\n1,2",
         "delay in seconds\n0.0125\n1200 ms",
         "delay, s\n0.0125\n1.2",
+        "sep=,\ndelay, s\n0.0125\n1.2",
+        "Ghent | May\n12.5\n1200",
         "rtt_us\n25000\n2400000",
         "latencyNs\n12500000\n1200000000",
         "# delay (s)\n1.25e-02\n1.2e+00",

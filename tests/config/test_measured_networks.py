@@ -8,6 +8,7 @@ from tclearn.config.latency_tables import read_latencies
 from tclearn.config.network import NetworkSection
 from tclearn.config.network_files import describe_unused, read_graph
 from tclearn.loading.scenario import parse
+from tests.support.places import ROOT
 
 HOSPITALS = ("ghent", "liege", "mons")
 
@@ -83,7 +84,7 @@ def test_an_unclear_table_is_refused_with_its_cause(tmp_path, text, cause):
     [
         ("{latencies: a.csv, graph: ring}", "measured pairs take no route"),
         ("{latencies: a.csv, regions: {preset: world}}", "remove one of them"),
-        ("{latencies: a.xlsx}", "ends in .csv or .txt"),
+        ("{latencies: a.json}", "ends in one of .csv"),
         ("{uplinks: {nowhere: 1 Mbit/s}}", "unknown hospital 'nowhere'"),
     ],
 )
@@ -142,3 +143,28 @@ def test_lengths_and_speeds_yield_to_the_scenario_and_that_is_said(tmp_path):
         "2 of 2 links follow network.latency, and not the graph file's Latitude, dist",
         f"2 of 2 {speeds}",
     ]
+
+
+def test_a_loss_as_igraph_writes_it_is_read_whole():
+    edges = read_graph(ROOT / "tests/cases/inputs/gml-exponent/net.gml", list("abcd"))
+    assert {edge.link.loss_ppm for edge in edges} == {10}
+
+
+@pytest.mark.parametrize(
+    ("attributes", "latency_us", "loss_ppm"),
+    [
+        ("latency 2E+01 loss 1.5e-05", 20_000, 15),
+        ('latency_s 25e-3 loss 1e-09 key1e5 "x"', 25_000, 0),
+        ("rtt 40", 20_000, None),
+        ("RoundTripTime_s 4e-2", 20_000, None),
+        ("ping_count 5 rtt_max 90 rtt_min 9 rtt_ms 40", 20_000, None),
+        ("one_way_delay 40", 40_000, None),
+        ("rtt 40 latency 7", 7000, None),
+        ('rtt "timeout" dist 100', 500, None),
+    ],
+)
+def test_a_graph_knows_exponents_and_round_trips(tmp_path, attributes, latency_us, loss_ppm):
+    nodes = 'node [ id 0 label "a" ] node [ id 1 label "ward-1e5" ]'
+    text = f"graph [ {nodes} edge [ source 0 target 1 {attributes} ] ]"
+    (edge,) = read_graph(written(tmp_path, text, "net.gml"), ["a", "ward-1e5"])
+    assert (edge.link.latency.value_us, edge.link.loss_ppm) == (latency_us, loss_ppm)

@@ -464,7 +464,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         latency("empirical", file="ping.dat"),
-        "network.latency.file: expected a path that ends in .csv or .txt, found 'ping.dat'",
+        (
+            "network.latency.file: expected a path that ends in one of .csv, .tsv, .tab, .txt, "
+            ".xlsx, .xlsm, .parquet, found 'ping.dat'"
+        ),
     ),
     ({"network": {"los": "1 %"}}, "network.los: unknown key; did you mean 'loss'?"),
     ({"network": {"retransmit": "0 s"}}, "network.retransmit: expected more than zero, or never"),

@@ -1,16 +1,15 @@
-"""Reads the measured latencies between pairs of hospitals from a CSV file.
+"""Reads the measured latencies between pairs of hospitals from a table.
 
 The file is a matrix whose rows are the senders, or a table with the columns `from`, `to` and a
 time. The heading of the times, which in a matrix is the corner or a title, gives their unit and
 says whether they are round trips.
 """
 
-import csv
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
-from itertools import permutations
+from itertools import islice, permutations
 from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
@@ -18,15 +17,7 @@ from tclearn.fl.readers.missing_values import is_missing_marker
 from tclearn.fl.readers.text import fold_text
 
 from . import units
-from .delay_files import (
-    DELAY_NAME,
-    DELAYS_SIZE_MAX,
-    is_round_trip,
-    refuse_ambiguous_points,
-    split_cells,
-    split_lines,
-)
-from .document import read_file
+from .delay_tables import DELAY_NAME, Line, count_trips, read_lines, refuse_ambiguous_points
 from .errors import ScenarioError, sanitise_input
 from .site_names import hospital_name
 
@@ -41,11 +32,6 @@ _REMARKS: Final = frozenset(
 )
 """Words that stand where a heading has its unit: `rtt_min` is the least of several pings."""
 _TITLE_LINES_MAX: Final = 100
-
-
-class _Row(NamedTuple):
-    number: int
-    cells: Sequence[str]
 
 
 class _Entry(NamedTuple):
@@ -67,10 +53,7 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
     Raises:
         ScenarioError: The file is no such table, lacks a pair, or is ambiguous.
     """
-    try:
-        titles, names, rows = _split_table(path, hospitals)
-    except csv.Error as error:
-        raise ScenarioError(f"{path}: not CSV: {error}") from None
+    titles, names, rows = _split_table(path, hospitals)
     ends = _find_ends(names)
     if ends is None:
         _refuse_repeats(path, "column", names[1:], hospitals)
@@ -85,7 +68,7 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
     _refuse_misspelt_sites(path, measured, hospitals)
     unit_row = [each.time for each in entries[:1] if not each.sender]
     unit = _choose_unit(heading, [*unit_row, *titles])
-    trip_count = 2 if is_round_trip([heading, *titles]) else 1
+    trip_count = count_trips([heading, *titles]) or 1
     delays = {}
     for sender, receiver in permutations(hospitals, 2):
         either_way = measured.get((sender, receiver)) or measured.get((receiver, sender))
@@ -100,6 +83,13 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
     return delays
 
 
+def read_trip_count(path: Path, hospitals: Sequence[str]) -> int | None:
+    """Return what `count_trips` says of the headings of a table; raises like `read_latencies`."""
+    titles, names, _ = _split_table(path, hospitals)
+    ends = _find_ends(names)
+    return count_trips([names[0 if ends is None else _find_time(path, names, ends)], *titles])
+
+
 def _refuse_zero_fill(path: Path, delays: Mapping[Pair, Sequence[int]]) -> None:
     """Refuse the zeros with which a triangular matrix may be filled."""
     for (sender, receiver), there in delays.items():
@@ -110,29 +100,38 @@ def _refuse_zero_fill(path: Path, delays: Mapping[Pair, Sequence[int]]) -> None:
             )
 
 
-def _split_table(path: Path, hospitals: Sequence[str]) -> tuple[list[str], list[str], list[_Row]]:
+def _split_table(path: Path, hospitals: Sequence[str]) -> tuple[list[str], list[str], list[Line]]:
     """Return the lines above the column names, these names, and rows of the same width."""
-    lines = list(split_lines(read_file(path, str(path), DELAYS_SIZE_MAX)))
-    for index, line in enumerate(lines[:_TITLE_LINES_MAX]):
-        separator = max("\t;,", key=line.text.count)
-        names = split_cells(line.text, separator)
-        if _find_ends(names) is None and set(hospitals).isdisjoint(map(hospital_name, names[1:])):
-            continue
-        rows = []
-        for below in lines[index + 1 :]:
-            cells = split_cells(below.text, separator)
-            if any(cells[len(names) :]):
-                raise ScenarioError(
-                    f"{path}:{below.number}: found {len(cells)} cells, expected {len(names)}; "
-                    "check the heading"
-                )
-            if cells:
-                rows.append(_Row(below.number, cells + [""] * (len(names) - len(cells))))
-        return [each.text.strip('"') or each.comment for each in lines[:index]], names, rows
-    raise ScenarioError(
-        f"{path}: expected the columns from, to and a time, or a matrix whose first row and "
-        f"column name the hospitals, such as '{hospitals[0]}'"
-    )
+
+    def rate_header(lines: Iterable[Line]) -> int:
+        header = _find_header(lines, hospitals)
+        return 0 if header is None else len(header.cells)
+
+    lines = read_lines(path, rate_header)
+    header = _find_header(lines, hospitals)
+    if header is None:
+        raise ScenarioError(
+            f"{path}: expected the columns from, to and a time, or a matrix whose first row and "
+            f"column name the hospitals, such as '{hospitals[0]}'"
+        )
+    index, width = lines.index(header), len(header.cells)
+    rows = []
+    for number, cells, _ in lines[index + 1 :]:
+        if len(cells) > width:
+            raise ScenarioError(
+                f"{path}:{number}: found {len(cells)} cells, expected {width}; check the heading"
+            )
+        if cells:
+            rows.append(Line(number, [*cells, *[""] * (width - len(cells))]))
+    return [line.text or line.comment for line in lines[:index]], list(header.cells), rows
+
+
+def _find_header(lines: Iterable[Line], hospitals: Sequence[str]) -> Line | None:
+    """Return the first line that names sender and receiver, or a hospital beside its corner."""
+    for line in islice(lines, _TITLE_LINES_MAX):
+        if _find_ends(line.cells) or set(hospitals) & set(map(hospital_name, line.cells[1:])):
+            return line
+    return None
 
 
 def _find_ends(names: Sequence[str]) -> tuple[int, int] | None:
@@ -162,19 +161,19 @@ def _refuse_repeats(path: Path, kind: str, sites: Sequence[str], hospitals: Sequ
             raise ScenarioError(f"{path}: expected one {kind} for '{name}', found {count}")
 
 
-def _list_matrix(names: Sequence[str], rows: Sequence[_Row]) -> Iterator[_Entry]:
+def _list_matrix(names: Sequence[str], rows: Sequence[Line]) -> Iterator[_Entry]:
     is_transposed = re.match(r"to\W+from\b", names[0], re.IGNORECASE)
-    for number, (row, *times) in rows:
+    for number, (row, *times), _ in rows:
         for column, time in zip(names[1:], times, strict=False):
             sender, receiver = (column, row) if is_transposed else (row, column)
             yield _Entry(number, sender, receiver, time)
 
 
 def _list_table(
-    names: Sequence[str], rows: Sequence[_Row], columns: Sequence[int]
+    names: Sequence[str], rows: Sequence[Line], columns: Sequence[int]
 ) -> Iterator[_Entry]:
     unit_at = next((at for at, name in enumerate(names) if fold_text(name) in _UNIT), None)
-    for number, cells in rows:
+    for number, cells, _ in rows:
         sender, receiver, time = (cells[at] for at in columns)
         yield _Entry(number, sender, receiver, time, "" if unit_at is None else cells[unit_at])
 

@@ -6,6 +6,8 @@ from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
+from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
+
 from .fields import (
     PATH_MAX,
     Bandwidth,
@@ -30,7 +32,7 @@ DELAYS_MAX: Final = 100_000
 GRAPH_SUFFIXES: Final = (".graphml", ".gml")
 """The suffixes of graph files."""
 
-DELAYS_SUFFIXES: Final = (".csv", ".txt")
+DELAYS_SUFFIXES: Final = TABLE_SUFFIXES
 """The suffixes of files of measured delays."""
 
 DEGREE_MAX: Final = 64
@@ -240,7 +242,7 @@ class NetworkSection(Section):
     """The delay of one message on one link; not used with `latencies` or `regions`."""
 
     latencies: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None
-    """The path of a CSV file with the measured latency of each pair of hospitals: a matrix, or the
+    """The path of a table with the measured latency of each pair of hospitals: a matrix, or the
     columns `from`, `to` and a time."""
 
     regions: RegionsSection | None = None

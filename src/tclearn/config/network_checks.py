@@ -56,7 +56,10 @@ def _breaks_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
     path: Path = ("network", "latencies")
     if not network.latencies.lower().endswith(DELAYS_SUFFIXES):
         found = sanitise_input(network.latencies)
-        yield path, f"expected a path that ends in {' or '.join(DELAYS_SUFFIXES)}, found '{found}'"
+        yield (
+            path,
+            f"expected a path that ends in one of {', '.join(DELAYS_SUFFIXES)}, found '{found}'",
+        )
     if network.graph != "complete":
         yield path, "measured pairs take no route over a graph; remove this or 'graph'"
     if network.regions is not None:
@@ -146,7 +149,7 @@ def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Problem]:
                 actual = "neither" if delays is None else "both"
                 yield path, f"expected 'delays' or 'file', found {actual}"
             if file is not None and not file.lower().endswith(DELAYS_SUFFIXES):
-                ends = " or ".join(DELAYS_SUFFIXES)
+                ends = f"one of {', '.join(DELAYS_SUFFIXES)}"
                 yield (
                     (*path, "file"),
                     f"expected a path that ends in {ends}, found '{sanitise_input(file)}'",

@@ -16,14 +16,16 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.etree import ElementTree
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.readers.text import fold_text
+from tclearn.fl.readers.text import fold_text, split_words
+from tclearn.formatting.humanize import abbreviate_names
 
 from . import units
 from .checks import Path as YamlPath
-from .delay_files import read_delays
+from .delay_files import read_delays, read_times
+from .delay_tables import count_trips
 from .document import read_bytes, read_file
 from .errors import ScenarioError, sanitise_input, suggestion
-from .latency_tables import read_latencies
+from .latency_tables import read_latencies, read_trip_count
 from .network import (
     DELAYS_SUFFIXES,
     EDGES_MAX,
@@ -59,6 +61,9 @@ _GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
 
 _GML_GRAPH: Final = re.compile(r"^[ \t]*graph\s*\[", re.MULTILINE)
 
+_GML_MANTISSA: Final = re.compile(r'"[^"]*"|#.*|(?<![\w.])(\d+)(?=[eE][+-]?\d)')
+"""A string, a comment, or a whole number before an exponent."""
+
 _ENCODING: Final = re.compile(rb"""<\?xml[^>]*encoding=["']([\w-]+)""")
 
 _ATTRIBUTES: Final = {
@@ -67,7 +72,15 @@ _ATTRIBUTES: Final = {
     "jitter": "jitter",
     "bandwidth": "bandwidth",
 }
-"""The supported attributes of an edge, by their `fl.readers.text.folded` names."""
+"""The supported attributes of an edge, by their `fl.readers.text.fold_text` names."""
+
+_TRIP_WORDS: Final = frozenset(
+    {"rtt", "srtt", "avgrtt", "ping", "round", "trip", "roundtrip", "one", "way", "oneway"}
+    | {"time", "delay", "latency", "avg", "average", "mean", "median"}
+)
+"""The words in the name of a typical time; `rtt_max` and `ping_count` have others."""
+
+_NODES_SHOWN_MAX: Final = 12
 
 _HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
 """Attributes of a node in the graphs of the Shadow simulator."""
@@ -87,7 +100,7 @@ def read_graph(
     default of such a key applies to every edge without a value. A name may carry its unit, as in
     ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself. Of parallel links,
     the fastest is kept. Lengths and link speeds stand in for a latency and a bandwidth that neither
-    the edge nor the `network` gives.
+    the edge nor the `network` gives. An ``rtt`` is twice the latency.
 
     Raises:
         ScenarioError: The file is not such a graph.
@@ -145,6 +158,40 @@ def describe_unused(network: NetworkSection, hospitals: Sequence[str]) -> Iterat
             )
 
 
+def describe_node_order(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence if the order of a graph file gives hospitals nodes with other numbers."""
+    path = network.graph_file
+    if path is None:
+        return
+    graph = _parse(path)
+    pairs = []
+    for node, hospital in _names(graph, path, hospitals).items():
+        label = _label(graph, node)
+        numbers = re.findall(r"0*(\d+)", label)
+        own_number = re.fullmatch(r"hospital-0*(\d+)", hospital)
+        if numbers and own_number and numbers[-1] != own_number[1]:
+            pairs.append(f"node '{sanitise_input(label)}' is {hospital}")
+    if pairs:
+        yield (
+            f"the hospitals take the nodes of {path.name} in the order of the file: "
+            f"{abbreviate_names(pairs, _NODES_SHOWN_MAX)}; to choose, name each node like its "
+            "hospital"
+        )
+
+
+def describe_unstated_trips(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence on the files that do not say whether their times are round trips."""
+    trip_counts = {path: read_times(path)[1] for path in dict.fromkeys(_delay_files(network))}
+    if network.latencies is not None:
+        path = Path(network.latencies)
+        trip_counts[path] = read_trip_count(path, hospitals)
+    if names := [path.name for path, count in trip_counts.items() if count is None]:
+        yield (
+            f"the times in {', '.join(names)} were read as one-way delays; a heading with 'rtt' "
+            "halves them, and one with 'one way' confirms them"
+        )
+
+
 def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[YamlPath, str] | None:
     """Read every file that a network names.
 
@@ -169,8 +216,14 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
 
 def files_in(network: NetworkSection) -> list[Path]:
     """Return every file that a network section names."""
-    samples = [each.file for _, each in latencies_in(network) if isinstance(each, Empirical)]
-    return [Path(each) for each in (network.graph_file, network.latencies, *samples) if each]
+    files = (network.graph_file, network.latencies, *_delay_files(network))
+    return [Path(file) for file in files if file]
+
+
+def _delay_files(network: NetworkSection) -> Iterator[Path]:
+    for _, latency in latencies_in(network):
+        if isinstance(latency, Empirical) and latency.file:
+            yield Path(latency.file)
 
 
 def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
@@ -200,6 +253,8 @@ def _parse(path: Path) -> "nx.Graph[Any]":
         if suffix == ".gml":
             # Published files have parallel links without declaring them, which networkx refuses.
             text = _GML_GRAPH.sub(r"\g<0> multigraph 1 ", text, count=1)
+            # igraph writes 1e-05. Without a point, networkx reads 1, and a key `e`.
+            text = _GML_MANTISSA.sub(lambda match: f"{match[1]}.0" if match[1] else match[0], text)
             parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
         else:
             parsed = nx.parse_graphml(text)
@@ -232,6 +287,11 @@ def _edge_defaults(text: str) -> dict[str, str]:
     }
 
 
+def _label(graph: "nx.Graph[Any]", node: object) -> str:
+    attributes = graph.nodes[node]
+    return str(attributes.get("name", attributes.get("label", node)))
+
+
 def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict[Any, str]:
     """Return the hospital of each node; each hospital is one node.
 
@@ -240,8 +300,8 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
     """
     names: dict[Any, str] = {}
     counts: Counter[str] = Counter()
-    for node, attributes in graph.nodes(data=True):
-        label = str(attributes.get("name", attributes.get("label", node)))
+    for node in graph:
+        label = _label(graph, node)
         name = label if label in hospitals else hospital_name(label) or label
         counts[name] += 1
         names[node] = name if counts[name] == 1 else f"{name}-{counts[name]}"
@@ -310,11 +370,13 @@ def _read_link(
         if (key := "jitter") in supported:
             jitter = units.parse_delay(supported[key][0], supported[key][1] or "ms")
         if (key := "loss") in supported:
-            loss = units.parse_fraction("".join(supported[key]))
+            loss = _read_loss("".join(supported[key]))
         limits = ["".join(supported[key])] if (key := "bandwidth") in supported else hosts
         bandwidth = min(map(_read_bandwidth, limits), default=None)
     except ScenarioError as error:
         raise ScenarioError(f"{place}: {key}: {error}") from None
+    if mean is None:
+        mean = _read_trip_us(attributes)
     if mean is None and network.regions is None and network.latency == _DEFAULTS.latency:
         mean = propagation_us(attributes, *nodes)
     if bandwidth is None and network.bandwidth_bits_per_s is None:
@@ -324,6 +386,26 @@ def _read_link(
     return LinkSection.model_construct(
         latency=_read_latency(mean, jitter), loss_ppm=loss, bandwidth_bits_per_s=bandwidth
     )
+
+
+def _read_trip_us(attributes: Attributes) -> int | None:
+    """Return the latency from an attribute such as `rtt`, whose name says how many trips it has."""
+    for key, value in sorted(attributes.items()):
+        name, unit = units.split_unit(key)
+        trip_count = count_trips([name])
+        # `rtt_min` is the least of several pings, and not in minutes.
+        if trip_count and split_words(name) <= _TRIP_WORDS and unit.lower() != "min":
+            with suppress(ScenarioError):  # a ping may have failed; `describe_unused` counts these
+                return units.parse_delay(str(value), unit or "ms") // trip_count
+    return None
+
+
+def _read_loss(text: str) -> int:
+    """Return a loss in millionths; a measured one may have more digits."""
+    with suppress(ValueError):
+        if 0 <= float(text) <= 1:
+            return round(float(text) * units.PPM)
+    return units.parse_fraction(text)
 
 
 def _read_latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:

@@ -17,7 +17,9 @@ Attributes: TypeAlias = Mapping[str, Any]
 FIBRE_US_PER_KM: Final = 5
 """Light in a fibre has two thirds of its speed in a vacuum."""
 
-LENGTH_HINT: Final = re.compile(r"^dist|length|^km$|^weight$|^lat(itude)?$", re.IGNORECASE)
+LENGTH_HINT: Final = re.compile(
+    r"rtt|^ping|round.?trip|^dist|length|^km$|^weight$|^lat(itude)?$", re.IGNORECASE
+)
 """The names of attributes from which a user may expect a latency."""
 SPEED_HINT: Final = re.compile(r"speed|capacity|^bw$|^linklabel$", re.IGNORECASE)
 """The names of attributes from which a user may expect a bandwidth."""

@@ -7,11 +7,13 @@ from typing import Annotated, Final, TypeAlias
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
+from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
+
 from .errors import ScenarioError
 from .fields import HospitalRef, Listed, Round, Section, refusal
 from .units import format_fraction, parse_fraction
 
-LIST_SUFFIXES: Final = (".txt", ".csv")
+LIST_SUFFIXES: Final = TABLE_SUFFIXES
 """How the name of a file of ids ends."""
 WITHDRAWALS_MAX: Final = 1000
 
@@ -28,7 +30,7 @@ def _patients(value: object) -> str | tuple[str, ...]:
             return format_fraction(parse_fraction(value))
         except ScenarioError as error:
             raise refusal(str(error)) from None
-    raise refusal("expected a percentage such as '5 %', a .txt or .csv file, or ids in [ ]")
+    raise refusal("expected a percentage such as '5 %', a .txt, .csv or .xlsx file, or ids in [ ]")
 
 
 class Withdrawal(Section):
@@ -39,9 +41,9 @@ class Withdrawal(Section):
         BeforeValidator(_patients),
         WithJsonSchema({"type": ["string", "array"]}),
     ]
-    """A percentage of the current patients, drawn at random; a list of ids; or a `.txt` or `.csv`
-    file with one id per line or with the column `data.patient`. A run keeps ids only in the
-    hospitals' own folders."""
+    """A percentage of the current patients, drawn at random; a list of ids; or a file with one
+    id per line, or a table with the column `data.patient`. A run keeps ids only in the hospitals'
+    own folders."""
 
     hospital: HospitalRef | None = None
     """The hospital that receives the requests. Ids require it; a percentage without it is drawn

@@ -4,7 +4,7 @@ Messages take the best route around the hospitals that are down. Where there is 
 act as a partition that holds messages.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import permutations
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -53,6 +53,17 @@ class Detours:
                 changes.append((since_us, route))
             since_us = period.end_us or 0
         return changes
+
+    def routes_during(
+        self, sender: str, receiver: str, start_us: int, end_us: int | None
+    ) -> Iterator[Route]:
+        """Yield the routes that connect a pair between two times; None is no end."""
+        for period in self._periods:
+            is_earlier = period.end_us is not None and period.end_us <= start_us
+            is_later = end_us is not None and end_us <= period.start_us
+            is_connected = any({sender, receiver} <= island for island in period.islands)
+            if is_connected and not (is_earlier or is_later):
+                yield period.routes.between(sender, receiver)
 
     def partitions(self, instances: Sequence[str]) -> tuple[Partition, ...]:
         """Return the times in which the crashes separate running hospitals, for some instances."""

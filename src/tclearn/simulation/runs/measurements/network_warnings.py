@@ -2,7 +2,12 @@
 
 from collections.abc import Iterator
 
-from tclearn.config.network_files import describe_unused
+from tclearn.config.faults import Firewall, Partition
+from tclearn.config.network_files import (
+    describe_node_order,
+    describe_unstated_trips,
+    describe_unused,
+)
 from tclearn.config.scenario import Scenario
 from tclearn.config.units import format_duration
 from tclearn.formatting.humanize import join_names
@@ -10,7 +15,8 @@ from tclearn.formatting.humanize import join_names
 from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome, RoundRow
 from ...coalition.timeouts import find_short_timeouts
-from ...engine.network import resolve_links
+from ...engine.network import Links, resolve_links
+from ...engine.network.crossings import find_crossings
 from ...engine.network.relays import find_relays
 
 
@@ -32,13 +38,43 @@ def _shows_lateness(row: RoundRow) -> bool:
     return bool(row.late) or (row.loss is not None and row.loss.cause.may_be_timeout)
 
 
-def warn_of_network(scenario: Scenario, end_us: int) -> Iterator[str]:
-    """Yield a sentence on the unused data of a graph file, and one on crashed relays."""
+def warn_of_network(scenario: Scenario, end_us: int, slot_count: int) -> Iterator[str]:
+    """Yield sentences on how the files of a network were read, and on relays in spite of faults."""
     network = scenario.network
     yield from describe_unused(network, scenario.hospitals)
-    if network.graph == "complete" or not network.relays_when_crashed:
+    yield from describe_node_order(network, scenario.hospitals)
+    yield from describe_unstated_trips(network, scenario.hospitals)
+    if network.graph == "complete":
         return
     links = resolve_links(network, scenario.hospitals, scenario.seed, scenario.faults)
+    yield from _warn_of_crossings(scenario, links, end_us, slot_count)
+    if network.relays_when_crashed:
+        yield from _warn_of_crashed_relays(scenario, links, end_us)
+
+
+def _warn_of_crossings(
+    scenario: Scenario, links: Links, end_us: int, slot_count: int
+) -> Iterator[str]:
+    if links.graph is None:
+        return
+    crashes = () if scenario.network.relays_when_crashed else links.disturbances.crashes
+    for fault in scenario.faults:
+        if not isinstance(fault, Partition | Firewall):
+            continue
+        starts_later = isinstance(fault, Partition) and fault.start_us >= end_us
+        if starts_later or (fault.from_round or 0) > slot_count:
+            continue
+        if crossing := next(find_crossings(links.graph, scenario.instances, fault, crashes), None):
+            sender, receiver, (first, second) = crossing
+            yield (
+                f"the {fault.kind} let relayed messages pass, as on the route from {sender} to "
+                f"{receiver} over the link {first} - {second}; to stop them, let it separate their "
+                "sender and receiver too"
+            )
+            return
+
+
+def _warn_of_crashed_relays(scenario: Scenario, links: Links, end_us: int) -> Iterator[str]:
     crashed = {each.hospital for each in links.disturbances.crashes if each.at_us < end_us}
     if crashed and links.graph is not None and (relays := crashed & find_relays(links.graph)):
         names = join_names([each for each in scenario.hospitals if each in relays])

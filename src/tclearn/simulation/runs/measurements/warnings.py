@@ -35,7 +35,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield from warn_of_hospitals(scenario, outcome.accounts)
     yield from outcome.warnings
     yield from warn_of_short_timeouts(scenario, coalition, outcome)
-    yield from warn_of_network(scenario, outcome.time_us)
+    yield from warn_of_network(scenario, outcome.time_us, len(outcome.rounds))
     yield from _warn_of_divergence(scenario, outcome)
     yield from warn_of_held_back(scenario, coalition, outcome)
     yield from warn_of_weak_guide(coalition, outcome)

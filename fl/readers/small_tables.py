@@ -1,0 +1,73 @@
+"""Reads the tables beside the data, such as delays and lists of patients, as rows of text.
+
+They have the formats of data tables. But no row is skipped as a title or a note: a title may state
+a unit, and a lone cell may be a patient who withdraws.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from typing import Final
+
+from ..errors import DataError
+from .encodings import as_utf8
+from .suffixes import WORKBOOK_SUFFIXES, suffix_of
+from .text import format_names, normalise_text, unescape_cell
+from .text_rows import Row, TextRows
+
+_SEPARATORS: Final = "\t;,|"
+"""The first wins a tie, so the cells of a single column keep their commas."""
+
+RateHeader = Callable[[Iterator[Row]], int]
+"""Rates how well some rows begin with the expected header; 0 if they have none."""
+
+
+def read_rows(path: Path, content: bytes, rate_header: RateHeader) -> list[Row]:
+    """Return the rows of a file that hold something; the header chooses separator or sheet.
+
+    Raises:
+        DataError: The file is no table. No message quotes a cell.
+    """
+    if suffix_of(path) in WORKBOOK_SUFFIXES:
+        return _read_sheet(path, rate_header)
+    if suffix_of(path) == ".parquet":
+        return _read_parquet(path)
+    try:
+        data = as_utf8(path, content, None)
+    except DataError:  # it quotes a word, and advises a key that only data tables have
+        advice = "save it as UTF-8 text (Excel: CSV UTF-8), or as .xlsx"
+        raise DataError(f"{path}: expected UTF-8 or UTF-16, found other bytes; {advice}") from None
+    readings = TextRows.candidates(path, data, _SEPARATORS, is_lenient=True)
+    best = max(readings, key=lambda reading: rate_header(_normalise(reading.readable_rows())))
+    return list(_normalise(best.rows()))
+
+
+def _read_sheet(path: Path, rate_header: RateHeader) -> list[Row]:
+    from .workbook import read_sheets_as_text  # loads openpyxl and Arrow
+
+    sheets = {title: [*_normalise(rows)] for title, rows in read_sheets_as_text(path).items()}
+    filled = [title for title, rows in sheets.items() if rows]
+    titles = [title for title in filled if rate_header(iter(sheets[title]))] or filled
+    if len(titles) > 1:
+        raise DataError(
+            f"{path}: the sheets {format_names(titles)} may contain the table; keep one"
+        )
+    return sheets[titles[0]] if titles else []
+
+
+def _read_parquet(path: Path) -> list[Row]:
+    from .cells import as_text  # loads Arrow
+    from .parquet import read_parquet
+
+    table = read_parquet(path)
+    # pandas stores the index last, and it names the rows of a matrix.
+    names = sorted(table.names, key=lambda name: name not in table.index)
+    columns = ([name, *as_text(table.cells(name)).to_pylist()] for name in names)
+    rows = enumerate(zip(*columns, strict=True))
+    return [*_normalise(Row(line, 0, [cell or "" for cell in cells]) for line, cells in rows)]
+
+
+def _normalise(rows: Iterable[Row]) -> Iterator[Row]:
+    for row in rows:
+        cells = [normalise_text(unescape_cell(cell)) for cell in row.cells]
+        if any(cells):
+            yield row._replace(cells=cells)
