@@ -63,7 +63,8 @@ def load_task(task: str, seed: int, heart: Path, folder: Path) -> Scenario:
         np.savez(folder / "rare-disease.npz", features=features, labels=labels)
     file = folder / f"{task}.yaml"
     file.write_text(
-        f"{{scenario: {task}, hospitals: 7, rounds: 7, model: logistic, data: {_DATA[task]}}}", "utf-8"
+        f"{{scenario: {task}, hospitals: 7, rounds: 7, model: logistic, data: {_DATA[task]}}}",
+        "utf-8",
     )
     return load(file, settings)
 

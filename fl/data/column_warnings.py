@@ -220,11 +220,9 @@ def _counts_rows(column: Measurements) -> bool:
 
 def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
     if groups := group_spellings(names):
-        others = "".join(f"; so do {_format_list(group)}" for group in groups[1:_EXAMPLES_MAX])
-        if len(groups) > _EXAMPLES_MAX:
-            others += f"; {len(groups)} names have several spellings"
-        first = groups[0]
-        yield f"{_format_list(first)} differ in spelling only, and are {len(first)} {what}{others}"
+        listing = " and ".join(map(_format_list, groups[:_EXAMPLES_MAX]))
+        more = " and others" if len(groups) > _EXAMPLES_MAX else ""
+        yield f"{listing}{more} differ in spelling only, and are {sum(map(len, groups))} {what}"
     for codes in group_equal_numbers(names)[:_EXAMPLES_MAX]:
         yield f"{_format_list(codes)} are the same number, and stay {len(codes)} {what}"
 

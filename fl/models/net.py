@@ -465,8 +465,8 @@ def _are_equal(first: torch.Tensor, second: torch.Tensor) -> bool:
     if first.layout == second.layout == torch.strided:
         return first.equal(second)
     # Sparse tensors have no `equal`, and their dense forms may be huge.
-    first = first.to_sparse_coo().coalesce()
-    second = second.to_sparse_coo().coalesce()
+    first = first.to_sparse(layout=torch.sparse_coo).coalesce()
+    second = second.to_sparse(layout=torch.sparse_coo).coalesce()
     has_same_places = first.shape == second.shape and first.indices().equal(second.indices())
     return has_same_places and first.values().equal(second.values())
 

@@ -84,7 +84,7 @@ class TextRows:
         except csv.Error as error:
             raise DataError(
                 f"{self.path}, line {self.line + reader.line_num}: not CSV ({error}); correct the "
-                "quotation marks or line ends"
+                "quotes or line ends"
             ) from error
 
     def readable_rows(self) -> Iterator[Row]:

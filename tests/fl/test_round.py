@@ -76,7 +76,9 @@ def test_pooled_data_teach_more_than_one_hospital_alone() -> None:
     start = initial_weights(SPEC, 1)
     found = {
         name: np.mean([evaluate(SPEC, each, COHORT.test_set, "balanced-accuracy") for each in own])
-        for name, own in train_baselines(SPEC, start, list_learners(SPEC, COHORT), TRAINING, 10).items()
+        for name, own in train_baselines(
+            SPEC, start, list_learners(SPEC, COHORT), TRAINING, 10
+        ).items()
     }
     assert found.keys() == {"global", "local", "local_with_global", "pooled"}
     assert found["pooled"] >= found["local"] >= 850_000

@@ -32,7 +32,7 @@ def test_ids_are_read_from_a_list_or_from_their_column(tmp_path, text):
     [
         ("Patient ID,Note\nP-1,\n,P-2\n", "line 3: the id is missing"),
         ("Patient ID,\nP-1,P-2,P-3\n", "line 2: more cells"),
-        ('Patient ID,Note\nP-1,"open\nP-2,\n', "quotation mark"),
+        ('Patient ID,Note\nP-1,"open\nP-2,\n', "line 3: .* correct the quotes"),
     ],
 )
 def test_no_row_is_skipped_in_silence(tmp_path, text, message):

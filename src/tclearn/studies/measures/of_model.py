@@ -157,7 +157,9 @@ MODEL: Final = {
 
 def _site_gain(own_model: str, what: str, rival: str) -> Measure:
     return replace(
-        _score_on_t(what, lambda run: run.on_test.site_gains.get(own_model) if run.on_test else None),
+        _score_on_t(
+            what, lambda run: run.on_test.site_gains.get(own_model) if run.on_test else None
+        ),
         quantity=SCORE.difference,
         detail=f"It is the final model's score on a site's own patients, minus that of {rival}. "
         "The sites count by their rows.",

@@ -148,7 +148,10 @@ class _RoundTimer:
         sample_s = self._time_sample(round_s)
         has_baselines = scenario.training.baselines != "none" and len(cohort.test_set) > 0
         learners = list_run_learners(scenario, self._coalition) if has_baselines else []
-        per_baseline = [learner.training_count * count_work(plan.model, plan.training, learner.row_count) for learner in learners]
+        per_baseline = [
+            learner.training_count * count_work(plan.model, plan.training, learner.row_count)
+            for learner in learners
+        ]
         # The workers share the baselines, but one of them trains the largest alone.
         per_round = max([sum(per_baseline) / self._worker_count, *per_baseline])
         trained_count = count_baseline_rounds(scenario) * per_round
