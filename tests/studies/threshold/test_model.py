@@ -43,7 +43,7 @@ class Recording(Here):
 
     def submit(self, function, *arguments):
         if function is run_plans:
-            tasks, seed, is_screen = arguments
+            tasks, seed, is_screen, _ = arguments
             self.runs += [(each.placement, seed, str(each.fault), is_screen) for each in tasks]
         return super().submit(function, *arguments)
 
