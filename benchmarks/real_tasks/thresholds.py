@@ -64,7 +64,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=TASKS, default=TASKS)
-    parser.add_argument("--seeds", type=int, help="by default 5 to 20, as needed")
+    parser.add_argument("--seeds", type=int, help="by default 5 to 80, as needed")
     parser.add_argument("--workers", type=int)
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()

@@ -221,6 +221,7 @@ def threshold(
     *,
     margin: float = 3,
     seeds: int | None = None,
+    quick: bool = False,
     settings: "Settings" = (),
     seed: int | None = None,
     workers: int | None = None,
@@ -233,7 +234,8 @@ def threshold(
         out: The directory to write; by default ``studies/NAME-threshold``. If it exists, the next
             free number is used.
         margin: The tolerated drop of the score on T, in points.
-        seeds: The training runs behind each mean score; by default 5 to 20, as needed.
+        seeds: The training runs behind each mean score; by default 5 to 80, as needed.
+        quick: Give a provisional answer from a few attacks and runs.
         settings: See `run`.
         seed: Replaces the scenario's seed.
         workers: Local processes; by default one per CPU.
@@ -245,7 +247,7 @@ def threshold(
 
     Examples:
         >>> scenario = {"scenario": "tiny", "hospitals": 4, "rounds": 1}
-        >>> result = tclearn.threshold(scenario, seeds=1, workers=1)
+        >>> result = tclearn.threshold(scenario, quick=True, workers=1)
         >>> result.thresholds["fork"].tolerated
         1
     """
@@ -254,7 +256,9 @@ def threshold(
 
     with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
-        return measure_tolerance_of_source(scenario, place, settings, seed, margin, seeds, workers)
+        return measure_tolerance_of_source(
+            scenario, place, settings, seed, margin, seeds, workers, quick=quick
+        )
 
 
 def load_run(directory: str | Path) -> "RunResult":

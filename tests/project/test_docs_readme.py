@@ -50,6 +50,7 @@ FORMS = (
     (r"\b\d+\.\d [kM]B\b", "<size>"),
     (r"\b\d+ (lines|plans)", r"# \1"),
     (r"(interval is|intervals are)(,?( and)? -?\d+\.\d to -?\d+\.\d)+", "<interval>"),
+    (r"over 3 in \d+ of", "over 3 in # of"),
     (r"factor: \d+\.\d+", "<factor>"),
     (r" +", " "),
 )

@@ -146,9 +146,11 @@ def measure_tolerance_of_source(
     margin: float,
     seeds: int | None,
     workers: int | None,
+    *,
+    quick: bool,
 ) -> "FaultTolerance":
     """Measure a scenario in a free folder. `tclearn.threshold` describes the arguments."""
-    from tclearn.studies.running import STUDIES_FOLDER
+    from tclearn.studies.running import STUDIES_FOLDER, StudyInterruptedError
     from tclearn.studies.threshold.measuring import measure_tolerance
 
     from .tolerance import present_tolerance
@@ -159,8 +161,25 @@ def measure_tolerance_of_source(
     overrides = to_cli_settings(settings, place)
     scenario = scenario_from(document, with_seed(overrides, seed))
     notes = announce_notes(document, scenario, write_stderr)
-    result = measure_tolerance(scenario, place, margin=margin, seeds=seeds, workers=workers)
-    return present_tolerance(replace(result, notes=notes))
+    try:
+        with _catch_signals() as stop:
+            result = measure_tolerance(
+                scenario,
+                place,
+                margin=margin,
+                seeds=seeds,
+                quick=quick,
+                workers=workers,
+                stopped=stop.asked,
+            )
+    except StudyInterruptedError:
+        signal.raise_signal(stop.signal() or signal.SIGINT)
+        raise
+    result = present_tolerance(replace(result, notes=notes))
+    if stop.asked():
+        write_stderr(repr(result))
+        signal.raise_signal(stop.signal() or signal.SIGINT)
+    return result
 
 
 def _open_source(

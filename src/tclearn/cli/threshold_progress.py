@@ -8,7 +8,7 @@ from .bar import Bar
 
 
 class ThresholdProgress(ToleranceProgress):
-    """Prints a provisional table when a number in it is new."""
+    """Prints a provisional table when a number of the ledger is new."""
 
     def __init__(self, bar: Bar) -> None:
         self._bar = bar
@@ -25,7 +25,7 @@ class ThresholdProgress(ToleranceProgress):
 
     def measured(self, result: FaultTolerance) -> None:
         """Print the table, unless it only confirms the last one."""
-        numbers = {name: each.breaks for name, each in result.thresholds.items()}
+        numbers = {name: row.breaks for name, row in result.thresholds.items() if name != "model"}
         if numbers != self._shown and any(each.provisional for each in result.thresholds.values()):
             self._shown = numbers
             table = tolerance_table(

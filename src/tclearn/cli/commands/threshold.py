@@ -20,6 +20,7 @@ commands = typer.Typer()
 @command(
     commands,
     "threshold quickstart",
+    "threshold whole-design --quick",
     "threshold mine.yaml --margin 5 --seeds 10",
     "threshold quickstart --set hospitals=7 --json",
     runs_code=True,
@@ -33,9 +34,12 @@ def threshold(
         int | None,
         typer.Option(
             metavar="N",
-            help="The training runs behind each mean score; by default 5 to 20, as needed.",
+            help="The training runs behind each mean score; by default 5 to 80, as needed.",
         ),
     ] = None,
+    quick: Annotated[
+        bool, typer.Option("--quick", help="Give a provisional answer from a few attacks and runs.")
+    ] = False,
     workers: Annotated[
         int | None,
         typer.Option(metavar="N", help="Local worker processes; by default one per CPU."),
@@ -71,7 +75,7 @@ def threshold(
     loaded = scenario_from(document, with_seed(overrides, seed))
     notes = announce_notes(document, loaded, write_stderr)
     with (
-        stop_on_signal("stopping; finished studies are saved") as stop,
+        stop_on_signal("stopping; the rows that are known are kept") as stop,
         progress_bar(remaining=True, hidden=quiet) as bar,
     ):
         try:
@@ -80,6 +84,7 @@ def threshold(
                 out,
                 margin=margin,
                 seeds=seeds,
+                quick=quick,
                 workers=workers,
                 progress=ThresholdProgress(bar),
                 stopped=stop.asked,
@@ -91,4 +96,6 @@ def threshold(
     measured = result.thresholds.values()
     differs = any(each.agrees is False for each in measured)
     status = 1 if differs else 0 if all(each.decided for each in measured) else 3
+    if result.extent == "stopped":
+        status = 128 + (stop.signal() or 0)
     return Output(() if quiet else tolerance_parts(result, verbose=verbose), data, status)

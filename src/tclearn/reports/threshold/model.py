@@ -5,11 +5,12 @@ from typing import Any, Final
 
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.formatting.humanize import abbreviate_names, join_names, percent_of_one, plural
-from tclearn.studies.threshold.model_threshold import SEED_STEPS
 from tclearn.studies.threshold.result import GroupDrop, ModelScores, ScoreDrop
 
 NAMES_MAX: Final = 6
 """The most hospitals that a line names."""
+_AMPLE_SEEDS: Final = 20
+"""More seeds hardly narrow an interval for other patients, because all divide the same ones."""
 
 _TEST_SETS: Final = {
     "split": ", each with {patients} of the same {total} patients in T",
@@ -22,7 +23,7 @@ def explain_unmeasured(scores: ModelScores | None) -> str:
     """Why the row `model` has no numbers."""
     if scores is None:
         return "a run without attackers accepts no model"
-    return "the scenario has no score on T"
+    return "the scenario has no score on T" if scores.seeds else "no attack had finished"
 
 
 def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
@@ -45,6 +46,18 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
             yield f"with {count}", f"on T {percent_of_one(least)} under the worst attack"
     yield "margin", f"the model goes bad if it loses more than {scores.margin * 100:g} points"
     yield from _describe_limits(scores)
+
+
+def describe_risk(drop: ScoreDrop, scores: ModelScores) -> str:
+    """The mean cost of some attackers, and how often a single run loses more than the margin."""
+    cost = describe_points(drop.value, *drop.first_interval)
+    runs = f"{drop.runs_over_margin} of {plural(scores.seeds, 'run')}"
+    risk = (
+        f"with {len(drop.hospitals)}, it loses {cost}, and over {scores.margin * 100:g} in {runs}"
+    )
+    if drop.low_here is None:
+        return risk
+    return f"{risk}; for other patients, {_describe_interval(drop.low, drop.high)}"
 
 
 def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
@@ -134,8 +147,8 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         subject = "the interval is" if len(drops) == 1 else "the intervals are"
         whom = "test patients" if scores.test_set.origin == "given" else "patients"
         seeds = "more seeds hardly narrow this"
-        if scores.seeds < SEED_STEPS[-1]:
-            seeds = f"more than {SEED_STEPS[-1]} seeds hardly narrow this"
+        if scores.seeds < _AMPLE_SEEDS:
+            seeds = f"more than {_AMPLE_SEEDS} seeds hardly narrow this"
         yield "others", f"for other {whom}, {subject} {intervals}; {seeds}"
     if drops:
         counts = [f"{plural(e.plans, 'plan')} with {len(e.hospitals)}" for e in drops if e.plans]

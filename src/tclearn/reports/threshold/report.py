@@ -185,7 +185,7 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
 def _qualify_failure(name: str, tolerance: Tolerance) -> str:
     """A way to fail in words, with the doubt about its threshold."""
     failure = name_failure(name, tolerance)
-    if tolerance.decided:
+    if tolerance.decided and not tolerance.has_open_break:
         return failure
     if name == "model" and tolerance.is_measured and not tolerance.is_void:
         return f"{failure} (other seeds or patients may give another result)"

@@ -1,6 +1,7 @@
 """What `tclearn threshold` prints: the answer on one screen, or with all its evidence."""
 
 from collections.abc import Iterator, Mapping
+from itertools import takewhile
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one, plural
@@ -9,7 +10,7 @@ from tclearn.formatting.shell import quote_word
 from tclearn.studies.threshold.result import FaultTolerance, ModelScores, Tolerance
 
 from ..charts.address_space import explain_address_limit
-from .model import describe_attack, describe_model, list_plans
+from .model import describe_attack, describe_model, describe_risk, list_plans
 from .text import (
     PAGE_FILE,
     PICTURE_FILE,
@@ -67,8 +68,10 @@ def _state_model(model: Tolerance) -> str:
     if model.is_void:
         return "the model's threshold is unknown"
     least, most = model.tolerated_here or (model.tolerated, model.tolerated)
+    if model.decided and least < most:
+        return f"on these data, the model tolerates at least {least}"
     if model.decided:
-        return f"the model tolerates {model.tolerated or 'none'}"
+        return f"on these data, the model tolerates {model.tolerated or 'none'}"
     if least == most:
         return f"on these data, the model may tolerate {least or 'none'}"
     return f"on these data, the model may tolerate {least} to {most}"
@@ -100,6 +103,9 @@ def _summarise_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     metric = scores.metric or "score"
     seeds = plural(scores.seeds, "seed")
     yield "model", f"{metric} on T goes {change} ({seeds}) under {describe_attack(drop)}"
+    # The answer rests on the most attackers that are tolerated or, without any, on the first.
+    fewer = takewhile(lambda drop: drop.searched and drop.value <= scores.margin, scores.drops)
+    yield "model", describe_risk([scores.drops[0], *fewer][-1], scores)
     framing = [e for e in scores.drops if e.quarantined_honest > scores.quarantined_honest]
     if framing:
         attackers = plural(len(framing[0].hospitals), "attacker")
@@ -113,7 +119,8 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     rows = list(describe_evidence(result, result.path))
     if result.scenario.faults:
         rows.append(("faults", _OWN_FAULTS))
-    studies = (quote_word(str(result.path / f"{name}.yaml")) for name in _STUDIES)
+    files = (result.path / f"{name}.yaml" for name in _STUDIES)
+    studies = (quote_word(str(file)) for file in files if file.exists())
     rows.append(("studies", ", ".join(studies)))
     if obstacle := explain_address_limit():
         rows.append(("picture", obstacle))

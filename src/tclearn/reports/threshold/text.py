@@ -32,6 +32,10 @@ PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
 UNANIMITY: Final = "* With unanimous honest verdicts. In real votes, honest hospitals may disagree."
 """The footnote of the table."""
+_EXTENTS: Final = {
+    "quick": "few attacks and runs, and none by hospitals that keep lying to halt the ledger",
+    "stopped": "the measurement was interrupted; these rows were known by then",
+}
 _EMPTY: Final = "\N{EN DASH}"
 
 
@@ -53,13 +57,12 @@ def tolerance_table(
         has_theory = each.theory is not None or each.agrees is not None
         theory = _or_never(each.theory) if has_theory else _EMPTY
         size = _count_members(each, hospital_count)
-        breaks = "never" if each.breaks is None else f"{each.breaks}{_share(size, each.breaks)}"
         rows.append(
             (
                 name,
                 effect,
                 _describe_tolerated(each, size),
-                breaks if each.is_measured else _EMPTY,
+                _describe_breaks(each, size),
                 bad(f"{theory}, differs") if each.agrees is False else theory,
                 (_name_attacks(each, scores) if name == "model" else each.attack) or _EMPTY,
                 list_hospitals(each.hospitals) if each.hospitals else _EMPTY,
@@ -125,6 +128,8 @@ def describe_repeat(thresholds: Mapping[str, Tolerance], folder: Path) -> Iterat
 
 def list_caveats(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
     """Yield what limits the thresholds; a note that several rows share stands once."""
+    if result.extent in _EXTENTS:
+        yield result.extent, _EXTENTS[result.extent]
     rows_by_note: dict[str, list[str]] = {}
     for name in FAILURES:
         if note := result.thresholds[name].note:
@@ -150,6 +155,7 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
         (each.breaks / size, each.breaks, size, name)
         for name, each in thresholds.items()
         if each.breaks is not None and (size := _count_members(each, hospital_count))
+        if not each.has_open_break
     )
     below = [each for each in breaks if each[0] < 1 / 3]
     rows: dict[str, list[str]] = {}
@@ -214,11 +220,15 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     """The changes that help against the weakest point, with their effects, as lines."""
     if "reject" in result.weakest and result.thresholds["reject"].breaks == 0:
         return "Try longer timeouts or a better network; 'tclearn run' says what comes too late."
+    if result.extent == "quick":
+        return "Repeat the command without --quick for the search, real votes and advice."
+    if result.extent == "stopped":
+        return "Repeat the command for the whole result, or add --quick for a provisional one."
     lines = []
     if "model" in result.weakest:
         if needs_masks(result.scenario, result.thresholds["model"].attack):
             lines.append(_advise_masks(result.scenario))
-        else:
+        elif result.weakest == ("model",):
             lines.append(_describe_defence(result.defence, is_brief=is_brief))
     if (change := result.quorum_change) is not None:
         effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
@@ -275,7 +285,20 @@ def _describe_tolerated(tolerance: Tolerance, size: int | None) -> str:
     least, most = tolerance.tolerated_here
     if least == most:
         return f"{least}{_share(size, least)}"
+    if tolerance.decided:  # larger numbers were not searched
+        return f"{least}{_share(size, least)} or more"
     return f"{least} {'or' if most == least + 1 else 'to'} {most}{_share(size, least, most)}"
+
+
+def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:
+    """The breaking number with its share, and a mark if the model may yet tolerate it."""
+    if not tolerance.is_measured:
+        return _EMPTY
+    least, most = tolerance.tolerated_here or (None, None)
+    if tolerance.breaks is None:
+        return "never" if least == most else "not found"
+    doubt = "?" if tolerance.has_open_break else ""
+    return f"{tolerance.breaks}{doubt}{_share(size, tolerance.breaks)}"
 
 
 def _count_members(tolerance: Tolerance, hospital_count: int) -> int | None:

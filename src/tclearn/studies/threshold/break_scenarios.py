@@ -78,7 +78,7 @@ def run_ledger_break(
     attempts = list(_list_attempts(scenario, members, failure, row))
     for attempt in attempts:
         if stopped():
-            raise StudyInterruptedError("stopped in the last runs; only the studies are kept")
+            raise StudyInterruptedError("stopped in the last runs")
         if _SHOWS[failure](full_outcome(attempt), honest):
             return BreakRun(attempt, has_failed=True)
     return BreakRun(attempts[0], has_failed=False)

@@ -65,18 +65,21 @@ def measure_drop(
         quarantined_honest=count_quarantines(framed),
         quarantine_faults=framing.faults if count_quarantines(framed) else (),
         plans=choice.plan_count,
+        searched=choice.is_searched,
     )
 
 
 def _is_decided(honest: Rows, attacked: Rows, margin: float, confidence: float) -> bool:
-    """Whether the runs tell on which side of the margin the drop lies, for other patients too."""
+    """Whether the runs tell on which side of the margin the drop lies on these data."""
     if least_drop(honest, attacked) > margin + COLLAPSE:
         return True
+    is_constant = len(set(list_drops(honest, attacked))) == 1
+    if is_constant and len(honest) >= TOLERATED_SEEDS_MIN:
+        return True
     drop = compare_scores(honest, attacked, confidence)
-    if drop.low is None or drop.high is None:
-        is_constant = len(set(list_drops(honest, attacked))) == 1
-        return is_constant and len(honest) >= TOLERATED_SEEDS_MIN
-    return drop.low > margin or drop.high <= margin
+    # Generated data have only the interval for other patients.
+    low, high = (drop.low, drop.high) if drop.low_here is None else (drop.low_here, drop.high_here)
+    return low is not None and high is not None and (low > margin or high <= margin)
 
 
 def _measure_worst_class(honest: Rows, attacked: Rows, whole_drop: float) -> GroupDrop | None:

@@ -3,8 +3,6 @@
 from dataclasses import dataclass, replace
 from typing import Final
 
-from tclearn.ledger.format.selection import count_tolerated
-
 from ..execution.task import Task
 
 
@@ -66,15 +64,12 @@ _IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=3, kept=2, singles_
 """If hospitals train in turn, no two roles meet in a round."""
 
 
-def choose_effort(task: Task, count: int) -> Effort:
-    """The effort for `count` attackers of a scenario."""
+def choose_effort(task: Task) -> Effort:
+    """The effort for each number of attackers of a scenario."""
     scenario = task.scenario
     if skips_encryption(task):
         return _BRIEF  # a wide search finds holes in rules on single updates, which a sum lacks
-    effort = _WIDE
-    if scenario.training.scheme == "sequential":
-        has_ledger_failed = count > max(1, count_tolerated(len(scenario.hospitals)))
-        effort = _BRIEF if has_ledger_failed else _IN_TURN
+    effort = _IN_TURN if scenario.training.scheme == "sequential" else _WIDE
     if task.fidelity == "full":
         return replace(
             effort, list_seeds=1, final_seeds=3, finalists=2, singles_max=_BRIEF.singles_max

@@ -119,9 +119,7 @@ def _add_active_attackers(
     for count in range(silence.tolerated or 0, 0, -1):
         search = _search_halt(family, count, stopped)
         if stopped():
-            raise StudyInterruptedError(
-                "stopped while searching for a halt; only the ledger's study is kept"
-            )
+            raise StudyInterruptedError("stopped while searching for a halt")
         if search.reason is None:
             return halted if halted is not silence else _note_search(silence, search, count)
         # Theory concerns silence, so it stays in the row only if silence has refuted it.

@@ -15,9 +15,11 @@ from typing import Any, Final
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
+from tclearn.config.units import PPM
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.codes import Code
+from tclearn.ledger.format.selection import count_tolerated
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.engine import Engine
@@ -26,14 +28,16 @@ from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
 from ..execution.engine import open_engine
+from ..execution.passes import QUICK_PASSES
 from ..execution.replication import full_outcome
 from ..execution.scheduler import Progress
 from ..execution.stopping import choose_stopping_rule
 from ..results import StudyResults
 from ..results_schema import StudyFacts
-from ..running import STUDIES_FOLDER, run_study, study_command
+from ..running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_command
 from ..statistics import probes_max
 from .break_scenarios import design_model_break, run_ledger_break
+from .climb import estimate_cost
 from .defences import try_defences
 from .designs import (
     design_honest,
@@ -46,10 +50,10 @@ from .designs import (
 from .failed_changes import describe_untried
 from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
 from .memberships import Members, count_revealing, list_memberships
-from .model_threshold import estimate_cost, find_model_threshold
+from .model_threshold import ModelThreshold, find_model_threshold
 from .progress import ToleranceProgress, WorkMeter
 from .remembering import RememberingEngine, overhead_of
-from .result import FaultTolerance, ForkRun, RealVotes, Tolerance
+from .result import UNMEASURED, FaultTolerance, ForkRun, ModelScores, Tolerance
 from .scoring import SEEDS_MAX, Scorer
 from .votes import VoteStudy
 
@@ -57,26 +61,40 @@ _AGREEMENT_COST: Final = 0.002
 """About what one slot of agreement costs for each pair of hospitals, in plain training runs."""
 
 
+@dataclass(slots=True)
+class _Findings:
+    """The result so far, which is what an interrupted measurement keeps."""
+
+    result: FaultTolerance
+    progress: ToleranceProgress
+
+    def add(self, rows: Mapping[str, Tolerance] | None = None, **fields: Any) -> None:
+        """Replace some rows, and other fields of the result."""
+        thresholds = {**self.result.thresholds, **(rows or {})}
+        self.result = replace(self.result, thresholds=thresholds, **fields)
+        self.progress.measured(self.result)
+
+    def add_model(self, model: ModelThreshold) -> None:
+        """Replace the row `model` and its scores."""
+        self.add({"model": model.tolerance}, scores=model.scores)
+
+
 class _LedgerProgress(Progress):
     """Passes on the current attack, and the thresholds of each early pass."""
 
-    def __init__(
-        self, progress: ToleranceProgress, meter: WorkMeter, plan: StudyPlan, empty: FaultTolerance
-    ) -> None:
+    def __init__(self, findings: _Findings, meter: WorkMeter, plan: StudyPlan) -> None:
+        self._findings = findings
         self._meter = meter
-        self._progress = progress
         self._plan = plan
-        self._empty = empty
 
     def replications(self, cell: Cell, count: int) -> None:
         faulty = cell.task.faulty
         attack = f"{cell.axes['failure']} with {faulty} malicious"
-        self._progress.working(attack if faulty else "no attack")
+        self._meter.working(attack if faulty else "no attack")
         self._meter.advance(count * _AGREEMENT_COST * len(cell.task.scenario.hospitals) ** 2)
 
     def provisional(self, facts: StudyFacts) -> None:
-        thresholds = read_ledger_thresholds(self._plan, facts)
-        self._progress.measured(replace(self._empty, thresholds=thresholds))
+        self._findings.add(read_ledger_thresholds(self._plan, facts))
 
 
 class _VoteProgress(Progress):
@@ -100,7 +118,13 @@ class _Folder:
     stopped: Callable[[], bool]
 
     def run_study(
-        self, tree: Mapping[str, Any], planned: StudyPlan, engine: Engine, progress: Progress
+        self,
+        tree: Mapping[str, Any],
+        planned: StudyPlan,
+        engine: Engine,
+        progress: Progress,
+        *,
+        quick: bool = False,
     ) -> StudyResults:
         """Write a study's file, and its results beside it."""
         name = planned.study.name
@@ -108,6 +132,7 @@ class _Folder:
         return run_study(
             planned,
             self.directory.path / name,
+            quick=quick,
             engine=engine,
             progress=progress,
             stopped=self.stopped,
@@ -127,14 +152,18 @@ def measure_tolerance(
     *,
     margin: str | float,
     seeds: int | None = None,
+    quick: bool = False,
     workers: int | None = None,
     progress: ToleranceProgress | None = None,
     stopped: Callable[[], bool] = lambda: False,
 ) -> FaultTolerance:
     """Find how many malicious hospitals a scenario tolerates; its own poisoners join the search.
 
+    `quick` makes few runs, and leaves out defences, real votes and the ledger's full runs. Once
+    `stopped` returns True, the result has the rows that are known, and its `extent` says so.
+
     Raises:
-        StudyInterruptedError: `stopped` returned True. The ledger's finished runs are kept.
+        StudyInterruptedError: `stopped` returned True before any row was known.
         ScenarioError: The scenario cannot be studied.
         StoreError: The directory holds something, or cannot be written.
     """
@@ -152,55 +181,83 @@ def measure_tolerance(
     ledger_tree = design_ledger_study(scenario, memberships, read_timing(honest))
     ledger = plan_study(ledger_tree)
     meter = WorkMeter(progress)
-    meter.begin_step(_estimate_ledger_cost(ledger), sum(estimate_cost(control.task, 1)))
-    with open_engine("local", workers, None, control.task.fidelity) as engine:
-        with directory.writing():
-            directory.path.mkdir(parents=True, exist_ok=True)
-        folder = _Folder(directory, stopped)
-        result = FaultTolerance(scenario=scenario, path=directory.path)
-        early = _LedgerProgress(progress, meter, ledger, result)
-        facts = folder.run_study(ledger_tree, ledger, engine, early).facts
-        progress.working("a halt by hospitals that keep lying")
-        measured = read_ledger_thresholds(ledger, facts, stopped)
-        untried = describe_untried(scenario)
-        sizes = {each.name: len(each.keys["hospitals"]) for each in memberships}
-        thresholds = {
-            name: replace(each.with_note(untried), member_count=sizes.get(each.members))
-            for name, each in measured.items()
-        }
-        revealing = min(map(count_revealing, memberships)) if scenario.hides_updates else None
-        result = replace(result, thresholds=thresholds, revealing_colluders=revealing)
-        progress.measured(result)
-        if thresholds["reject"].breaks == 0 and not full_outcome(honest).accepted_count:
-            # Nothing is learned even without attackers, so none of them could do harm.
-            untested = Tolerance(tolerated=None, breaks=None, decided=False, provisional=True)
-            result = replace(result, thresholds={**thresholds, "model": untested})
-        else:
-            scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
-            result = _add_model(result, folder, scorer, margin, seeds, progress)
-            result = replace(result, votes=_count_votes(result, folder, scorer, seeds))
-    of_ledger = [name for name in result.weakest if name != "model"]
-    if of_ledger and measured["reject"].breaks != 0:  # no quorums help against late candidates
-        progress.working("other quorums")
-        change = find_quorum_change(scenario, result.thresholds[of_ledger[0]])
-        result = replace(result, quorum_change=change)
-    for failure in measured:
-        progress.working(f"'{failure}' in a full run")
-        result = _add_ledger_break(result, folder, memberships, failure)
-    return result
+    search_count = count_tolerated(len(scenario.hospitals)) + 1 / 2
+    model_cost = search_count * estimate_cost(control.task, quick=quick)
+    meter.begin_step(_estimate_ledger_cost(ledger, quick=quick), model_cost)
+
+    folder = _Folder(directory, stopped)
+    empty = FaultTolerance(scenario=scenario, path=directory.path)
+    findings = _Findings(replace(empty, extent="quick") if quick else empty, progress)
+    try:
+        with open_engine("local", workers, None, control.task.fidelity) as engine:
+            with directory.writing():
+                directory.path.mkdir(parents=True, exist_ok=True)
+            early = _LedgerProgress(findings, meter, ledger)
+            facts = folder.run_study(ledger_tree, ledger, engine, early, quick=quick).facts
+            progress.working("a halt by hospitals that keep lying")
+            ledger_rows = read_ledger_thresholds(ledger, facts, stopped)
+            _add_ledger(findings, ledger_rows, memberships)
+            if ledger_rows["reject"].breaks == 0 and not full_outcome(honest).accepted_count:
+                # Nothing is learned even without attackers, so none of them could do harm.
+                findings.add({"model": UNMEASURED})
+            else:
+                scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
+                _add_model(findings, folder, scorer, margin, seeds)
+        if not quick:
+            _add_quorum_change(findings)
+            for failure in ledger_rows:
+                _add_ledger_break(findings, folder, memberships, failure)
+    except StudyInterruptedError:
+        if not findings.result.thresholds:
+            raise
+        return _as_stopped(findings.result, control)
+    return findings.result
+
+
+def _as_stopped(result: FaultTolerance, control: Cell) -> FaultTolerance:
+    if "model" in result.thresholds:
+        return replace(result, extent="stopped")
+    margin = (control.question.margin_ppm or 0) / PPM
+    scores = ModelScores(margin=margin, seeds=0, honest=None, attacked={})
+    thresholds = {**result.thresholds, "model": UNMEASURED}
+    return replace(result, thresholds=thresholds, scores=scores, extent="stopped")
+
+
+def _add_ledger(
+    findings: _Findings, rows: Mapping[str, Tolerance], memberships: Sequence[Members]
+) -> None:
+    scenario = findings.result.scenario
+    untried = describe_untried(scenario)
+    sizes = {members.name: len(members.keys["hospitals"]) for members in memberships}
+    noted = {
+        name: replace(row.with_note(untried), member_count=sizes.get(row.members))
+        for name, row in rows.items()
+    }
+    revealing = min(map(count_revealing, memberships)) if scenario.hides_updates else None
+    findings.add(noted, revealing_colluders=revealing)
+
+
+def _add_quorum_change(findings: _Findings) -> None:
+    result = findings.result
+    weakest = [result.thresholds[name] for name in result.weakest if name != "model"]
+    if weakest and result.thresholds["reject"].breaks != 0:  # no quorums help late candidates
+        findings.progress.working("other quorums")
+        findings.add(quorum_change=find_quorum_change(result.scenario, weakest[0]))
 
 
 def _add_ledger_break(
-    result: FaultTolerance, folder: _Folder, memberships: Sequence[Members], failure: str
-) -> FaultTolerance:
+    findings: _Findings, folder: _Folder, memberships: Sequence[Members], failure: str
+) -> None:
     """Keep the scenario that shows a row's failure; that of a fork also runs, and is audited."""
+    findings.progress.working(f"'{failure}' in a full run")
+    result = findings.result
     row = result.thresholds[failure]
     if row.breaks is None:
-        return result
+        return
     members = next((each for each in memberships if each.name == row.members), memberships[0])
     run = run_ledger_break(result.scenario, members, failure, row, folder.stopped)
     if failure == "fork":
-        result = replace(result, fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
+        findings.add(fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
     if run.has_failed and run.attacker_count > row.breaks:
         row = row.with_note(
             f"with {row.breaks} lying about quorum sets, SCP alone forks; blocks are certified by "
@@ -210,51 +267,51 @@ def _add_ledger_break(
         row = folder.keep_break(failure, row, run.scenario)
     elif failure != "fork":  # whose run says so
         row = row.with_note("only agreement alone has shown this; the full runs did not fail")
-    return replace(result, thresholds={**result.thresholds, failure: row})
+    findings.add({failure: row})
 
 
-def _estimate_ledger_cost(ledger: StudyPlan) -> float:
+def _estimate_ledger_cost(ledger: StudyPlan, *, quick: bool) -> float:
     """The rough cost of the ledger's study, in plain training runs."""
-    return _AGREEMENT_COST * sum(
-        choose_stopping_rule(each).most * probes_max(0, each.size - 1) * each.size**2
-        for each in ledger.families
-    )
+    pair_count = 0
+    for family in ledger.families:
+        run_count = QUICK_PASSES[-1] if quick else choose_stopping_rule(family).most
+        pair_count += run_count * probes_max(0, family.size - 1) * family.size**2
+    return _AGREEMENT_COST * pair_count
 
 
 def _add_model(
-    result: FaultTolerance,
-    folder: _Folder,
-    scorer: Scorer,
-    margin: str,
-    seeds: int | None,
-    progress: ToleranceProgress,
-) -> FaultTolerance:
-    """Add the row `model` and, if it is the weakest point, the best defence."""
-    model = find_model_threshold(scorer, seeds, result.scenario.faults)
+    findings: _Findings, folder: _Folder, scorer: Scorer, margin: str, seeds: int | None
+) -> None:
+    """Add the row `model`, the best defence if it breaks before the ledger, and the real votes."""
+    scenario = findings.result.scenario
+    quick = findings.result.extent == "quick"
+    breaks = [row.breaks for row in findings.result.thresholds.values() if row.breaks is not None]
+    model = find_model_threshold(
+        scorer,
+        seeds,
+        scenario.faults,
+        ledger_tolerated=min(breaks, default=len(scenario.hospitals)) - 1,
+        quick=quick,
+        on_drop=findings.add_model,
+    )
+    findings.add_model(model)
+
     # The engine remembers these runs; the study stores them, for its page and for repeating them.
-    tree = design_model_study(result.scenario, model.attacks, margin, model.scores.seeds)
+    tree = design_model_study(scenario, model.attacks, margin, model.scores.seeds)
     folder.run_study(tree, plan_study(tree), scorer.engine, Progress())
-    row = model.tolerance
-    if row.breaks is not None:
+    if model.tolerance.breaks is not None:
         broken = design_model_break(scorer, model.attacks[-1], model.scores.seeds)
-        row = folder.keep_break("model", row, broken)
-    thresholds = {**result.thresholds, "model": row}
-    result = replace(result, thresholds=thresholds, scores=model.scores)
-    progress.measured(result)
-    if "model" not in result.weakest:
-        return result
-    defence = try_defences(scorer, model.attacks[-1], model.scores.seeds)
-    return replace(result, defence=defence)
+        findings.add({"model": folder.keep_break("model", model.tolerance, broken)})
+    if quick:
+        return
 
-
-def _count_votes(
-    result: FaultTolerance, folder: _Folder, scorer: Scorer, seeds: int | None
-) -> RealVotes:
-    study = VoteStudy(result, scorer, seeds)
-    tree = study.design()
+    if findings.result.weakest == ("model",):
+        findings.add(defence=try_defences(scorer, model.attacks[-1], model.scores.seeds))
+    votes = VoteStudy(findings.result, scorer, seeds)
+    tree = votes.design()
     planned = plan_study(tree)
     progress = _VoteProgress(scorer.meter, planned, tree["replications"])
-    return study.read(folder.run_study(tree, planned, scorer.engine, progress))
+    findings.add(votes=votes.read(folder.run_study(tree, planned, scorer.engine, progress)))
 
 
 def _parse_margin(margin: str | float) -> str:

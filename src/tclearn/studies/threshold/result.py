@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
-from typing import Any, Final, Self
+from typing import Any, Final, Literal, Self, TypeAlias
 
 from tclearn.config.scenario import Scenario
 
@@ -16,6 +16,9 @@ FAILURES: Final = {
 }
 """The ways to fail, by name."""
 
+Extent: TypeAlias = Literal["complete", "quick", "stopped"]
+"""Whether a measurement made all its runs, had a small budget, or was interrupted."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tolerance:
@@ -24,7 +27,7 @@ class Tolerance:
     tolerated: int | None
     """The most malicious hospitals with which it did not fail; None if it fails without any."""
     breaks: int | None
-    """The fewest with which it failed; None if all but one hospital did not suffice."""
+    """The fewest with which it failed; None if no number that was tried sufficed."""
     theory: int | None = None
     """The fewest with which it fails in theory; None without a theory, or if it never fails."""
     agrees: bool | None = None
@@ -34,7 +37,7 @@ class Tolerance:
     attack: str | None = None
     """The attack that broke it; of a plan with several, that of the first hospital."""
     decided: bool = True
-    """Whether the runs sufficed to tell at each number whether it fails."""
+    """Whether the runs sufficed to tell at each searched number whether it fails."""
     provisional: bool = False
     """Whether more runs may still move it."""
     note: str = ""
@@ -75,9 +78,18 @@ class Tolerance:
         """Whether the runs gave a tolerated number that must not be relied on."""
         return self.margin_too_wide or self.contradicted
 
+    @property
+    def has_open_break(self) -> bool:
+        """Whether `tolerated` is decided, but the runs beyond the search leave `breaks` open."""
+        return self.decided and self.breaks in (self.tolerated_here or ())
+
     def with_note(self, note: str) -> Self:
         """Return a copy whose note also states the limit `note`, unless that is empty."""
         return replace(self, note="; ".join(filter(None, (self.note, note))))
+
+
+UNMEASURED: Final = Tolerance(tolerated=None, breaks=None, decided=False, provisional=True)
+"""A row without numbers."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,7 +129,8 @@ class ScoreDrop:
     """The lower end of its 95 % interval for other patients; None if the seeds give none."""
     high: float | None
     decided: bool
-    """Whether the seeds tell on which side of the margin it lies, for other patients too."""
+    """Whether the seeds tell on which side of the margin it lies on these patients; up to
+    release 0.6.0, for other patients too."""
     low_here: float | None = None
     """The lower end of its 95 % interval on these patients; also None for generated ones."""
     high_here: float | None = None
@@ -137,6 +150,8 @@ class ScoreDrop:
     """The plan of as many attackers that most often caused such a quarantine, if any did."""
     plans: int = 0
     """The number of plans among which the attack was chosen."""
+    searched: bool = True
+    """False if so many hospitals break the ledger: only the best earlier plans were tried."""
 
     @property
     def first_interval(self) -> tuple[float | None, float | None]:
@@ -153,7 +168,7 @@ class ModelScores:
     margin: float
     """The tolerated drop."""
     seeds: int
-    """The runs behind each mean."""
+    """The runs behind each mean; 0 if the measurement was stopped before it had one."""
     honest: float | None
     """The mean score without attackers."""
     attacked: Mapping[str, Mapping[int, float]]
@@ -262,7 +277,7 @@ class ForkRun:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ToleranceFacts:
-    """A finished measurement, as ``threshold.json`` has it."""
+    """A measurement, as ``threshold.json`` has it."""
 
     scenario: str
     seed: int
@@ -279,6 +294,7 @@ class ToleranceFacts:
     """With masked updates, the fewest members that can reveal one together, in theory."""
     notes: tuple[str, ...] = ()
     """The settings of the scenario that could not act or were dropped, in sentences."""
+    extent: Extent = "complete"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -294,13 +310,15 @@ class FaultTolerance:
     votes: RealVotes | None = None
     fork_run: ForkRun | None = None
     defence: DefenceTrial | None = None
-    """Measured if the model is the weakest point, and any defence fits the scenario."""
+    """Measured if the model breaks before the ledger, and any defence fits the scenario."""
     quorum_change: QuorumChange | None = None
     """Searched for if the ledger is the weakest point."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
     notes: tuple[str, ...] = ()
     """The settings of the scenario that could not act or were dropped, in sentences."""
+    extent: Extent = "complete"
+    """`complete`, or why runs are missing: `quick` or `stopped`."""
 
     @property
     def weakest(self) -> tuple[str, ...]:
@@ -325,5 +343,6 @@ class FaultTolerance:
             "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),
             "revealing_colluders": self.revealing_colluders,
             "notes": list(self.notes),
+            "extent": self.extent,
             "directory": str(self.path),
         }

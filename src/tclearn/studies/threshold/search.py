@@ -27,6 +27,7 @@ from tclearn.ledger.format.selection import count_tolerated
 
 from .attack_runs import read_leaders, read_tensor_names
 from .attacks import (
+    SABOTAGE,
     Attack,
     Hiding,
     Role,
@@ -52,6 +53,8 @@ _PAIR_LEVELS: Final = 4
 """The strengths of each attack in one screen of pairs."""
 _BROOD_COST: Final = 6
 """The cost of the changes that are tried side by side, in plain runs."""
+_QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-kept")
+"""A crude attack, one on the data, and the strongest that knows the defence in each scheme."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +69,8 @@ class Choice:
     """The number of plans that were tried."""
     is_complete: bool = True
     """False if the model collapsed before the last generation."""
+    is_searched: bool = True
+    """False if only the best plans of fewer attackers were compared."""
 
 
 class WorstAttackSearch:
@@ -87,7 +92,7 @@ class WorstAttackSearch:
 
         A collapse of the model ends the search, unless it is asked a second time.
         """
-        effort = choose_effort(self._task, count)
+        effort = choose_effort(self._task)
         population = self._make_population(self._scorer, effort)
         space = self._make_space(count)
         withhold = cache(partial(self._try_withholding, population, count))
@@ -116,6 +121,38 @@ class WorstAttackSearch:
             attack = rank(self._scorer, [attack, rival], duel_seeds, low_score)[0]
         self.tried |= population.tried
         return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
+
+    def choose_quickly(self, count: int) -> Choice:
+        """Compare a few listed attacks and those of the scenario, on one seed."""
+        self._scorer.meter.working(f"a few attacks by {count} malicious")
+        space = self._make_space(count)
+        names = {*_QUICK_ATTACKS, *(role.name for role in list_declared_roles(self._declared))}
+        roles = tuple(role for role in space.roles if role.name in names)
+        poisons = list(self._list_first_generation(replace(space, roles=roles)))
+        self._best[count] = rank(self._scorer, poisons, search_seeds(1), low_score)
+        sabotage = [plan for plan in self.list_withholdings(count) if Role(SABOTAGE) in plan.roles]
+        return self._compare([*poisons, *sabotage], search_seeds(1))
+
+    def extend(self, count: int) -> Choice:
+        """Compare the best poisons of fewer attackers, played by `count` hospitals."""
+        self._scorer.meter.working(f"the best plans so far by {count} malicious")
+        effort = choose_effort(self._task)
+        space = self._make_space(count)
+        elite = list(dict.fromkeys(self._best[max(self._best)]))[: effort.finalists]
+        winners = [plans[0] for plans in self._best.values()]
+        # The crudest attack never wins while a defence holds, but shows where it gives way.
+        crudest = Attack.alike(space.roles[0], space.first_leaders)
+        plans = [space.resize(plan) for plan in (*elite, *winners, crudest)]
+        return replace(self._compare(plans, self._seeds(effort.elite_seeds)), is_searched=False)
+
+    def enlarge(self, plan: Attack) -> Attack:
+        """The same plan with one more attacker."""
+        return self._make_space(len(plan.hospitals) + 1).resize(plan)
+
+    def _compare(self, plans: Sequence[Attack], seeds: range) -> Choice:
+        self.tried.update(plans)
+        attack = rank(self._scorer, plans, seeds, low_score)[0]
+        return Choice(attack, attack, len(set(plans)))
 
     def list_withholdings(self, count: int) -> list[Attack]:
         """The plans without poison that `count` hospitals try."""
