@@ -92,6 +92,8 @@ class Semantics:
     """Whether a candidate that only just misses an accuracy is no reason for a quarantine."""
 
     # Runs
+    descends_in_numpy: bool = True
+    """Whether attackers of the vote search small linear classifiers in NumPy, with float64."""
     times_models_by_size: bool = True
     """Whether a larger model takes more simulated time."""
     fits_timeouts: bool = True
@@ -109,6 +111,7 @@ CURRENT_SEMANTICS: Final = Semantics(number=6)
 _RELEASE_0_6: Final = replace(
     CURRENT_SEMANTICS,
     number=5,
+    descends_in_numpy=False,
     stratifies_by_rarest=False,
     has_fair_baselines=False,
     holds_written_timeouts=False,
