@@ -2,11 +2,13 @@
 
 import json
 import re
+import signal
 from contextlib import nullcontext
 
 import pytest
 
 import tclearn as api
+from tclearn.cli.threshold_progress import ThresholdProgress
 from tclearn.formatting.terminal import plain
 from tclearn.studies.estimation import brackets
 from tclearn.studies.threshold import defences, measuring
@@ -92,6 +94,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     scores = result["scores"]
     assert scores["honest"] - scores["attacked"][thresholds["model"]["attack"]]["1"] > 0.025
     assert (scores["margin"], result["weakest"]) == (0.025, ["model", "halt"])
+    assert result["defence"] is None  # the model lasts as long as the ledger
     assert result["fork_run"]["forked"]
     assert result["fork_run"]["culprits"] == thresholds["fork"]["hospitals"]
     assert "the ledger forks" in (tmp_path / result["picture"]).read_text()
@@ -198,6 +201,34 @@ def test_a_scenario_without_a_test_set_has_no_row_for_the_model():
     done = tclearn("threshold", "small.yaml", "--set", "data.test_fraction=0 %")
     assert done.returncode == 3, done.stderr
     assert "not measured: the scenario has no score on T" in done.stdout
+
+
+def test_a_quick_answer_is_provisional_and_says_so_on_its_page(tmp_path):
+    done = tclearn("threshold", "small.yaml", "--quick", "--json")
+    result = one_object(done.stdout)
+    rows = result["thresholds"]
+    assert [row["breaks"] for row in rows.values()] == [1, 2, 2, 3, 2]
+    assert (done.returncode, result["extent"], rows["halt"]["provisional"]) == (3, "quick", True)
+    assert (result["scores"]["seeds"], result["votes"], result["fork_run"]) == (3, None, None)
+    assert "few attacks and runs" in (tmp_path / result["page"]).read_text()
+
+
+@pytest.mark.usefixtures("few_runs")
+@pytest.mark.parametrize(("known", "model_breaks"), [("fork", None), ("model", 1)])
+def test_an_interrupt_prints_and_keeps_the_known_rows(known, model_breaks, tmp_path, monkeypatch):
+    signals = [signal.SIGINT]
+
+    def interrupt(_, result):
+        if known in result.thresholds and signals:
+            signal.raise_signal(signals.pop())
+
+    monkeypatch.setattr(ThresholdProgress, "measured", interrupt)
+    done = tclearn("threshold", "small.yaml", "--seeds", "1", "--out", "out")
+    assert done.returncode == 130, done.stderr
+    assert re.search(r"^fork .* 2 \(50 %\)", done.stdout, re.MULTILINE)
+    stored = json.loads((tmp_path / "out/threshold.json").read_text())
+    assert (stored["extent"], stored["thresholds"]["model"]["breaks"]) == ("stopped", model_breaks)
+    assert "was interrupted" in (tmp_path / "out/threshold.html").read_text()
 
 
 @pytest.mark.parametrize("words", [("--margin", "-1"), ("--margin", "nan"), ("--seeds", "0")])

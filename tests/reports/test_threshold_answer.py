@@ -26,6 +26,7 @@ def store_result(folder, **changed):
     ("model", "state", "words"),
     [
         (HOLDS, "good", "the model tolerates 2"),
+        ({**HOLDS, "tolerated_here": (2, 3)}, "good", "data, the model tolerates at least 2"),
         ({"tolerated": 0, "breaks": 1}, "bad", "the model tolerates none"),
         ({"tolerated": 1, "breaks": 2}, "bad", "the model tolerates 1"),
         ({**HOLDS, "decided": False, "tolerated_here": (1, 2)}, "unsure", "may tolerate 1 to 2"),

@@ -17,9 +17,10 @@ from tclearn.reports.threshold.text import (
 )
 from tclearn.studies.threshold.attack_runs import run_plans
 from tclearn.studies.threshold.attacks import Attack, Role, keep_fitting, list_roles, list_suspects
+from tclearn.studies.threshold.climb import SEED_STEPS
 from tclearn.studies.threshold.defences import list_defences, try_defences
 from tclearn.studies.threshold.designs import change_scenario
-from tclearn.studies.threshold.model_threshold import SEED_STEPS, find_model_threshold
+from tclearn.studies.threshold.model_threshold import find_model_threshold
 from tclearn.studies.threshold.progress import ToleranceProgress
 from tclearn.studies.threshold.result import (
     DefenceTrial,
@@ -65,18 +66,6 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others(monkeypa
     assert len(set(engine.runs)) == len(engine.runs)
 
 
-@pytest.mark.campaign
-@pytest.mark.slow
-def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided(monkeypatch):
-    limit_attacks(monkeypatch, "sign-flip x20", "sign-flip")
-    scorer = scorer_of(UNPROTECTED, "hospitals=2", "rounds=2", margin="93 %")
-    model = find_model_threshold(scorer, None)
-    (drop,) = model.scores.drops
-    assert drop.low < 0.93 < drop.high
-    assert model.scores.seeds == SEED_STEPS[-1]
-    assert (model.tolerance.decided, model.tolerance.provisional) == (False, True)
-
-
 def row_losing(points, **more):
     split = {"T": {"origin": "split", "patients": 100, "other_patients": 400}}
     score = 900_000 - 10_000 * points
@@ -108,13 +97,13 @@ def given(kind, *settings):
     ("points", "printed", "tolerated", "is_decided"),
     [
         ((0, 0, 0, 0, 1), "1 (50 %)", 1, True),
-        ((0, 1, 2, 3, 4), "1 (50 %)", 1, False),
+        ((0, 1, 2, 3, 4), "1 (50 %)", 1, True),
         ((0, 2, 3, 4, 5), "0 or 1 (0\N{EN DASH}50 %)", 1, False),
         ((1, 2, 3, 4, 6), "0 or 1 (0\N{EN DASH}50 %)", 0, False),
-        ((2, 3, 4, 5, 6), "0 (0 %)", 0, False),
+        ((2, 3, 4, 5, 6), "0 (0 %)", 0, True),
     ],
 )
-def test_these_patients_give_the_printed_number_and_others_decide(
+def test_these_patients_give_the_printed_number_and_decide(
     points, printed, tolerated, is_decided, monkeypatch
 ):
     monkeypatch.setattr(GivenDrops, "points", points)
@@ -132,6 +121,65 @@ def test_a_team_below_one_third_is_tried_unless_fewer_ruin_the_model(
     model = find_model_threshold(given(GivenDrops, f"hospitals={hospitals}"), 2)
     assert model.tolerance.breaks == 1
     assert len(model.scores.drops) == tried
+
+
+def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided(monkeypatch):
+    monkeypatch.setattr(GivenDrops, "points", (1, 2, 3, 4, 5))
+    model = find_model_threshold(given(GivenDrops, "hospitals=2"), None)
+    (drop,) = model.scores.drops
+    assert drop.low_here < 0.03 < drop.high_here
+    assert model.scores.seeds == SEED_STEPS[-1]
+    assert drop.runs_over_margin == SEED_STEPS[-1] * 2 / 5
+    assert (model.tolerance.decided, model.tolerance.provisional) == (False, True)
+
+
+def climb_with(points_of, seeds=None, **options):
+    """The threshold of seven hospitals, if a plan costs `points_of(count, attack, seed)`."""
+
+    class ByPlan(GivenDrops):
+        def attacked(self, attacks, seeds):
+            return [
+                self.play(plan, seeds) if plan.roles else self.honest(seeds) for plan in attacks
+            ]
+
+        def play(self, plan, seeds):
+            return [row_losing(points_of(len(plan.roles), plan.name, seed)) for seed in seeds]
+
+    return find_model_threshold(given(ByPlan, "hospitals=7"), seeds, **options)
+
+
+@pytest.mark.parametrize("ledger", [1, 2])
+def test_doubt_beyond_the_ledger_gets_no_search_no_seeds_and_no_say(ledger):
+    model = climb_with(lambda count, _, seed: 7 * (count > 2) * (seed % 2), ledger_tolerated=ledger)
+    row, drops = model.tolerance, model.scores.drops
+    assert (row.tolerated, row.breaks, row.decided, row.has_open_break) == (ledger, 3, True, True)
+    assert [drop.searched for drop in drops] == [True, ledger == 2, False]
+    assert [drop.plans > 10 for drop in drops] == [True, ledger == 2, False]
+    assert (model.scores.seeds, drops[-1].decided) == (10, False)
+    assert "'model'" not in compare_with_third({"model": row}, 7)
+
+
+def test_more_attackers_also_play_the_winner_of_fewer():
+    def points_of(count, attack, seed):
+        is_lucky = (count, attack) == (2, "gaussian") and seed >= SEEDS_MAX
+        return 2 * count if attack == "label-flip" else 9 * is_lucky
+
+    row = climb_with(points_of).tolerance
+    assert (row.breaks, row.attack) == (2, "label-flip")
+
+
+def test_two_are_not_decided_as_tolerated_while_one_is_in_doubt():
+    model = climb_with(lambda count, _, seed: {1: 5 * (seed % 2), 2: 0}.get(count, 50), 10)
+    assert [drop.decided for drop in model.scores.drops] == [False, False, True]
+    assert model.tolerance.tolerated_here == (0, 2)
+
+
+def test_neither_a_quick_nor_an_unfinished_climb_calls_attackers_tolerated():
+    early = []
+    model = climb_with(lambda count, *_: 50 * (count > 2), 10, quick=True, on_drop=early.append)
+    assert [step.tolerance.tolerated_here for step in early] == [(1, 6), (2, 6), (2, 2)]
+    assert not any(step.tolerance.decided for step in (*early, model))
+    assert max(drop.plans for drop in model.scores.drops) < 10
 
 
 class ChangingVictims(GivenDrops):
@@ -223,15 +271,15 @@ def test_progress_counts_each_run_once_and_its_total_stays_ahead():
     assert all(done < total for done, total in seen)
 
 
-@pytest.mark.parametrize(("least", "seeds"), [(3, 20), (5, 10), (8, 5)])
+@pytest.mark.parametrize(("least", "seeds"), [(2, 20), (3, 10), (5, 5)])
 def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkeypatch):
     monkeypatch.setattr(GivenDrops, "points", range(least, least + 5))
     real = scorer_of("hospitals=2")
     scorer = GivenDrops(real.control, real.engine)
     first = range(SEED_STEPS[0])
-    if least == 5:  # the printed interval alone would have ended it here
+    if least == 3:  # the printed interval alone would have ended it here
         (rows,) = scorer.attacked([Attack.alike(Role("nan"), ["hospital-1"])], first)
-        assert compare_scores(scorer.honest(first), rows).low > 0.03
+        assert compare_scores(scorer.honest(first), rows).low_here > 0.03
     model = find_model_threshold(scorer, None)
     assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
 

@@ -60,7 +60,8 @@ def threshold(
     Runs on the scenario's data count the models that liars block or pass. A full run shows the
     fork.
 
-    Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
+    Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided
+    on these data, as with --quick.
     """
     from tclearn.config.source import open_document
     from tclearn.loading.scenario import announce_notes, scenario_from
@@ -95,7 +96,8 @@ def threshold(
     data = {**result.to_json(), **write_tolerance(result)}
     measured = result.thresholds.values()
     differs = any(each.agrees is False for each in measured)
-    status = 1 if differs else 0 if all(each.decided for each in measured) else 3
+    is_decided = not quick and all(each.decided for each in measured)
+    status = 1 if differs else 0 if is_decided else 3
     if result.extent == "stopped":
         status = 128 + (stop.signal() or 0)
     return Output(() if quiet else tolerance_parts(result, verbose=verbose), data, status)

@@ -52,12 +52,9 @@ def describe_risk(drop: ScoreDrop, scores: ModelScores) -> str:
     """The mean cost of some attackers, and how often a single run loses more than the margin."""
     cost = describe_points(drop.value, *drop.first_interval)
     runs = f"{drop.runs_over_margin} of {plural(scores.seeds, 'run')}"
-    risk = (
+    return (
         f"with {len(drop.hospitals)}, it loses {cost}, and over {scores.margin * 100:g} in {runs}"
     )
-    if drop.low_here is None:
-        return risk
-    return f"{risk}; for other patients, {_describe_interval(drop.low, drop.high)}"
 
 
 def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
@@ -95,7 +92,7 @@ def describe_attack(drop: ScoreDrop) -> str:
 
 def describe_points(value: float, low: float | None, high: float | None) -> str:
     """A difference of scores with its interval: ``0.9 points (-1.2 to 3.0)``."""
-    return f"{value * 100:z.1f} points ({_describe_interval(low, high)})"
+    return f"{value * 100:z.1f} points ({describe_interval(low, high)})"
 
 
 def list_hospitals(names: Sequence[str]) -> str:
@@ -143,7 +140,7 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
     """Yield what the drops do not cover: other patients, and other attacks."""
     drops = scores.drops
     if scores.test_set is not None and any(each.low_here is not None for each in drops):
-        intervals = join_names([_describe_interval(each.low, each.high) for each in drops])
+        intervals = join_names([describe_interval(each.low, each.high) for each in drops])
         subject = "the interval is" if len(drops) == 1 else "the intervals are"
         whom = "test patients" if scores.test_set.origin == "given" else "patients"
         seeds = "more seeds hardly narrow this"
@@ -164,7 +161,8 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         yield "not run", "; ".join(scores.not_tried)
 
 
-def _describe_interval(low: float | None, high: float | None) -> str:
+def describe_interval(low: float | None, high: float | None) -> str:
+    """An interval of score differences, in points."""
     if low is None or high is None:
         return "no interval"
     return f"{low * 100:z.1f} to {high * 100:z.1f}"

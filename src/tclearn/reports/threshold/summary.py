@@ -10,7 +10,7 @@ from tclearn.formatting.shell import quote_word
 from tclearn.studies.threshold.result import FaultTolerance, ModelScores, Tolerance
 
 from ..charts.address_space import explain_address_limit
-from .model import describe_attack, describe_model, describe_risk, list_plans
+from .model import describe_attack, describe_interval, describe_model, describe_risk, list_plans
 from .text import (
     PAGE_FILE,
     PICTURE_FILE,
@@ -105,7 +105,11 @@ def _summarise_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     yield "model", f"{metric} on T goes {change} ({seeds}) under {describe_attack(drop)}"
     # The answer rests on the most attackers that are tolerated or, without any, on the first.
     fewer = takewhile(lambda drop: drop.searched and drop.value <= scores.margin, scores.drops)
-    yield "model", describe_risk([scores.drops[0], *fewer][-1], scores)
+    *_, decisive = scores.drops[0], *fewer
+    yield "model", describe_risk(decisive, scores)
+    if decisive.low_here is not None:
+        interval = describe_interval(decisive.low, decisive.high)
+        yield "others", f"for other patients, the interval is {interval}"
     framing = [e for e in scores.drops if e.quarantined_honest > scores.quarantined_honest]
     if framing:
         attackers = plural(len(framing[0].hospitals), "attacker")

@@ -286,7 +286,7 @@ def _describe_tolerated(tolerance: Tolerance, size: int | None) -> str:
     if least == most:
         return f"{least}{_share(size, least)}"
     if tolerance.decided:  # larger numbers were not searched
-        return f"{least}{_share(size, least)} or more"
+        return f"{least}+{_share(size, least)}"
     return f"{least} {'or' if most == least + 1 else 'to'} {most}{_share(size, least, most)}"
 
 

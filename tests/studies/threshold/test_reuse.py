@@ -1,0 +1,48 @@
+"""The foundings and runs that a measurement shares, against runs that share nothing."""
+
+from dataclasses import replace
+from uuid import uuid4
+
+import pytest
+
+from tclearn.studies.execution.cell import replications
+from tclearn.studies.threshold import foundings
+from tclearn.studies.threshold.attack_runs import replicate
+from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Role
+from tclearn.studies.threshold.foundings import found_once
+from tests.support.thresholds import scorer_of
+
+pytestmark = pytest.mark.slow
+
+FEDAVG = "training.scheme=fedavg"
+
+
+def test_shared_foundings_give_the_rows_of_fresh_ones():
+    measurement = uuid4()
+    names = "label-flip", "within", "stale-model", "sign-flip x20"
+    plans = [Attack.alike(Role(name), ["hospital-2"]) for name in names]
+    guide = FEDAVG, "proof.guide=root", "data.root_fraction=5 %"
+    for settings in (), (FEDAVG, "selection={}"), guide:
+        control = scorer_of("rounds=3", "training.epochs=1", *settings).control.task
+        for plan in (*plans, NO_ATTACK):
+            task = plan.apply_to(control)
+            assert replicate(task, 0, 2, measurement) == replications(task, 0, 2)
+
+
+@pytest.mark.parametrize(("limit", "value"), [("COALITIONS_MAX", 1), ("BYTES_MAX", 100_000)])
+def test_a_founding_is_kept_for_its_measurement_until_room_runs_out(limit, value, monkeypatch):
+    monkeypatch.setattr(foundings, limit, value)
+    scenario = scorer_of("rounds=1").scenario
+    measurement = uuid4()
+    first = found_once(scenario, measurement)
+    assert found_once(scenario, measurement) is first
+    assert found_once(scenario, uuid4()) is not first
+    assert found_once(scenario, measurement) is not first
+
+
+def test_a_study_of_another_name_gets_the_runs_of_the_search():
+    scorer = scorer_of("rounds=1")
+    task = scorer.control.task
+    ((run,),) = scorer.engine.run(task, [NO_ATTACK], [0], is_screen=False)
+    renamed = replace(task, scenario=task.scenario.model_copy(update={"name": "votes"}))
+    assert scorer.engine.submit(replications, renamed, 0, 1).result() is run.batch
