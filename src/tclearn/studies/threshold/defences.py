@@ -12,6 +12,7 @@ from tclearn.config.setting_notes import find_idle
 from tclearn.loading.scenario import resolve_scenario
 
 from .attacks import ADAPTIVE, ADAPTIVE_COST, SABOTAGE, Attack, Role, fits
+from .climb import EARLY_CONFIDENCE
 from .designs import change_scenario, plan_control
 from .remembering import overhead_of
 from .result import DefenceTrial
@@ -33,8 +34,10 @@ _KEYS_OF_ENCRYPTION: Final = frozenset({"openers", "holder"})
 
 CHOICE_SEEDS: Final = 3
 """The seeds on which the best defence and the worst attack on it are chosen."""
+GAIN_SEEDS: Final = 20
+"""The most seeds of a gain, unless the user fixes their number."""
 _FIRST_LOOK_SEEDS: Final = 10
-"""A defence whose gain is unclear even on these patients gets no more seeds than this."""
+"""A gain that is obvious, or unclear even on these patients, gets no more seeds than this."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +86,8 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
         gain = compare_scores(after, before)
         if gain.low_here is not None and gain.low_here <= 0:
             break  # advice needs the much wider interval for other patients to be above zero
+        if (compare_scores(after, before, EARLY_CONFIDENCE).low or 0) > 0:
+            break
     return DefenceTrial(
         tried=tuple(each.purpose for each in tried),
         best=best.purpose,

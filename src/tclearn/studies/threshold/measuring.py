@@ -38,7 +38,7 @@ from ..running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_co
 from ..statistics import probes_max
 from .break_scenarios import design_model_break, run_ledger_break
 from .climb import estimate_cost
-from .defences import try_defences
+from .defences import GAIN_SEEDS, try_defences
 from .designs import (
     design_honest,
     design_ledger_study,
@@ -306,7 +306,7 @@ def _add_model(
         return
 
     if findings.result.weakest == ("model",):
-        findings.add(defence=try_defences(scorer, model.attacks[-1], model.scores.seeds))
+        findings.add(defence=try_defences(scorer, model.attacks[-1], seeds or GAIN_SEEDS))
     votes = VoteStudy(findings.result, scorer, seeds)
     tree = votes.design()
     planned = plan_study(tree)
