@@ -53,6 +53,8 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
             has_markers = own_codes[derived.index] is not None and derived.index in data.rules
             markers = data.rules[derived.index].gaps.numbers if has_markers else ()
             _add_other(columns[derived.index], sorted(markers))
+            # A program that does not know `is_other` would take the code for a measurement.
+            feature["equals"] = columns[derived.index]["other"]
         elif derived.says_missing:
             feature["is_missing"] = True
         elif derived.instead is not None:
@@ -263,7 +265,7 @@ class PreprocessingModel(nn.Module):
         is_other = torch.tensor(["is_other" in each for each in features], device=values.device)
         for column in self._other_codes:
             in_column = self.index == column
-            is_named = torch.where(in_column, one_hot, 0).sum(1, keepdim=True) > 0
+            is_named = torch.where(in_column & ~is_other, one_hot, 0).sum(1, keepdim=True) > 0
             values = torch.where(in_column & is_other, (~is_named & ~missing).double(), values)
         return values
 

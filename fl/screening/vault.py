@@ -124,14 +124,14 @@ def fold_weights(
         column = preprocessing["columns"][feature["column"]]
         name, mean = column["name"], feature.get("mean", 0.0)
         slope = weight / feature.get("deviation", 1.0)
-        if "equals" in feature:
-            category = next(k for k, v in column["categories"].items() if v == feature["equals"])
-            folded[Term("equals", name, category)] += slope
-            if_missing = 0.0
-        elif "is_other" in feature:  # present, and equal to no named category
+        if "is_other" in feature:  # present, and equal to no named category
             folded[Term("present", name)] += slope
             for category in column["categories"]:
                 folded[Term("equals", name, category)] -= slope
+            if_missing = 0.0
+        elif "equals" in feature:
+            category = next(k for k, v in column["categories"].items() if v == feature["equals"])
+            folded[Term("equals", name, category)] += slope
             if_missing = 0.0
         elif "is_missing" in feature:
             if_missing = 1.0

@@ -20,7 +20,9 @@ from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
 
+import pandas as pd
 import pytest
+import torch
 import yaml
 from packaging.version import Version
 
@@ -89,6 +91,12 @@ REMOVED = {
     "json runs/run.json run_dir",
 }
 """Names of 3c210e3 that a3abdcc already lacked; CHANGELOG.md has their upgrade step."""
+CARD_READERS = {
+    **dict.fromkeys(RELEASES[RELEASES.index("v0.6.0") :], "models.pipeline PreprocessingModel"),
+    **dict.fromkeys(("v0.3.0", "v0.4.0", "v0.5.0"), "pipeline PreprocessingModel"),
+    "2fae1ed4": "prepared Prepared",
+}
+"""The module in `tclearn.fl` and the class with which each release applies a card."""
 
 
 def recorded(release, group):
@@ -232,14 +240,18 @@ def commit_of(release):
     return f"{added}^"
 
 
+def check_out(release, folder):
+    """Write the sources of a release to a new folder."""
+    archive = subprocess.run(["git", "archive", commit_of(release)], cwd=ROOT, capture_output=True)
+    if archive.returncode:
+        pytest.skip("this checkout lacks the commit of the release")
+    folder.mkdir()
+    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+
+
 def run_with_release(stored, folder, runs):
     """Let the release's own sources repeat some of its runs on this processor."""
-    commit = commit_of(stored.name)
-    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
-    if archive.returncode:
-        pytest.skip("the record is of another processor, and this checkout lacks its commit")
-    (folder / "release").mkdir()
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder / "release", check=True)
+    check_out(stored.name, folder / "release")
     for path in filter(Path.is_file, stored.iterdir()):
         shutil.copy(path, folder)
     endings = tuple(f"--out runs/{run}" for run in runs)
@@ -405,3 +417,46 @@ def test_a_stored_run_keeps_its_test_set_and_names_no_file_outside(stored):
     scenario = load_run(stored / "runs" / "fedavg").scenario
     assert scenario.data.test_fraction_ppm == (0 if stored.name == "3c210e3" else 200_000)
     assert scenario.costs == str(stored / "runs" / "fedavg" / "inputs" / "costs.yaml")
+
+
+@pytest.fixture(scope="module")
+def new_card(tmp_path_factory):
+    """Today's card with a pooled column, its rows of named categories, and their features."""
+    folder = tmp_path_factory.mktemp("card")
+    cases = ROOT / "tests" / "cases" / "audit"
+    tclearn("run", cases / "card-misread.yaml", "--set", "rounds=1", "--out", "run", cwd=folder)
+    card = json.loads(tclearn("export-model", "run", "--json", cwd=folder).stdout)["preprocessing"]
+    assert any("is_other" in feature for feature in card["features"])
+    model = load_run(folder / "run").model()
+    model.model = torch.nn.Identity()
+    table = pd.read_csv(cases / "table.csv")
+    rows = model.tensor(table[table.ward.isin(model.categories["ward"])])
+    assert 400 < len(rows) < len(table)
+    return {"card": card, "rows": rows.tolist()}, model(rows).tolist()
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("release", CARD_READERS if CAMPAIGN else ["v0.5.0", NEWEST])
+def test_the_reader_of_a_release_applies_a_new_card(release, new_card, tmp_path):
+    given, features = new_card
+    sources = tmp_path / "release"
+    check_out(release, sources)
+    module, reader = CARD_READERS[release].split()
+    done = subprocess.run(
+        [sys.executable, "-P", HERE / "apply_card.py", f"tclearn.fl.{module}", reader],
+        input=json.dumps(given).encode(),
+        env=environment(PYTHONPATH=import_path(sources)),
+        stdout=subprocess.PIPE,
+        check=True,
+    )
+    answer = json.loads(done.stdout)
+    assert Path(answer["file"]).is_relative_to(sources)
+    assert answer["features"] == features
+
+
+def test_a_refused_resumption_names_the_release_to_install(unpack, tmp_path):
+    run = shutil.copytree(unpack("v0.5.0") / "runs" / SAMPLE_RUN, tmp_path / "run")
+    summary = json.loads((run / "run.json").read_bytes())
+    (run / "run.json").write_text(json.dumps(summary | {"status": "interrupted"}))
+    done = tclearn("run", run, "--resume")
+    assert (done.returncode, "install tclearn 0.5.0" in done.stderr) == (2, True)

@@ -3,13 +3,18 @@
 from dataclasses import replace
 from pathlib import Path
 
+from tclearn.config.provenance import provenance
+from tclearn.formatting.humanize import printable
+from tclearn.ledger import chain
 from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
+from tclearn.ledger.format.block import Block, core_hash, written_by
 from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
 from tclearn.osutil.unpacked import check_changeable
+from tclearn.version import __version__
 
 from ...adversaries import expand_faults
 from ...engine.findings import Ending
@@ -31,16 +36,17 @@ def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
     if read_summary(run).status == Ending.FINISHED:
         raise StoreError(f"{run} has finished; there is nothing to resume")
     genesis = read_genesis_file(segment_path(undisputed_replica(run), 0))
+    _check_sources(run, genesis)
     try:
         inputs = rebuild(run, genesis, data)
     except IncomparableError as error:
         reason = next(iter(error.changed.values()), error)
         raise StoreError(f"{run} cannot be resumed: {reason}") from None
-    if inputs.other_environment or inputs.other_sources:  # it continues a simulation
-        differing = ", ".join(inputs.other_environment) or "other sources of tclearn"
+    if inputs.other_environment:
+        differing = ", ".join(inputs.other_environment)
         raise StoreError(
-            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); only the "
-            "versions that began a run can continue it"
+            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); install "
+            "the versions that began the run, on the same kind of processor"
         )
     if inputs.unopened:
         raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
@@ -52,6 +58,20 @@ def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
     _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
     # The run keeps its launch, or its signatures would no longer verify.
     return replace(inputs, coalition=replace(inputs.coalition, genesis=genesis))
+
+
+def _check_sources(run: Path, genesis: Block) -> None:
+    """Resuming continues a simulation, which only the sources that began it repeat."""
+    if written_by(genesis, provenance().sources):
+        return
+    version = chain.start(genesis, core_hash(genesis.core)).environment.get("tclearn")
+    if version is None:
+        remedy = "install the version that began it"
+    elif version == __version__:
+        remedy = f"install the release or commit of tclearn {version} that began it"
+    else:
+        remedy = f"install tclearn {printable(version)}, which began it; this is {__version__}"
+    raise StoreError(f"{run} cannot be resumed: not comparable: other sources of tclearn; {remedy}")
 
 
 def _check_replicas(run: Path, names: set[str]) -> None:
