@@ -58,3 +58,27 @@ def test_the_updates_of_a_killed_attempt_count_although_it_stated_nothing(tmp_pa
     run_with_copy(scenario, tmp_path / "whole", tmp_path / "killed", 10)
     stopped = run(scenario, tmp_path / "stopped", **stop_at(10))
     assert resume(tmp_path / "killed", **stop_at(7)).facts.privacy == stopped.facts.privacy
+
+
+def test_a_damaged_book_counts_as_spent_until_the_next_barrier(tmp_path):
+    out = tmp_path / "run"
+    scenario = parse(PRIVATE, "private.yaml", overrides=["ledger.barrier_every=4"])
+    first = run(scenario, out, **stop_at(7)).facts.privacy.epsilon
+    flipped, torn, missing, _ = sorted(out.glob("ledger/*/budget"))
+    content = bytearray(flipped.read_bytes())
+    content[len(content) // 2] ^= 1
+    flipped.write_bytes(content)
+    torn.write_bytes(torn.read_bytes()[:-5])
+    missing.unlink()
+
+    for _ in range(2):  # the second attempt finds repaired books
+        facts = resume(out, **stop_at(5)).facts
+        *damaged, intact = facts.privacy.epsilon.values()
+        assert damaged == pytest.approx([3] * 3, abs=0.05)
+        assert intact == first["hospital-4"]
+        assert "book of hospital-1, hospital-2, hospital-3 was" in " ".join(facts.warnings)
+
+    for _ in range(2):
+        facts = resume(out, **stop_at(9)).facts
+        assert max(first.values()) < facts.privacy.epsilon["hospital-1"] < min(damaged)
+        assert "budget book" not in " ".join(facts.warnings or ())

@@ -116,7 +116,12 @@ def compare_results(
         try:
             report_mismatches(name, _compare_file(scratch.path / name, run / name), inputs, tally)
         except OSError as error:
-            tally.leave(f"{name} is missing or unreadable, and was not compared: {error.strerror}")
+            tally.leave(describe_unread(name, error))
+
+
+def describe_unread(file: str, error: OSError) -> str:
+    """The reason why a file leaves an audit incomplete."""
+    return f"{file} is missing or unreadable, and was not compared: {error.strerror}"
 
 
 def report_mismatches(

@@ -28,6 +28,7 @@ from tclearn.ledger.storage.durability import read_regular
 from tclearn.simulation.coalition.evaluation import trigger_success
 from tclearn.simulation.coalition.held_out import HeldOutModel, score_held_out
 from tclearn.simulation.coalition.learning.scorable import reported_score
+from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.measurements.performance_files import (
     group_by_site,
     name_positive_class,
@@ -35,7 +36,7 @@ from tclearn.simulation.runs.measurements.performance_files import (
     tabulate_scores,
 )
 from tclearn.simulation.runs.reading.inputs import RunInputs
-from tclearn.simulation.runs.summary import Summary, read_summary_or_unknown
+from tclearn.simulation.runs.summary import Summary, read_summary
 from tclearn.simulation.runs.summary_parts.performance import (
     PREDICTIONS_FILE,
     SCORE_COLUMNS,
@@ -46,12 +47,12 @@ from tclearn.simulation.runs.summary_parts.performance import (
 from .differences import innocent_causes
 from .report import ReplayReportBuilder
 from .rounding import Gap, SetRounding, measure_rounding
-from .stated_results import make_finding
+from .stated_results import describe_unread, make_finding
 from .stated_values import Mismatch, compare_csv, compare_json, format_value
 
 _STILL_STATED: Final = (
     "baselines, intervals, epsilon, invariants, the tables in metrics/, the trace, and all other "
-    "results beside the ledger, except the final model's scores and predictions on T"
+    "results beside the ledger, except the final model's {}"
 )
 _NAMES_MAX: Final = 10
 _OUTPUT_ROUNDING: Final = 1e-4
@@ -62,7 +63,12 @@ def check_test_scores(
     run: Path, ends: Collection[ChainState], inputs: RunInputs, tally: ReplayReportBuilder
 ) -> None:
     """Evaluate the model at the stated head of the chain on T, and compare what the run states."""
-    stated = read_summary_or_unknown(run)
+    try:
+        stated = read_summary(run)
+    except ReportError as error:
+        if (run / SUMMARY_FILE).exists():  # a missing summary states nothing
+            tally.leave(f"the scores on T were not compared: {error}")
+        return
     coalition = inputs.coalition
     if not (stated.test_score or stated.test_recalls or stated.performance):
         return
@@ -75,17 +81,18 @@ def check_test_scores(
     try:
         file = BlobStore(run / BLOBS_FOLDER).get(end.model.file)
         weights = from_bytes(coalition.plan.model, file)
-    except (BlobError, WeightsError):
+    except BlobError:
         return  # a finding of level L3
+    except WeightsError as error:
+        tally.leave(f"the scores on T were not compared: {error}")
+        return
     model = _FinalModel(inputs, tally, weights, score_held_out(coalition, weights))
     model.report(SUMMARY_FILE, model.compare_summary(stated))
-    for name in (SCORES_FILE, PREDICTIONS_FILE):
-        try:
-            table = read_regular(run / name, BLOB_SIZE_MAX)
-        except OSError:
-            continue  # early releases wrote none, and a missing table states nothing
-        model.report(name, model.compare_table(name, table, stated.performance))
-    tally.stated = _STILL_STATED
+    are_compared = [
+        model.check_table(run, name, stated.performance) for name in (SCORES_FILE, PREDICTIONS_FILE)
+    ]
+    checked = "scores and predictions on T" if all(are_compared) else f"scores in {SUMMARY_FILE}"
+    tally.stated = _STILL_STATED.format(checked)
 
 
 def _find_stated_end(
@@ -188,13 +195,26 @@ class _FinalModel:
             mismatches = compare_json("performance.cut_off", cut_off, stated.cut_off)
             yield from self._beyond_last_digits(mismatches)
 
-    def compare_table(
-        self, name: str, table: bytes, stated: Performance | None
-    ) -> Iterator[Mismatch]:
-        """Compare the predictions with the model's, or the scores with those of the summary."""
+    def check_table(self, run: Path, name: str, stated: Performance | None) -> bool:
+        """Report how a table on T differs, or why it was not compared; whether it was."""
+        try:
+            table = read_regular(run / name, BLOB_SIZE_MAX)
+        except FileNotFoundError:
+            return False  # early releases wrote none, and a missing table states nothing
+        except OSError as error:
+            self.tally.leave(describe_unread(name, error))
+            return False
         if stated is None or self.on_test.rows is None:
             self.tally.leave(f"{name} was not compared: {SUMMARY_FILE} has no scores by site")
-        elif name == SCORES_FILE:
+            return False
+        self.report(name, self._compare_table(name, table, stated, self.on_test.rows))
+        return True
+
+    def _compare_table(
+        self, name: str, table: bytes, stated: Performance, own: Evaluation
+    ) -> Iterator[Mismatch]:
+        """Compare the predictions with the model's, or the scores with those of the summary."""
+        if name == SCORES_FILE:
             # Release 0.3.0 did not repeat the scores as fractions.
             width = None if b"_fraction" in table.partition(b"\n")[0] else len(SCORE_COLUMNS)
             ours = csv_text(row[:width] for row in tabulate_scores(stated.scores))
@@ -202,7 +222,7 @@ class _FinalModel:
         else:
             metric = Metric(self._reported, self._reported)
             cohort = self.inputs.coalition.cohort
-            ours = csv_text(tabulate_predictions(self.on_test.rows, cohort, metric))
+            ours = csv_text(tabulate_predictions(own, cohort, metric))
             mismatches = self._beyond_last_digits(compare_csv(ours.encode(), table))
             yield from self._beyond_near_ties(mismatches)
 

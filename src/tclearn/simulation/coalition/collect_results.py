@@ -28,6 +28,11 @@ from .outcome import InstanceRow, Outcome, RoundRow, StageRow
 from .provisioning import announce_keys
 from .workers import Workers
 
+_UNCOUNTED = (
+    "the budget book of {} was damaged or missing when the run was resumed, so epsilon counts the "
+    "whole budget until the next barrier"
+)
+
 
 @dataclass(frozen=True, slots=True)
 class StopReason:
@@ -69,6 +74,10 @@ def conclude(
     author_count = 0 if last is None else len(last.authors)
     model = replica.model
     sent = _sent_counts(hosts, monitor, end.ending)
+    uncounted = _find_uncounted(hosts, monitor, end.ending)
+    if (privacy := coalition.plan.privacy) is not None:
+        for node in uncounted:
+            sent[node] = max(sent[node], privacy.updates_max)
     loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent, coalition.data)
     updates = recorder.updates.rows()
     instances = [row.instance for row in rows]
@@ -104,6 +113,7 @@ def conclude(
         ),
         loss,
         tuple(monitor.checker.defences.rows),
+        warnings=(_UNCOUNTED.format(", ".join(uncounted)),) if uncounted else (),
     )
 
 
@@ -133,6 +143,7 @@ def add_governance(
         # Only the end of the ledger decides this invariant, and the scenario allows that none came.
         expected[Invariant.REQUESTS] = Status.ANY
     warnings = (
+        *outcome.warnings,
         *(f"open request, never decided: {each}" for each in requests),
         *(
             f"the withdrawal of {each} was refused, so it has sent no update since"
@@ -162,9 +173,19 @@ def _sent_counts(
     for host, member in hosts:
         count = max(member.booked_count, seen[host.instance])
         if ending is Ending.INTERRUPTED:  # an earlier attempt may have come further
-            count = max(count, monitor.directory.count_booked_before(host.instance))
+            count = max(count, monitor.directory.count_booked_before(host.instance) or 0)
         sent[member.node] += count
     return sent
+
+
+def _find_uncounted(
+    hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor, ending: Ending
+) -> list[str]:
+    """The hospitals that may have sent any number of updates in an earlier attempt."""
+    if ending is not Ending.INTERRUPTED:
+        return []  # this attempt has repeated them all
+    count_before = monitor.directory.count_booked_before
+    return sorted({member.node for host, member in hosts if count_before(host.instance) is None})
 
 
 def _collect_findings(

@@ -28,6 +28,7 @@ from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, Memory
 from tclearn.osutil.directories import REMEDY, ResultDirectory
 
 from .discarded_blocks import Discarded, check_repeated
+from .discarded_budget import Bookings
 from .resume_point import (
     UPDATES_FILE,
     Barrier,
@@ -102,8 +103,8 @@ class RunStore(Protocol):
         """Refuse a block that contradicts one which resuming has discarded."""
         ...
 
-    def count_booked_before(self, instance: str) -> int:
-        """The updates that an instance had booked on its privacy budget before resuming."""
+    def count_booked_before(self, instance: str) -> int | None:
+        """The updates that an instance had booked before resuming; None if its book was damaged."""
         ...
 
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
@@ -156,7 +157,7 @@ class MemoryRun:
     def check_repeated(self, instance: str, block: Block) -> None:
         """Accept any block: none was discarded."""
 
-    def count_booked_before(self, instance: str) -> int:
+    def count_booked_before(self, instance: str) -> int | None:
         """Return 0: a run in memory has no earlier attempt."""
         return 0
 
@@ -178,7 +179,7 @@ class RunDirectory(ResultDirectory):
         self.evidence = path / EVIDENCE_FOLDER
         """Proofs of misconduct."""
         self._discarded: Discarded = {}
-        self._booked: Mapping[str, int] = {}
+        self._booked: Bookings = {}
 
     def ledger(self, instance: str) -> Path:
         """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""
@@ -207,6 +208,7 @@ class RunDirectory(ResultDirectory):
         with self.writing():
             flush_tree(self.path / HOSPITALS_FOLDER)
         keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
+        self._booked = {}
         self._forget_loop_states(kept=BARRIER_STATE_FILE.format(barrier.height))
 
     def keep_updates(self, height: int, content: bytes) -> None:
@@ -271,7 +273,7 @@ class RunDirectory(ResultDirectory):
         """
         check_repeated(self._discarded, replica_name(instance), block)
 
-    def count_booked_before(self, instance: str) -> int:
+    def count_booked_before(self, instance: str) -> int | None:
         """The updates that an instance had booked on its privacy budget before `go_back`."""
         return self._booked.get(replica_name(instance), 0)
 

@@ -6,20 +6,24 @@ they count even if the resumed run is stopped before it has repeated them.
 
 import json
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from tclearn.ledger.errors import StoreError
+from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.durability import read_regular, replace_file
+from tclearn.ledger.storage.frames import TornTail, read_frames
 from tclearn.ledger.storage.segments import BUDGET_FILE
 
 _SIZE_MAX: Final = 2**20
 
 
-def remember_bookings(file: Path, replicas: Iterable[Path]) -> Mapping[str, int]:
-    """Keep in a file the most updates that each replica has booked in any attempt; return them.
+Bookings = Mapping[str, int | None]
+"""By replica, the most updates that any attempt has booked; None if a book could not be read."""
+
+
+def remember_bookings(file: Path, replicas: Iterable[Path], barrier_copy: Path) -> Bookings:
+    """Add the bookings of the last attempt to a file that outlasts the next; return them all.
 
     Raises:
         OSError: The file cannot be read or written.
@@ -27,22 +31,34 @@ def remember_bookings(file: Path, replicas: Iterable[Path]) -> Mapping[str, int]
     """
     counts = _read_counts(file)
     for replica in replicas:
-        path = replica / BUDGET_FILE
-        if not path.is_file():
-            continue
-        # A power failure can damage a book, which the copy at the barrier then replaces.
-        with suppress(StoreError), BudgetBook(path, durable=False) as book:
-            counts[replica.name] = max(book.update_count, counts.get(replica.name, 0))
+        folders = replica, barrier_copy / replica.name
+        if not any((folder / BUDGET_FILE).exists() for folder in folders):
+            continue  # this hospital keeps no book
+        count = _count_bookings(replica / BUDGET_FILE)
+        earlier = counts.get(replica.name, 0)
+        counts[replica.name] = None if count is None or earlier is None else max(count, earlier)
     if counts:
         replace_file(file, json.dumps(counts).encode())
     return counts
 
 
-def _read_counts(file: Path) -> dict[str, int]:
+def _count_bookings(path: Path) -> int | None:
+    """None if a book is missing, damaged or torn, as it may be after a power failure."""
+    try:
+        # A simulation does not flush its books, so the update of a torn record may have been sent.
+        if any(isinstance(record, TornTail) for record in read_frames(path)):
+            return None
+        with BudgetBook(path, durable=False) as book:
+            return book.update_count
+    except (StoreError, Violation):
+        return None
+
+
+def _read_counts(file: Path) -> dict[str, int | None]:
     if not file.exists():
         return {}
     try:
         stored = dict(json.loads(read_regular(file, _SIZE_MAX)))
-        return {replica: int(count) for replica, count in stored.items()}
+        return {replica: None if count is None else int(count) for replica, count in stored.items()}
     except (ValueError, TypeError, OverflowError, RecursionError):
         raise StoreError(f"{file} is damaged") from None

@@ -16,7 +16,7 @@ from typing import Any, Final
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
-from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
+from tclearn.ledger.audit.evidence_files import list_evidence_files
 from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, replica_directories
@@ -148,7 +148,10 @@ def _list_public_files(run: Path) -> Iterator[Path]:
     store = BlobStore(run / BLOBS_FOLDER)
     blobs = (run / BLOBS_FOLDER / ENCRYPTED_MARKER, *map(store.path, sorted(names)))
     yield from filter(Path.exists, blobs)
-    yield from filter(_is_evidence, sorted((run / EVIDENCE_FOLDER).glob("*.cbor")))
+    try:
+        yield from filter(_is_evidence, list_evidence_files(run))
+    except OSError as error:  # no block names this evidence, so no audit would miss it
+        raise StoreError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 def _list_named_blobs(replica: Path) -> Iterator[Digest]:
@@ -161,7 +164,7 @@ def _list_named_blobs(replica: Path) -> Iterator[Digest]:
 def _is_evidence(path: Path) -> bool:
     try:
         decode_evidence(read_regular(path, EVIDENCE_SIZE_MAX))
-    except (OSError, Violation):
+    except Violation:
         return False
     return True
 

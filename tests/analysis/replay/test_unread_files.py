@@ -1,0 +1,63 @@
+"""A file that cannot be read counts neither as checked nor as absent."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+import tclearn
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
+from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
+from tests.support.places import ROOT
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def original(tmp_path_factory):
+    scenario = ROOT / "tests/cases/audit/unread-table-called-checked.yaml"
+    return tclearn.run(scenario, tmp_path_factory.mktemp("unread") / "run", workers=1).path
+
+
+@pytest.fixture
+def run(original, tmp_path):
+    return shutil.copytree(original, tmp_path / "run")
+
+
+def pad(file):
+    os.truncate(file, BLOB_SIZE_MAX + 1)
+
+
+def replace_by_folder(file):
+    file.unlink()
+    file.mkdir()
+
+
+@pytest.mark.parametrize(
+    ("name", "spoil", "verdict"),
+    [
+        (PREDICTIONS_FILE, pad, "INCOMPLETE"),
+        (SCORES_FILE, replace_by_folder, "INCOMPLETE"),
+        (PREDICTIONS_FILE, Path.unlink, "VALID"),
+    ],
+)
+def test_an_unread_table_is_not_called_checked(run, name, spoil, verdict):
+    spoil(run / name)
+    report = tclearn.audit(run, level="L4")
+    assert report.judgement == verdict
+    assert "scores and predictions on T" not in " ".join(report.not_ruled_out)
+
+
+def test_unreadable_scores_in_the_summary_leave_the_audit_incomplete(run):
+    summary = json.loads((run / "run.json").read_bytes())
+    (run / "run.json").write_text(json.dumps(summary | {"performance": "perfect"}))
+    assert tclearn.audit(run, level="L4").judgement == "INCOMPLETE"
+
+
+def test_a_copy_does_not_leave_out_unreadable_evidence(run, tmp_path):
+    (run / "evidence" / "fault.cbor").mkdir(parents=True)
+    with pytest.raises(StoreError, match=r"fault\.cbor"):
+        tclearn.share(run, tmp_path / "copy")
