@@ -23,6 +23,7 @@ from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.reading.scenario_check import check_committed
+from tclearn.simulation.runs.summary_parts.accounts import count_undecided
 from tclearn.simulation.runs.summary_parts.rounds import Loss, Score
 
 from .fork_point import ReplicaDivergence, common_replicas, find_fork_point
@@ -152,9 +153,17 @@ def _compare_outcomes(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     yield ComparisonRow("as expected", "text", tuple(each.as_expected for each in facts))
     yield ComparisonRow("models accepted", "count", tuple(each.accepted for each in facts))
     empty = tuple(map(_count_empty_rounds, runs))
-    pairs = zip((each.rejected for each in facts), empty, strict=True)
-    rejected = tuple(None if total is None else total - (part or 0) for total, part in pairs)
+    # Summaries without accounts do not tell undecided rounds from the others.
+    undecided = tuple(
+        None if summary.accounts is None else count_undecided(summary.accounts) for summary in facts
+    )
+    rejected = tuple(
+        None if summary.rejected is None else summary.rejected - sum(filter(None, other_counts))
+        for summary, *other_counts in zip(facts, empty, undecided, strict=True)
+    )
     yield ComparisonRow("models rejected", "count", rejected)
+    if any(undecided):
+        yield ComparisonRow("rounds undecided", "count", undecided)
     yield ComparisonRow("rounds without a candidate", "count", empty)
     yield ComparisonRow("score on G, first", "ppm", tuple(each.first for each in scores))
     yield ComparisonRow("score on G, final", "ppm", tuple(each.final for each in scores), "more")

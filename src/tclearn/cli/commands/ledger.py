@@ -62,32 +62,38 @@ def model_at(
     replica: ReplicaOption = None,
 ) -> Output:
     """Show the model and the members at a height or time, and any later rollback."""
+    from tclearn.reports.console.chain_state import explain_time
     from tclearn.reports.console.ledger import model_output
     from tclearn.simulation.runs.reading import history
+    from tclearn.simulation.runs.reading.chain_position import bound_decisions
 
-    return model_output(
-        history.model_at(history.replica_directory(directory, replica), when), directory
-    )
+    folder = history.replica_directory(directory, replica)
+    model = history.model_at(folder, when)
+    return explain_time(model_output(model, directory), model.state, bound_decisions(folder, when))
 
 
 @command(commands, "ledger members-at runs/members-change 'round 5'")
 def members_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
     """Show the members at a height or time, with their status and keys."""
-    from tclearn.reports.console.chain_state import members_output
-    from tclearn.simulation.runs.reading.chain_position import state_at
+    from tclearn.reports.console.chain_state import explain_time, members_output
+    from tclearn.simulation.runs.reading.chain_position import bound_decisions, state_at
     from tclearn.simulation.runs.reading.history import replica_directory
 
-    return members_output(state_at(replica_directory(directory, replica), when))
+    folder = replica_directory(directory, replica)
+    state = state_at(folder, when)
+    return explain_time(members_output(state), state, bound_decisions(folder, when))
 
 
 @command(commands, "ledger data-at runs/arrivals 'year 3'")
 def data_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
     """Show the blocks of data that the members and G had at a height or time."""
-    from tclearn.reports.console.chain_state import data_output
-    from tclearn.simulation.runs.reading.chain_position import state_at
+    from tclearn.reports.console.chain_state import data_output, explain_time
+    from tclearn.simulation.runs.reading.chain_position import bound_decisions, state_at
     from tclearn.simulation.runs.reading.history import replica_directory
 
-    return data_output(state_at(replica_directory(directory, replica), when))
+    folder = replica_directory(directory, replica)
+    state = state_at(folder, when)
+    return explain_time(data_output(state), state, bound_decisions(folder, when))
 
 
 @command(commands, "ledger recalls runs/backdoor")

@@ -1,7 +1,7 @@
 """The members and the data of a coalition at one point of its ledger."""
 
 from collections.abc import Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any
 
 from tclearn.crypto.digest import sha256
@@ -10,7 +10,7 @@ from tclearn.formatting.humanize import seconds, short_digest
 from tclearn.formatting.parts import Output, Table
 from tclearn.ledger.data_commitments import RecordedBlock
 from tclearn.ledger.state import ChainState
-from tclearn.simulation.runs.reading.chain_position import year_of
+from tclearn.simulation.runs.reading.chain_position import DecisionBounds, year_of
 
 _ROUNDED = (
     "Counts are those on arrival, rounded up to tens for each block. Height, quality and root are "
@@ -22,6 +22,29 @@ _STATUS_WORDS = {"convicted": "excluded by a quorum"}
 
 The command verifies no evidence, so it does not call a hospital convicted.
 """
+
+
+def explain_time(output: Output, state: ChainState, bounds: DecisionBounds | None) -> Output:
+    """Add to an answer about some time which of its blocks may still have been undecided."""
+    if bounds is None or not isinstance(output.data, dict):
+        return output
+    data = {**output.data, "decided_height": bounds.decided_height}
+    # The end block changes no model, member or data.
+    last_change = state.height - 1 if state.ended else state.height
+    if bounds.decided_height >= last_change:
+        return replace(output, data=data)
+    sentence = (
+        f"Height {state.height} may not yet have been decided at {seconds(bounds.time_us)}; only "
+        f"height {bounds.decided_height} is certain. The ledger dates proposals, not decisions"
+    )
+    if bounds.next_proposal_us is not None:
+        sentence += f", and the next proposal came at {seconds(bounds.next_proposal_us)}"
+    return replace(output, parts=[*output.parts, "", f"{sentence}."], data=data)
+
+
+def describe_time(state: ChainState) -> str:
+    """The time of a chain's last block, which is earlier than its decision."""
+    return f"decided after {seconds(state.time_us)}" if state.height else "the genesis"
 
 
 def members_output(state: ChainState) -> Output:
@@ -119,4 +142,4 @@ def _point(state: ChainState) -> dict[str, Any]:
 
 def _heading(state: ChainState) -> str:
     year = f", year {year_of(state)}" if year_of(state) else ""
-    return f"height {state.height}, round {state.round_count}{year}, at {seconds(state.time_us)}"
+    return f"height {state.height}, round {state.round_count}{year}, {describe_time(state)}"

@@ -40,6 +40,7 @@ from tclearn.simulation.runs.reading.history import (
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 from ..chain.submitted import describe_submitted
+from .chain_state import describe_time
 from .genesis import describe_genesis, list_hospitals
 from .recalls import describe_evidence
 from .verdicts import count_verdicts, tabulate_verdicts
@@ -246,7 +247,7 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
     members = sorted(model_at.state.members.nodes, key=natural_sort_key)
     withdrawn = model_at.withdrawn_at
     facts = [
-        ("height", f"{model_at.state.height}, at {seconds(model_at.state.time_us)}"),
+        ("height", f"{model_at.state.height}, {describe_time(model_at.state)}"),
         ("model", model_at.model.model.tensors.hex()),
         ("file", quote_word(str(path)) + (" (encrypted)" if store.encrypted else "")),
         (

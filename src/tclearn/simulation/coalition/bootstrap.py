@@ -68,6 +68,7 @@ from .learning.planning import (
 )
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
 from .learning.salts import draw_secrets
+from .learning.scorable import check_withdrawals
 from .learning.step_trial import TrialProgress, adopt_step_limit, find_step_limit
 from .wire.joint_key import SumKeys
 
@@ -183,6 +184,8 @@ def bootstrap(
     plan = make_training_plan(
         scenario, cohort, first_cohort, None if recorded is None else recorded.norm
     )
+    if data is not None and recorded is None:  # a stored run opens even if it stopped there
+        check_withdrawals(plan.model, plan.thresholds, data.timeline, scenario.rounds)
     secret = random_secret or make_secret(scenario)
     operations = _count_operations(scenario, plan.model)
     poisonings = plan_poisonings(scenario.faults, cohort, plan.model)

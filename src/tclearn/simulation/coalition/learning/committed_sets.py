@@ -14,6 +14,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import Rows
 from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.timeline import Calendar, RecordSet
+from tclearn.fl.errors import DataError
 from tclearn.fl.models.model import from_bytes
 from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.data_commitments import DataCommitmentState
@@ -30,7 +31,7 @@ from .salts import (
     SetSalts,
     keyed_records,
 )
-from .scorable import score_global_set
+from .scorable import explain_withdrawal, score_global_set
 
 FileOf = Callable[[ModelFile], bytes]
 """Reads a model that the chain names."""
@@ -115,6 +116,7 @@ class GlobalRecords(CommittedSet):
     def __init__(self, records: RecordSet, salts: SetSalts, rules: BlockRules) -> None:
         super().__init__(records, salts, rules)
         self._scores: dict[tuple[Samples, Digest], int] = {}
+        self._last_checked: Samples | None = None
 
     def at(self, state: ChainState) -> Samples:
         """The blocks of G that the members have voted for, without withdrawn patients."""
@@ -126,6 +128,9 @@ class GlobalRecords(CommittedSet):
         The scores on the ledger cannot serve, because they were measured on another G.
         """
         samples = self.at(state)
+        if samples is not self._last_checked:
+            self._check_withdrawals(plan, state)
+            self._last_checked = samples
         if len(self._scores) > _SCORES_MAX:
             self._scores.clear()
         # The model at height 0 is the untrained one, which sets no threshold.
@@ -138,6 +143,14 @@ class GlobalRecords(CommittedSet):
                     plan.model, weights, samples, plan.thresholds.score, state.round_count + 1
                 )
         return max((self._scores[samples, model.file] for model in models), default=None)
+
+    def _check_withdrawals(self, plan: TrainingPlan, state: ChainState) -> None:
+        """Slow votes can leave G with fewer blocks than the check before the run has assumed."""
+        block_count = len(holdings_of(state).global_set)
+        number = state.round_count + 1
+        problem = explain_withdrawal(plan.model, plan.thresholds, self.records, block_count, number)
+        if problem is not None:
+            raise DataError(problem)
 
 
 def holdings_of(state: ChainState) -> DataCommitmentState:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from tclearn.config.errors import MisfitError
 from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.data.timeline import RecordSet, Timeline
 from tclearn.fl.errors import DataError
 from tclearn.fl.evaluation.scoring import Score, try_evaluate
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
@@ -37,13 +38,52 @@ def check_public_sets(spec: ModelSpec, thresholds: Thresholds, cohort: Cohort) -
     weights = initial_weights(spec, 0)
     global_set = cohort.global_set
     test_set = cohort.test_set
+    has_withdrawals = cohort.row_counts is not None and cohort.row_counts.withdrawn > 0
+    when = " after the withdrawals" if has_withdrawals else ""
     if estimate(spec, weights, global_set, score, thresholds.epsilon_global_ppm) is None:
         problem = f"the {len(global_set)} rows of G have too few different outcomes for the {score}"
-        raise MisfitError(("data", "global_fraction"), f"{problem}; raise it")
+        raise MisfitError(("data", "global_fraction"), f"{problem}{when}; raise it")
     score = reported_score(spec.task, score)
     if len(test_set) and try_evaluate(spec, weights, test_set, score) is None:
         problem = f"the {len(test_set)} rows of T have too few different outcomes for the {score}"
-        raise MisfitError(("data", "test_fraction"), f"{problem}; raise it, or enlarge data.test")
+        raise MisfitError(
+            ("data", "test_fraction"), f"{problem}{when}; raise it, or enlarge data.test"
+        )
+
+
+def check_withdrawals(
+    spec: ModelSpec, thresholds: Thresholds, timeline: Timeline, round_count: int
+) -> None:
+    """Before a run, find a withdrawal that leaves G without a score, however the votes go.
+
+    Raises:
+        MisfitError: There is one.
+    """
+    for number in sorted(set(timeline.global_set.withdrawals(round_count).values())):
+        # A block joins G by a vote, so at the earliest in the round after its arrival.
+        block_count = timeline.available(max(1, number - 1))
+        problem = explain_withdrawal(spec, thresholds, timeline.global_set, block_count, number)
+        if problem is not None:
+            raise MisfitError(("withdraw",), problem)
+
+
+def explain_withdrawal(
+    spec: ModelSpec, thresholds: Thresholds, records: RecordSet, block_count: int, round_number: int
+) -> str | None:
+    """The problem if withdrawals leave the first blocks of G without a score in a round."""
+    remaining = records.at(block_count, round_number)
+    row_count = len(records.rows(block_count, 0))
+    if len(remaining) == row_count or _always_scores(spec, thresholds):
+        return None
+    score = thresholds.score
+    weights = initial_weights(spec, 0)
+    if estimate(spec, weights, remaining, score, thresholds.epsilon_global_ppm) is not None:
+        return None
+    return (
+        f"in round {round_number}, G has too few different outcomes for the {score}: withdrawals "
+        f"leave {len(remaining)} of its {row_count} rows; raise data.global_fraction, or withdraw "
+        "fewer patients"
+    )
 
 
 def score_global_set(

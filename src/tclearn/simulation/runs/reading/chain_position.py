@@ -79,3 +79,31 @@ def state_at(replica: Path, text: str) -> ChainState:
         raise StoreError(f"{replica} contains no block")
     when.check_reached(state, replica)
     return state
+
+
+@dataclass(frozen=True, slots=True)
+class DecisionBounds:
+    """What a ledger shows about the decisions at some time; its blocks date only proposals."""
+
+    time_us: int
+    """The time that was asked for."""
+    decided_height: int
+    """The last height that is known to have been decided by then."""
+    next_proposal_us: int | None
+    """The first later proposal, whose leader had decided all blocks before it; None without one."""
+
+
+def bound_decisions(replica: Path, text: str) -> DecisionBounds | None:
+    """The bounds at a point that `state_at` has accepted; None unless it is a time."""
+    when = ChainPosition.parse(text)
+    if when.unit != "time":
+        return None
+    decided_height = 0
+    for step in walk(replica):
+        # The time of a block without a proposal is computed, and shows nothing.
+        if isinstance(step, BrokenBlock) or step.block.core.proposer is None:
+            continue
+        if not when.includes(step.after):
+            return DecisionBounds(when.number, decided_height, step.after.time_us)
+        decided_height = step.after.height - 1
+    return DecisionBounds(when.number, decided_height, None)
