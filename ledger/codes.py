@@ -20,6 +20,8 @@ class Cause(StrEnum):
     """The ledger does not fit an anchor, a witness policy or an earlier report."""
     MISCONDUCT = "misconduct"
     """A hospital's own signatures convict it."""
+    STEP_LIMIT = "step-limit"
+    """A quorum has accepted a model beyond the step limit of the genesis."""
     CONSENT = "consent"
     """A hospital has committed to patients that it lists as withdrawn."""
     SCENARIO = "scenario"
@@ -121,6 +123,7 @@ class Code(StrEnum):
     MODEL_MALFORMED = "MODEL_MALFORMED"
     MODEL_SIZE = "MODEL_SIZE"
     TENSOR_DIGEST = "TENSOR_DIGEST"
+    STEP_TOO_LONG = "STEP_TOO_LONG", Cause.STEP_LIMIT
     BAD_EXHIBIT = "BAD_EXHIBIT"
     BAD_PROOF = "BAD_PROOF"
     BAD_TOTAL = "BAD_TOTAL"

@@ -195,6 +195,8 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
         (5, {"version": 6, "body_semantics": 1}, "without environment"),
         (6, {"body_unreleased": "a6157697b80ae6f6"}, "without environment or draft mark"),
         (7, {"body_selection": {"clips": True}}, "without features of format 8"),
+        (8, {"body_candidate": {"guide": {}}}, "without features of format 9"),
+        (6, {"body_candidate": {"guide": {}}}, "without features of format 9"),
         (8, {"body_step_limit": {}}, "without features of format 9"),
         (5, {"body_step_limit": {}}, "without features of format 9"),
         (7, {"body_comparison": {}}, "without features of format 8"),

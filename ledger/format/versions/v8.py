@@ -14,7 +14,12 @@ from .v9 import FORMAT_9
 def _upgrade(core: Map) -> Map:
     """Refuse a record that uses a later feature, which 0.5.0 could not read."""
     body = core.get("body")
-    if type(body) is dict and (later := body.keys() & {"guide", "step_limit"}):
+    if type(body) is not dict:
+        return core
+    later = body.keys() & {"guide", "step_limit"}
+    if type(candidate := body.get("candidate")) is dict:
+        later |= candidate.keys() & {"guide"}
+    if later:
         raise schema_violation("a record without features of format 9", min(later))
     return core
 

@@ -1,17 +1,34 @@
-"""Level L4 checks each step against the limit, and L5 repeats the trial that set it."""
+"""Levels L3 and L4 check each step against the limit, and L5 repeats the trial that set it."""
 
 from dataclasses import replace
 
 import pytest
+import torch
 
+import tclearn
 from tclearn.analysis.replay.audit import audit_by_replay
+from tclearn.config.permission import code_allowed
+from tclearn.fl.models.model import flatten, from_bytes, to_bytes, unflatten
+from tclearn.fl.update import subtract_base
+from tclearn.fl.validation.step_length import measure_step
+from tclearn.ledger.audit.causes import list_causes
+from tclearn.ledger.format.step_limit import StepLimit
+from tclearn.ledger.step_length import find_long_step
 from tclearn.simulation.coalition import bootstrap
 from tclearn.simulation.coalition.hospital import validation
+from tclearn.simulation.runs.reading.audit_files import write_anchor
 from tclearn.simulation.runs.writing.running import run
 from tests.support.seven_in_turn import WIDE, poison, seven
 
 pytestmark = pytest.mark.slow
 
+NORMALISED = """
+from torch import nn
+
+class Model(nn.Sequential):
+    def __init__(self):
+        super().__init__(nn.BatchNorm1d(30), nn.Linear(30, 2))
+"""
 SMALL = "hospitals=4", "rounds=4"
 ENLARGES = poison("hospital: 1, attack: scaling, factor: 50")
 
@@ -38,12 +55,34 @@ def test_shortened_and_refused_steps_are_reproduced(tmp_path):
     assert (report.findings, report.unchecked) == ((), ())
 
 
-def test_verdicts_that_ignore_the_limit_are_not_reproduced(tmp_path):
+def test_verdicts_that_ignore_the_limit_are_named_without_a_control(tmp_path):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(validation, "refuse_long_step", lambda verdict, *_: verdict)
         run(seven(*SMALL, ENLARGES), tmp_path / "run")
-    (difference,) = audit_by_replay(tmp_path / "run", "L4").unchecked
-    assert difference.startswith("Not reproduced: verdicts on models")
+    report = tclearn.audit(tmp_path / "run", level="L4")
+    step, *verdicts = report.findings
+    assert (step.code, step.height) == ("STEP_TOO_LONG", 1)
+    assert "hospital-1" in step.found
+    assert [finding.code for finding in verdicts] == ["VERDICT_DIFFERS"] * 16
+    assert not report.gaps
+    assert list_causes(report) == ["step-limit", "recomputation"]
+    assert write_anchor(tmp_path / "run", tmp_path / "anchor", renew=False).replicas
+
+
+def test_votes_and_audit_measure_the_same_statistics(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "own.py").write_text(NORMALISED)
+    with code_allowed(True):
+        coalition = bootstrap.bootstrap(seven(*SMALL, "model={kind: 'own.py:Model'}"))
+    spec = coalition.plan.model
+    base = flatten(from_bytes(spec, coalition.first_model.file))
+    moved = base + torch.linspace(-2, 2, len(base))
+    files = coalition.first_model.file, to_bytes(unflatten(spec, moved))
+    lengths = [
+        find_long_step(replace(coalition.founded, step_limit=limit), 1, *files).length
+        for limit in (StepLimit(1, 2**60), StepLimit(2**60, 1))
+    ]
+    assert lengths == pytest.approx(measure_step(spec, subtract_base(spec, moved, base)), rel=1e-7)
 
 
 @pytest.mark.parametrize("factor", [10, 0.5, None])

@@ -9,7 +9,7 @@ A difference *names* its signer, as this auditor's finding, only if all of these
 
 Any other difference is *not reproduced*, which blames and clears nobody. One other hospital is the
 control, because unanimity would let two liars cover each other, and a majority would protect a
-colluding one.
+colluding one. A difference that the public files alone show needs none of these conditions.
 
 An auditor's tolerance never takes back a finding. Of what is not reproduced, it excuses scores that
 differ by rounding, and updates whose model is that close to the stored one. Source:
@@ -53,6 +53,7 @@ class Kind(StrEnum):
     OTHER_VERDICTS = "verdicts on other candidates"
     CLAIMS = "claimed scores on G"
     COSTS = "costs of updates"
+    MODELS = "models built from stored updates"
     RECORDS = "commitments to records"
     ENTRIES = "row counts and turns of updates"
     SCHEMES = "schemes of models"
@@ -90,6 +91,8 @@ class _Differing:
     """The largest difference at each height."""
     findings: list[Finding] = field(default_factory=list)
     """The first of the large ones."""
+    public_findings: list[Finding] = field(default_factory=list)
+    """The first of those that the public files show."""
 
 
 class Comparisons:
@@ -110,6 +113,14 @@ class Comparisons:
         """Whether no statement has differed."""
         return not self._differing
 
+    @property
+    def computes_alike(self) -> bool:
+        """Whether this machine computes as the hospitals did, or within the auditor's tolerance."""
+        has_control = self.all_reproduced and any(
+            kind is Kind.MODELS for kind, _ in self._reproduced
+        )
+        return has_control or not self._causes or self._tolerance_ppm is not None
+
     def tolerates(self, distance: float) -> bool:
         """Whether a model may be this far from ours, because this machine rounds otherwise."""
         if self._tolerance_ppm is None or not self._causes:
@@ -125,8 +136,9 @@ class Comparisons:
         differing = self._differing.setdefault(kind, {}).setdefault(signer, _Differing())
         height = finding.height or 0
         differing.gaps[height] = max(gap, differing.gaps.get(height, gap))
-        if gap is Gap.LARGE and len(differing.findings) < FINDING_COUNT_MAX:
-            differing.findings.append(finding)
+        findings = differing.public_findings if gap is Gap.PUBLIC else differing.findings
+        if gap >= Gap.LARGE and len(findings) < FINDING_COUNT_MAX:
+            findings.append(finding)
 
     def conclude(self, tally: ReplayReportBuilder) -> None:
         """Report each difference as a finding or as not reproduced."""
@@ -144,6 +156,8 @@ class Comparisons:
             unexplained: dict[NodeId, set[int]] = {}
             may_be_rounding = False
             for signer, differing in by_signer.items():
+                for finding in differing.public_findings:
+                    tally.add(finding)
                 for finding in () if causes else differing.findings:
                     tally.add(finding)
                 for height, gap in differing.gaps.items():

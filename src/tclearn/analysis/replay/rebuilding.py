@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
+from tclearn.config.units import PPM
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import UpdateError, WeightsError
 from tclearn.fl.models.model import from_bytes
@@ -38,6 +39,8 @@ class Rebuilt:
     """False if the single updates are needed and missing. A flaw may then be hidden."""
     distance: float = math.inf
     """If only the weights or the guide's length differ from ours, by what share of the step."""
+    guided_step: GuidedStep | None = None
+    """The guided step as it is computed here."""
 
 
 def rebuild(
@@ -77,6 +80,21 @@ def rebuild(
     return replace(_compare(plan, before, candidate, base, file, built), is_complete=is_complete)
 
 
+def describe_flaw(candidate: ModelCandidate, rebuilt: Rebuilt) -> str:
+    """Say what is wrong with a candidate that has a flaw, as the object of "proposed"."""
+    stated = candidate.guide
+    computed = rebuilt.guided_step
+    if rebuilt.flaw is Flaw.SELECTION:
+        return "a model with too few updates, false costs or a false choice"
+    if stated is None or computed is None or stated == computed:
+        return "a model that does not follow from its updates"
+    return f"a guided step of {_format_step(stated)} instead of {_format_step(computed)}"
+
+
+def _format_step(step: GuidedStep) -> str:
+    return f"{step.factor_ppm / PPM:g} times {step.guide_length_ppm / PPM:g}"
+
+
 def _compare(
     plan: TrainingPlan,
     before: ChainState,
@@ -92,8 +110,10 @@ def _compare(
             is_guided = plan.guide is not None
             distance = measure_distance(plan.model, base, built.file, file, is_guided=is_guided)
             length_error = _measure_length_error(built.guided_step, candidate.guide)
-            return Rebuilt(flaw, distance=max(distance, length_error))
-    return Rebuilt(flaw)
+            return Rebuilt(
+                flaw, distance=max(distance, length_error), guided_step=built.guided_step
+            )
+    return Rebuilt(flaw, guided_step=built.guided_step)
 
 
 def _measure_length_error(computed: GuidedStep | None, stated: GuidedStep | None) -> float:

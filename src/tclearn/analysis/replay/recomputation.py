@@ -33,6 +33,8 @@ class Recomputation:
     """By signer, the verdicts that the ledger does not determine."""
     uncompared: defaultdict[Uncompared, set[int]] = field(default_factory=lambda: defaultdict(set))
     """The heights of the steps that only a simulation can compare."""
+    false_proposals: dict[tuple[int, NodeId], str] = field(default_factory=dict)
+    """By height and leader, the rejected proposals that are false here too, in words."""
     ends: dict[str, ChainState] = field(default_factory=dict)
     """By replica, its chain after the last sound block."""
 
@@ -63,6 +65,7 @@ class Recomputation:
     def conclude(self) -> None:
         """Report the differences, and whose verdicts were skipped."""
         self.comparisons.conclude(self.tally)
+        self._name_false_proposals()
         self.tally.counters.verdicts_skipped += self.skipped.total()
         if self.skipped:
             signers = sorted(self.skipped, key=natural_sort_key)
@@ -71,6 +74,19 @@ class Recomputation:
                 f"Verdicts that the ledger does not determine were not recomputed: {counts}, "
                 "counted in all replicas."
             )
+
+    def _name_false_proposals(self) -> None:
+        """Name their leaders. The vote has dealt with them, so they are no findings."""
+        for (height, leader), proposal in self.false_proposals.items():
+            sentence = (
+                f"By this audit's computation, {leader} proposed {proposal} at height {height}. "
+                "The coalition rejected it."
+            )
+            if self.comparisons.computes_alike:
+                self.uncompared[Uncompared.LOST].discard(height)
+            else:
+                sentence += " This machine may compute otherwise than the leader did."
+            self.tally.limit(sentence)
 
 
 def read_in_lockstep(

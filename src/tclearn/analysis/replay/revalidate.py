@@ -42,6 +42,7 @@ from tclearn.simulation.coalition.learning.validator import stated_scores
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep
 
 from .differences import Kind
+from .rebuilding import Rebuilt, describe_flaw
 from .recomputation import Recomputation, read_in_lockstep
 from .report import Progress, finding_at
 from .rounding import Assessment, Gap, grade_verdict
@@ -51,6 +52,8 @@ from .validation_cache import ValidationCache
 
 _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
 """The verdict on a candidate that did not arrive in time."""
+_SMALL_DISTANCE = 0.001
+"""A model within this share of its step from ours is too close to name its leader."""
 _UPDATES_MISSING = "the filter, costs and rule of some models: the run lacks their single updates"
 
 
@@ -94,7 +97,7 @@ class _Replica:
                 return self._stop(step.after.height, "an accepted model cannot be read")
         body = step.block.core.body
         if isinstance(body, ModelCandidate):
-            self._check_costs(step, body, signers)
+            self._check_building(step, body, signers)
         if not isinstance(body, ModelCandidate) or self._check_claim(step, body, signers):
             for seal in step.block.seal.verdicts:
                 self._check_verdict(step, seal, signers)
@@ -135,6 +138,8 @@ class _Replica:
         score = cache.global_score(candidate)
         if rebuilt is None or score is None:
             return Gap.LARGE
+        if recorded.accept and cache.is_too_far(before, candidate):
+            return Gap.PUBLIC
         if rebuilt.flaw is not None and not self._work.comparisons.tolerates(rebuilt.distance):
             return Gap.LARGE
         claim_gap = Gap.ROUNDING
@@ -186,7 +191,13 @@ class _Replica:
             seal.reason == Reason.GLOBAL_CLAIM for seal in step.block.seal.verdicts
         )
         leader, claimed = core.proposer, candidate.global_score
-        if score is None or leader is None or refused:
+        if score is None or leader is None:
+            return True
+        if refused:
+            is_false = self._grade_claim(candidate, score) is Gap.LARGE
+            if is_false and signers.answers(leader, Proposal):
+                scores = f"{format_score(claimed)} instead of {format_score(score)}"
+                work.false_proposals[core.height, leader] = f"a score on G of {scores}"
             return True
         if score == claimed:
             work.comparisons.add_equal(Kind.CLAIMS, leader)
@@ -202,8 +213,8 @@ class _Replica:
         )
         return True
 
-    def _check_costs(self, step: ChainStep, candidate: ModelCandidate, signers: Signers) -> None:
-        """Compare the costs that a leader states with those of the stored updates."""
+    def _check_building(self, step: ChainStep, candidate: ModelCandidate, signers: Signers) -> None:
+        """Compare a leader's model and its costs with those that the stored updates give."""
         work, core, before = self._work, step.block.core, step.before
         rebuilt = None if before is None else self._cache.rebuilt(before, candidate)
         if before is None or rebuilt is None:
@@ -211,20 +222,34 @@ class _Replica:
             return
         if not rebuilt.is_complete and before.genesis.format.lists_submitted:
             work.tally.leave(_UPDATES_MISSING)
-        rule, leader = before.genesis.selection, core.proposer
-        if rule is None or rebuilt.costs is None or leader is None:
+        leader = core.proposer
+        if leader is None:
             return
-        if are_close(candidate.costs, rebuilt.costs, rule):
-            work.comparisons.add_equal(Kind.COSTS, leader)
-        elif core.type is RecordType.ACCEPTED:  # a refused one is a record of what happened
-            actual = f"{_format_costs(candidate.costs)}, stated by {leader}"
-            violation = Violation(
-                Code.COST_DIFFERS, f"costs of {_format_costs(rebuilt.costs)}", actual
-            )
+
+        kind = Kind.MODELS
+        rule = before.genesis.selection
+        if rule is not None and rebuilt.costs is not None:
+            if are_close(candidate.costs, rebuilt.costs, rule):
+                work.comparisons.add_equal(Kind.COSTS, leader)
+            else:
+                kind = Kind.COSTS
+        if rebuilt.flaw is None:
+            work.comparisons.add_equal(Kind.MODELS, leader)
+            return
+        if work.comparisons.tolerates(rebuilt.distance):
+            return
+
+        answers = signers.answers(leader, Proposal)
+        gap = Gap.SMALL if rebuilt.distance <= _SMALL_DISTANCE else Gap.LARGE
+        if core.type is RecordType.ACCEPTED:
+            violation = _describe_false_model(kind, leader, candidate, rebuilt)
             finding = finding_at("L4", violation, work.run, step, self._name)
-            work.add_difference(
-                Kind.COSTS, leader, finding, answers=signers.answers(leader, Proposal)
-            )
+            work.add_difference(kind, leader, finding, answers=answers, gap=gap)
+            return
+        # A hospital that found the same flaw is the control for this machine's arithmetic.
+        is_confirmed = any(seal.reason == rebuilt.flaw for seal in step.block.seal.verdicts)
+        if answers and is_confirmed and gap is Gap.LARGE:
+            work.false_proposals[core.height, leader] = describe_flaw(candidate, rebuilt)
 
     def _expected(
         self, step: ChainStep, before: ChainState, seal: VerdictSeal
@@ -278,6 +303,17 @@ class _Replica:
             reason = f"the current model from height {core.height} on cannot be read"
             return self._stop(core.height + 1, reason)
         return True
+
+
+def _describe_false_model(
+    kind: Kind, leader: NodeId, candidate: ModelCandidate, rebuilt: Rebuilt
+) -> Violation:
+    if kind is Kind.COSTS:
+        expected = f"costs of {_format_costs(rebuilt.costs or {})}"
+        actual = f"{_format_costs(candidate.costs)}, stated by {leader}"
+        return Violation(Code.COST_DIFFERS, expected, actual)
+    actual = f"{describe_flaw(candidate, rebuilt)}, proposed by {leader}"
+    return Violation(Code.MEAN_DIFFERS, "the model that its updates give", actual)
 
 
 def _format_costs(costs: Mapping[NodeId, int]) -> str:

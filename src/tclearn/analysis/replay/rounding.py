@@ -45,6 +45,8 @@ class Gap(IntEnum):
     SMALL = 2
     """One row could cause it. It is too small to name a signer, and is never excused."""
     LARGE = 3
+    PUBLIC = 4
+    """The public files alone show it, so neither inputs nor kernels can explain it."""
 
 
 @dataclass(frozen=True, slots=True)

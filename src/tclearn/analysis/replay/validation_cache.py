@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.errors import ProofError
+from tclearn.crypto.errors import ProofError, TensorFileError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import WeightsError
@@ -16,6 +16,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.state import ChainState
+from tclearn.ledger.step_length import LongStep, find_long_step
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.learning.candidates import claim_of
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
@@ -44,6 +45,7 @@ class ValidationCache:
         self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
         self._accepted: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validator] = {}
         self._rebuilt: dict[tuple[Digest, Digest], Rebuilt | None] = {}
+        self._long_steps: dict[tuple[Digest, Digest], LongStep | None] = {}
         self._roundings: dict[tuple[Digest, Samples], int] = {}
         self._followed: tuple[Digest, Validators] | None = None
         self.validation_count = 0
@@ -62,6 +64,7 @@ class ValidationCache:
             self._validations,
             self._accepted,
             self._rebuilt,
+            self._long_steps,
             self._roundings,
         ):
             answers.clear()
@@ -110,6 +113,20 @@ class ValidationCache:
             except (BlobError, WeightsError, ProofError):
                 self._rebuilt[name] = None  # a finding of level L3
         return self._rebuilt[name]
+
+    def is_too_far(self, before: ChainState, candidate: ModelCandidate) -> bool:
+        """Whether the public files show that a readable model exceeds the step limit."""
+        if before.genesis.step_limit is None:
+            return False
+        key = before.head, candidate.model.file
+        if key not in self._long_steps:
+            files = self._read(before.model.file), self._file(candidate)
+            try:
+                step = find_long_step(before.genesis, before.round_count + 1, *files)
+            except TensorFileError:
+                step = None  # a finding of level L3
+            self._long_steps[key] = step
+        return self._long_steps[key] is not None
 
     def has_false_direction(self, before: ChainState, candidate: CollectionCandidate) -> bool:
         """Whether a collection names another direction than that of the gradient on G."""

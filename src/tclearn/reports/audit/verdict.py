@@ -17,6 +17,7 @@ _CLAUSES: Final[Mapping[Cause, str]] = {
     Cause.LINE_ENDS: "the line ends of checkpoints were changed, as git does on Windows",
     Cause.FORK: "the ledger has forked",
     Cause.ANCHOR: "the ledger does not fit your anchor, policy or earlier report",
+    Cause.STEP_LIMIT: "an accepted model exceeds the step limit",
     Cause.CONSENT: "a committed training set has withdrawn patients",
     Cause.SCENARIO: "the genesis does not fit the scenario",
     Cause.RECOMPUTATION: "this audit computes other values than were signed",
@@ -44,6 +45,6 @@ def _describe_misconduct(report: AuditReport, causes: Sequence[Cause]) -> str:
     names = join_names(liars) if len(liars) <= _NAMES_MAX else abbreviate_names(liars, _NAMES_MAX)
     # A ledger of which something is missing or unchecked is not known to be intact.
     is_whole = not report.gaps and all(e.judgement is Judgement.VALID for e in report.replicas)
-    if is_whole and set(causes) <= {Cause.MISCONDUCT, Cause.RECOMPUTATION}:
+    if is_whole and set(causes) <= {Cause.MISCONDUCT, Cause.STEP_LIMIT, Cause.RECOMPUTATION}:
         return f"the ledger is intact, and proves that {names} lied"
     return f"signatures prove that {names} lied"

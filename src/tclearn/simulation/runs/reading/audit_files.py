@@ -72,7 +72,8 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
         check_new(path)
     report = audit_run(run, AuditOptions(anchor=earlier, anchor_source=str(path)))
     # False verdicts are no damage to the ledger, and an anchor keeps that evidence from vanishing.
-    damage = [each for each in report.findings if each.code != Code.FALSE_VERDICT]
+    false_votes = Code.FALSE_VERDICT, Code.STEP_TOO_LONG
+    damage = [finding for finding in report.findings if finding.code not in false_votes]
     if damage:
         other = "" if earlier is None else f"; if {path} is of another run, give another --out"
         raise StoreError(f"{run} is invalid and cannot be anchored: {damage[0]}{other}")
