@@ -42,7 +42,14 @@ def test_compare_counts_undecided_rounds_apart(tmp_path):
         ([], False),
         (["rounds=2", "data.arrivals.rounds_per_year=50"], False),
         # In turn, the votes for a block of G take several rounds.
-        (["training.scheme=sequential", "withdraw=[{patients: 50 %, from_round: 5}]"], True),
+        (
+            [
+                "training.scheme=sequential",
+                "data.arrivals.rounds_per_year=1",
+                "withdraw=[{patients: 60 %, from_round: 3}]",
+            ],
+            True,
+        ),
     ],
 )
 def test_a_withdrawal_that_leaves_g_without_a_score_is_named(tmp_path, settings, has_begun):

@@ -172,4 +172,15 @@ CHECKS = (
         "tests/simulation/runs/test_continuations.py::"
         "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",
     ),
+    Check(
+        "ledger/audit/consent:check_consent: result.findings.append(Finding("
+        "Code.WITHDRAWN_COMMITTED, *place, expected, str(count)))",
+        "tests/simulation/coalition/test_records.py::"
+        "test_the_audit_counts_only_in_lists_that_open_the_ledger",
+    ),
+    Check(
+        "ledger/format/norm:check_short_count: raise Violation(Code.BAD_TOTAL, "
+        "f'a count of {counted} short updates', str(claimed))",
+        "tests/simulation/coalition/test_search.py::test_the_audit_finds_a_false_count",
+    ),
 )
