@@ -33,7 +33,7 @@ from .checkout import ROOT
 _FIRST_SEED: Final = 52_001
 """No constant of the baselines was chosen on these seeds."""
 _MODELS_MAX: Final = 2
-_HEART_SITES: Final = ("cleveland", "hungarian", "switzerland", "va")
+HEART_SITES: Final = ("cleveland", "hungarian", "switzerland", "va")
 _DATA: Final = {
     "low-dose": "{source: low-dose, redraw: true, global_fraction: 5 %, prepare: {scale: false}}",
     "digits": "{source: digits.npz}",
@@ -44,7 +44,7 @@ _DATA: Final = {
 
 def load_heart(folder: Path, settings: Sequence[str]) -> Scenario:
     """The example on the UCI Heart Disease data, whose four files are in this folder."""
-    files = (f"data.source.{site}={folder}/processed.{site}.data" for site in _HEART_SITES)
+    files = (f"data.source.{site}={folder}/processed.{site}.data" for site in HEART_SITES)
     return load(ROOT / "examples" / "heart.yaml", [*files, *settings])
 
 

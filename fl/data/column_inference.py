@@ -46,6 +46,7 @@ from .columns import (
     state_reason,
 )
 from .dataset import Dataset
+from .folds import read_test_fold
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .partition import SAMPLES_MIN, Iid
 from .patient_groups import count_patients_by_class, group_patients
@@ -62,7 +63,6 @@ from .target_inference import (
     propose_for_frame,
     propose_targets,
 )
-from .targets import read_test_fold
 
 CATEGORIES_MAX: Final = 50
 """Categories of a column that is proposed to hold some; of more, it holds remarks or the like."""
@@ -131,7 +131,15 @@ def infer_columns(
         drop_incomplete_rows(table, spec),
     )
     for column in table.names:
-        roles = (*spec.outcomes, *spec.test, spec.site, spec.patient, *spec.drop, *spec.categories)
+        roles = (
+            *spec.outcomes,
+            *spec.test,
+            *spec.public,
+            spec.site,
+            spec.patient,
+            *spec.drop,
+            *spec.categories,
+        )
         if column in roles or column in table.index or column == spec.censoring_time:
             continue
         spec, reason = _infer_feature(complete, column, spec, sign)
@@ -225,7 +233,8 @@ def _remark_on_unused_folds(table: Table, spec: TableSpec) -> Iterator[str]:
         if not has_few_values(table, name, spec):
             continue
         texts = read_names(table.cells(name), spec.gaps(name)).texts
-        others = [text for text in texts if text not in spec.test.get(name, ())]
+        kept = (*spec.test.get(name, ()), *spec.public.get(name, ()))
+        others = [text for text in texts if text not in kept]
         if len(others) > 1 and is_fold_column(name, texts):
             yield (
                 f"the rows {format_names(sorted(others))} of {name!r} are split anew: only the "

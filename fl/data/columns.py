@@ -23,10 +23,11 @@ from ..readers.table import Table
 from ..readers.text import quote_cell
 from .arrivals import find_placeholder_days
 from .dataset import Dataset, Labels, Measurements
+from .folds import names_files, read_reserved
 from .roles import locate_row, read_classes, read_patients, read_sites
 from .spec import TableSpec
 from .target_warnings import warn_of_events
-from .targets import find_missing, read_targets, read_test_fold
+from .targets import find_missing, read_targets
 
 ROW_COUNT_MIN: Final = 20
 CATEGORY_COUNT_MAX: Final = 1000
@@ -45,7 +46,8 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         DataError: One sentence with the file, the line and the column of the first problem.
     """
     first = next(iter(tables.values()))
-    for column, what in spec.named():
+    column_spec = replace(spec, public={}) if names_files(tables, spec) else spec
+    for column, what in column_spec.named():
         if column not in spec.drop or not any(column in each.names for each in tables.values()):
             first.check(column, what)
     for table in tables.values():
@@ -75,7 +77,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         labels, class_names = read_classes(each, spec, places, site_names)
     whose, unknown = read_patients(each, spec, places, site_names)
     days, odd_days = (None, ()) if spec.arrival is None else _read_days(each, spec.arrival, spec)
-    folds = (read_test_fold(each, *fold, whose) for fold in spec.test.items())
+    reserved, overlaps = read_reserved(tables, spec, whose)
     targets = read_targets(each, spec, shown) if spec.targets else None
     odd_events = () if targets is None else warn_of_events(each, spec, targets, places, site_names)
     return Dataset(
@@ -89,10 +91,11 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         site_names,
         whose,
         has_doubtful_ids=bool(unknown),
-        reserved=next(folds, None),
+        reserved=reserved,
+        has_public_source=bool(spec.public),
         targets=targets,
         target_names=spec.targets,
-        remarks=(*_remarks(each), *merges, *unknown, *odd_days, *odd_events),
+        remarks=(*_remarks(each), *merges, *unknown, *odd_days, *odd_events, *overlaps),
         rules={at: spec.rule(name) for at, name in enumerate(features)},
         days=days,
         dropped_rows=read_count - count,
@@ -141,7 +144,7 @@ def list_features(table: Table, spec: TableSpec) -> tuple[str, ...]:
         spec.censoring_time,
         *spec.drop,
     }
-    non_features.update(spec.targets, spec.test, _unnamed_index(table, spec))
+    non_features.update(spec.targets, spec.test, spec.public, _unnamed_index(table, spec))
     features = tuple(name for name in table.names if name not in non_features)
     if not features:
         where = f"{table.path}, line {table.header_line}"

@@ -173,6 +173,8 @@ class Dataset:
     """int64[n], the first row with the same image; None if the images were not compared."""
     has_doubtful_ids: bool = False
     """Whether a remark doubts the ids of patients, for example because some rows have none."""
+    has_public_source: bool = False
+    """Whether no rows but those reserved for G may be public, so that they give the root set."""
     stratifies_by_rarest: bool = True
     """Whether a patient with several classes is drawn by the rarest; otherwise by the last."""
 
@@ -219,6 +221,14 @@ class Dataset:
         """The rows of a run in which all are there from the start, and none is withdrawn."""
         dropped = self.dropped_rows
         return RowCounts(read=len(self) + dropped, dropped=dropped, used=len(self))
+
+    @property
+    def hospital_sites(self) -> tuple[str, ...]:
+        """The names of the sites that can be hospitals: all that do not lie wholly in G."""
+        if self.sites is None or self.reserved is None:
+            return self.site_names
+        private_sites = np.unique(self.sites[self.reserved != FOR_G])
+        return tuple(self.site_names[site] for site in private_sites)
 
     @property
     def has_masks(self) -> bool:

@@ -33,7 +33,16 @@ if TYPE_CHECKING:
     from .targets import EventCounts
 
 Role = Literal[
-    "outcome", "site", "patient", "arrival", "test fold", "feature", "image", "mask", "dropped"
+    "outcome",
+    "site",
+    "patient",
+    "arrival",
+    "test fold",
+    "public rows",
+    "feature",
+    "image",
+    "mask",
+    "dropped",
 ]
 Kind = Literal["numbers", "categories", "names", "dates"]
 
@@ -121,6 +130,7 @@ def build_dictionary(
     tables = [drop_incomplete_rows(table, spec) for table in tables]
     roles: dict[str | None, Role] = {
         **dict.fromkeys(spec.test, "test fold"),
+        **dict.fromkeys(spec.public, "public rows"),
         spec.label: "outcome",
         spec.site: "site",
         spec.patient: "patient",

@@ -79,7 +79,7 @@ def partition_patients(
         case Quantity(alpha):
             return rebalance_parts(_cut(units, hospital_count, alpha, rng), rng)
         case BySite(wards):
-            of_sites = (units[sites[units] == site] for site in np.unique(sites))
+            of_sites = (units[sites[units] == site] for site in np.unique(sites[units]))
             return [
                 ward
                 for of_site in of_sites

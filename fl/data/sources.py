@@ -70,7 +70,7 @@ def _read_by_suffix(
     if ARRAYS_SUFFIX in suffixes:
         return read_npz(files, name, merge, time_series=time_series), (), None
     if suffixes == {HEART_SUFFIX}:
-        spec = HEART if spec is None else replace(HEART, merge=spec.merge)
+        spec = HEART if spec is None else replace(HEART, merge=spec.merge, public=spec.public)
     if spec is None:
         raise DataError(f"{paths[0]}: name the label column")
     from .columns import build_dataset  # loads Arrow, which only tables need

@@ -65,6 +65,8 @@ class TableSpec:
     """Those that count as 0."""
     test: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """At most one column, with the values that reserve a row for T."""
+    public: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """At most one column, with the values that reserve a row for G and the root set."""
     codes_as_numbers: bool = False
     """Whether ids and codes that are the same number are one, as under semantics 1."""
     knows_lettered_missing: bool = True
@@ -104,6 +106,7 @@ class TableSpec:
         several = (
             (self.targets, "target column"),
             (self.test, "column of the test fold"),
+            (self.public, "column for data.global"),
             (self.drop, "column to drop"),
             (self.categories, "column of categories"),
             (self.missing_where, "column with missing values"),

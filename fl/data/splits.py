@@ -27,6 +27,8 @@ PROPOSED_MAX = 5
 FRACTION_MAX_PPM = 900_000
 """Of a hospital of `SAMPLES_MIN` patients, one is left to train on."""
 _MILLION = 1_000_000
+_FOR_ROOT = -1
+"""Stands for the root set beside `FOR_G` and `FOR_T`; no file reserves a row for it."""
 _FRACTION_NAMES = {FOR_G: "global_ppm", FOR_T: "test_ppm"}
 
 
@@ -97,9 +99,14 @@ def divide(
     rng = np.random.Generator(np.random.PCG64(seed))
     units = group_patients(dataset)
     rest = np.arange(len(units.labels), dtype=np.int64)
-    drawn = []
-    for kept_for, ppm in _public(fractions):
-        chosen, rest = _draw_public_set(units, rest, kept_for, ppm, rng)
+    drawn: list[Rows] = []
+    for kept_for, size in _size_sets(dataset, units, fractions).items():
+        if kept_for == _FOR_ROOT and dataset.has_public_source:
+            public = np.flatnonzero(units.reserved == FOR_G)
+            chosen, validating = _draw_stratified(units, public, size, rng)
+            drawn[0] = rows_of(units, validating)
+        else:
+            chosen, rest = _draw_public_set(units, rest, kept_for, size, rng)
         drawn.append(rows_of(units, chosen))
         # A stratum of mixed patients promises only its rarest class.
         if units.are_mixed and len(chosen) and kept_for in _FRACTION_NAMES:
@@ -150,16 +157,19 @@ def check_rows(
     units = group_patients(dataset)
     count = len(units.labels)
     left = _count_strata(units, np.arange(count))
-    for (kept_for, ppm), name in zip(_public(fractions), _FRACTION_NAMES.values(), strict=False):
+    sizes = _size_sets(dataset, units, fractions)
+    if dataset.has_public_source:
+        _check_public_source(dataset, units, sizes[_FOR_ROOT])
+    for kept_for, name in _FRACTION_NAMES.items():
         reserved = np.flatnonzero(units.reserved == kept_for)
-        set_size = count * ppm // _MILLION
+        set_size = sizes[kept_for]
         drawn = _count_strata(units, reserved) if len(reserved) else _quotas(left, set_size)
         if kept_for == FOR_G or set_size or len(reserved):
             in_strata = np.flatnonzero(drawn.sum(axis=1)[units.labels])
             candidates = reserved if len(reserved) else in_strata
             _check_classes(dataset, name, rows_of(units, candidates), int(drawn.sum()), count)
         left = left - drawn
-    rest = int(left.sum()) - count * fractions.root_ppm // _MILLION
+    rest = int(left.sum()) - (0 if dataset.has_public_source else sizes[_FOR_ROOT])
     if isinstance(partition, BySite):
         _check_sites(dataset, hospital_count, partition.wards, left.sum(axis=0))
     elif rest < hospital_count * SAMPLES_MIN:
@@ -179,7 +189,7 @@ def hospital_count(dataset: Dataset, fractions: Fractions) -> int | None:
     """
     if dataset.site_names:
         with suppress(SplitError):
-            check_rows(dataset, len(dataset.site_names), BySite(), fractions)
+            check_rows(dataset, len(dataset.hospital_sites), BySite(), fractions)
             return None
     for count in range(PROPOSED_MAX, 0, -1):
         with suppress(SplitError):
@@ -205,9 +215,26 @@ def _check_classes(dataset: Dataset, name: str, rows: Rows, size: int, total: in
         )
 
 
+def _check_public_source(dataset: Dataset, units: PatientGroups, root_size: int) -> None:
+    """Check that the public patients have every class, and suffice for G and the root set."""
+    public = np.flatnonzero(units.reserved == FOR_G)
+    absent = np.setdiff1d(dataset.labels, dataset.labels[rows_of(units, public)])
+    if len(absent) and dataset.targets is None:
+        name = dataset.class_names[int(absent[0])]
+        raise SplitError("public", f"its rows have none of class {name!r}, and G needs every class")
+    by_class = _count_strata(units, public).sum(axis=1)
+    left = by_class - _apportion(by_class, min(root_size, len(public)))
+    if np.count_nonzero(left) < np.count_nonzero(by_class):
+        raise SplitError(
+            "root_ppm",
+            f"the root set would take {root_size} patients from the {len(public)} of data.global, "
+            "and leave too few for G; lower it",
+        )
+
+
 def _check_sites(dataset: Dataset, hospital_count: int, wards: int, left: Labels) -> None:
     """Check that there is a hospital for each site, and that each has patients enough."""
-    names = dataset.site_names
+    names = dataset.hospital_sites
     if not names:
         raise SplitError("partition", f"{dataset.name} has no site information")
     if hospital_count != len(names) * wards:
@@ -216,8 +243,8 @@ def _check_sites(dataset: Dataset, hospital_count: int, wards: int, left: Labels
             "hospital_count",
             f"expected {len(names) * wards}, {each} {', '.join(names)}; found {hospital_count}",
         )
-    for name, count in zip(names, left.tolist(), strict=True):
-        if count < SAMPLES_MIN * wards:
+    for name, count in zip(dataset.site_names, left.tolist(), strict=True):
+        if name in names and count < SAMPLES_MIN * wards:
             raise SplitError(
                 "partition",
                 f"site {name!r} of {dataset.name} has {count} patients outside G and T, fewer than "
@@ -243,16 +270,23 @@ def _check(hospital_count: int, partition: Partition, fractions: Fractions) -> N
             pass
 
 
-def _public(fractions: Fractions) -> tuple[tuple[int, int], ...]:
-    """The sets that are no hospital's, in the order in which they are drawn."""
-    return (FOR_G, fractions.global_ppm), (FOR_T, fractions.test_ppm), (-1, fractions.root_ppm)
+def _size_sets(dataset: Dataset, units: PatientGroups, fractions: Fractions) -> dict[int, int]:
+    """The patients to draw for each set that is no hospital's, in the order of the draws."""
+    count = len(units.labels)
+    # A large public source must not push the hospitals' patients into T.
+    public_count = int((units.reserved == FOR_G).sum()) if dataset.has_public_source else 0
+    return {
+        FOR_G: count * fractions.global_ppm // _MILLION,
+        FOR_T: (count - public_count) * fractions.test_ppm // _MILLION,
+        _FOR_ROOT: count * fractions.root_ppm // _MILLION,
+    }
 
 
 def _draw_public_set(
     units: PatientGroups,
     rest: Rows,
     kept_for: int,
-    ppm: int,
+    count: int,
     rng: np.random.Generator,
 ) -> tuple[Rows, Rows]:
     """Draw one of the sets that are no hospital's; return the drawn and the others."""
@@ -260,7 +294,6 @@ def _draw_public_set(
     if is_reserved.any():
         return rest[is_reserved], rest[~is_reserved]
     free = rest[units.reserved[rest] == 0]
-    count = len(units.labels) * ppm // _MILLION
     if not count:
         return rest[:0], rest
     chosen, _ = _draw_stratified(units, free, count, rng)

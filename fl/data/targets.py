@@ -1,4 +1,4 @@
-"""Reads the columns of a table that hold a task's targets, and the one that gives the test fold."""
+"""Reads the columns of a table that hold a task's targets."""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
@@ -14,7 +14,7 @@ from ..readers.names import Names, concatenate_names
 from ..readers.rules import DecimalSeparator
 from ..readers.table import BoolArray, Table
 from ..readers.text import fold_text, format_names, quote_cell
-from .dataset import FOR_T, Labels, Measurements
+from .dataset import Measurements
 from .spec import TableSpec
 
 _PRESENT: Final = ("yes", "y", "true", "present", "positive", "event", "dead", "died", "deceased")
@@ -117,7 +117,7 @@ def _has_declared_flags(name: str, spec: TableSpec) -> bool:
 def _flag_of(text: str, name: str, spec: TableSpec) -> float | None:
     """Return 1, 0, or NaN for a missing value; None if nothing says what the text means."""
     for flag, declared in ((1.0, spec.event or spec.present), (0.0, spec.censored or spec.absent)):
-        if _comparable(text) in map(_comparable, declared):
+        if comparable(text) in map(comparable, declared):
             return flag
     if not text or text in spec.gaps(name):
         return np.nan
@@ -173,42 +173,7 @@ def _refuse_missing(table: Table, name: str, spec: TableSpec) -> None:
         )
 
 
-def read_test_fold(
-    tables: Sequence[Table], column: str, values: Sequence[str], patients: Labels | None
-) -> NDArray[np.int8]:
-    """Reserve for T the rows in which a column has one of some values, in any letter case.
-
-    Raises:
-        DataError: A value does not occur, no other rows are left, or a patient is in both folds.
-    """
-    parts = [read_names(table.cells(column), MissingValues(())) for table in tables]
-    where = f"{tables[0].path}, column {column!r}"
-    texts = sorted({text for part in parts for text in part.texts})
-    for value in values:
-        if _comparable(value) not in map(_comparable, texts):
-            raise DataError(
-                f"{where}: no row has the value {value!r} of data.test; found {format_names(texts)}"
-            )
-    wanted = set(map(_comparable, values))
-    is_test = np.concatenate(
-        [
-            np.isin(
-                part.codes, np.flatnonzero([_comparable(each) in wanted for each in part.texts])
-            )
-            for part in parts
-        ]
-    )
-    if is_test.all():
-        raise DataError(f"{where}: data.test selects every row, and leaves none to train on")
-    if patients is not None:
-        for row in np.flatnonzero(is_test & np.isin(patients, patients[~is_test]))[:1].tolist():
-            raise DataError(
-                f"{where}: the patient of data row {row + 1} has rows inside and outside the test "
-                "fold, so its score would be too good; keep each patient in one fold"
-            )
-    return (is_test * FOR_T).astype(np.int8)
-
-
-def _comparable(text: str) -> float | str:
+def comparable(text: str) -> float | str:
+    """The form in which a cell equals a declared value: its number, or its folded text."""
     number = as_number(text)
     return fold_text(text) if number is None else float(number)

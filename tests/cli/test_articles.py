@@ -54,9 +54,9 @@ def test_openssl_accepts_the_certificates(tmp_path, suite) -> None:
 def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
     small = settings("rounds=1", "faults=[]", "hospitals=4", "model={kind: logistic}")
     limit = "not from a malicious member"
-    done = tclearn("run", "joint-key", *small, "--out", "r", cwd=tmp_path)
+    done = tclearn("run", "joint-key", *small, "--out", "r", "--verbose", cwd=tmp_path)
     assert limit in done.stdout.partition("accepted")[0]
-    assert "decrypt 3 of 3 honest updates" in done.stdout
+    assert "decrypt 3 of the 3 other updates" in done.stdout
     assert limit in tclearn("sees", "r", cwd=tmp_path).stdout
     assert "not hidden from a malicious member" in tclearn("principles", "r", cwd=tmp_path).stdout
 

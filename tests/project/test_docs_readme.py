@@ -42,6 +42,7 @@ FORMS = (
     (r"\d+\.\d %", "<percent>"),
     (r"\d+\.\d ± \d+\.\d", "<estimate>"),
     (r"-?\d+\.\d points \(-?\d+\.\d to -?\d+\.\d\)", "<points>"),
+    (r"[+-]\d+\.\d points \(95 % CI \S+ to \S+\)", "<gain>"),
     (r"\b\d+\.\d\d s\b", "<time>"),
     (
         r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts)",

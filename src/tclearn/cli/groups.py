@@ -22,6 +22,7 @@ COMMAND_GROUPS: Final[Mapping[str, Sequence[str]]] = {
 
 FIRST_SCENARIOS: Final = (
     "quickstart",
+    "tour",
     "whole-design",
     "fedavg",
     "federated-trust",
@@ -38,6 +39,7 @@ FIRST_STUDIES: Final = ("two-thirds", "honest-majority")
 SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
     "First steps": (
         "quickstart",
+        "tour",
         "whole-design",
         "honest",
         "fedavg",

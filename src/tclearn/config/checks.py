@@ -9,7 +9,13 @@ from difflib import get_close_matches
 from typing import Final, TypeAlias
 
 from tclearn.consensus.quorums.sets import NESTING_MAX
-from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, DATA_SUFFIXES, TABLE_SUFFIXES, suffix_of
+from tclearn.fl.readers.suffixes import (
+    ARRAYS_SUFFIX,
+    DATA_SUFFIXES,
+    HEART_SUFFIX,
+    TABLE_SUFFIXES,
+    suffix_of,
+)
 
 from .data_section import (
     DATA_SETS,
@@ -95,6 +101,8 @@ def problems_in_data(data: DataSection) -> Iterator[Problem]:
     if not data.folders and suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
         arrays = "; an .npz file stores `sites` and `patients` next to `labels`"
         for key in table_settings(data):
+            if key == "global" and suffixes == {HEART_SUFFIX}:
+                continue  # these tables have fixed columns, but one of the files may be public
             more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""
             yield ("data", key), f"applies to a table (.csv, .xlsx, .parquet) only; remove it{more}"
     if not data.files and data.sha256 is not None:

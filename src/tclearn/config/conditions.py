@@ -144,6 +144,12 @@ CONDITIONS: Final = (
         "remove one of the two",
         lambda scenario: scenario.data.test,
     ),
+    Condition(
+        "data.global_fraction",
+        "beside `data.global`",
+        "remove one of the two",
+        lambda scenario: scenario.data.global_rows,
+    ),
     # Agreement and network
     Condition(
         "protocol.rule protocol.quorum protocol.quorum_sets",

@@ -265,6 +265,13 @@ class DataSection(Section):
     """A column with the values that put a row into T: `{fold: test}`. It replaces `test_fraction`,
     and is not a feature."""
 
+    global_rows: Annotated[Mapping[str, OneOrMore], Field(max_length=1)] = Field(
+        default={}, alias="global"
+    )
+    """A column with the values that make a row public: `{origin: registry}`. With a file for each
+    site, `site` names files. G and the root set are then these rows alone, and a site without
+    other rows is no hospital. It replaces `global_fraction`, and is not a feature."""
+
     site: Column | None = None
     """The column with the site of each row."""
 
@@ -338,10 +345,11 @@ class DataSection(Section):
     """With `by-site`, the number of hospitals into which each site is split at random."""
 
     global_fraction_ppm: PartPpm = Field(default=yaml_default("20 %"), alias="global_fraction")
-    """The fraction of all patients in the validation set G that every hospital knows."""
+    """The fraction of all patients in the validation set G, whose records every hospital holds."""
 
     test_fraction_ppm: FractionPpm = Field(default=yaml_default("20 %"), alias="test_fraction")
-    """The fraction of all patients in the test set T, which no hospital ever sees."""
+    """The fraction of all patients in the test set T, which no hospital ever sees. The rows of
+    `global` do not count."""
 
     root_fraction_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="root_fraction")
     """The fraction of all patients in the root set, the public training set of `proof.guide` and
@@ -449,6 +457,9 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
     for column, values in data.test.items():
         if not values:
             yield ("data", "test", column), "missing; name the value of the test rows"
+    for column, values in data.global_rows.items():
+        if not values:
+            yield ("data", "global", column), "missing; name the value of the public rows"
     if len(suffixes) > 1 and not is_table:
         yield ("data", "source"), "expected files of one kind, found several"
 
@@ -493,6 +504,7 @@ def table_settings(data: DataSection) -> dict[str, Any]:
         "censoring_time": data.censoring_time,
         "findings": data.findings if data.findings != FindingsSection() else None,
         "test": data.test or None,
+        "global": data.global_rows or None,
         "site": data.site,
         "patient": data.patient,
         "image": data.image,

@@ -44,6 +44,7 @@ _LATER: Final = later_keys(
             "event": [],
             "expert_fraction": 0,
             "findings": {"present": [], "absent": []},
+            "global": {},
             "image": None,
             "image_size": None,
             "mask": None,

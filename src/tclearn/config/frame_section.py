@@ -96,4 +96,4 @@ def list_declared(data: DataSection) -> set[str]:
     arrival = None if data.arrivals is None else data.arrivals.column
     roles = (label, arrival, data.site, data.patient, data.image, data.mask, data.censoring_time)
     ruled = (name for _, names in data.columns for name in names)
-    return {*filter(None, roles), *data.targets, *data.test, *ruled}
+    return {*filter(None, roles), *data.targets, *data.test, *data.global_rows, *ruled}

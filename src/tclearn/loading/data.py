@@ -62,6 +62,8 @@ if TYPE_CHECKING:
 _KEYS: Final[Mapping[str, YamlPath]] = {
     "hospital_count": ("hospitals",),
     "global_ppm": ("data", "global_fraction"),
+    "public": ("data", "global"),
+    "root_ppm": ("data", "root_fraction"),
     "test_ppm": ("data", "test_fraction"),
     "partition": ("data", "partition"),
 }
@@ -325,7 +327,7 @@ def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
     check_disjoint(dataset, division)
     if data.partition == "by-site":
         with suppress(ScenarioError):  # hospitals need not be named after their sites
-            of_sites = name_hospitals_by_site(dataset.site_names, data.wards)
+            of_sites = name_hospitals_by_site(dataset.hospital_sites, data.wards)
             if set(of_sites) == set(scenario.hospitals):
                 order = [of_sites.index(hospital) for hospital in scenario.hospitals]
                 return replace(

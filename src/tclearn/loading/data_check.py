@@ -94,12 +94,16 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
         dataset = apply_task(dataset, scenario.task)
     by_site = data.partition == BY_SITE and data.wards == 1
     hospitals = scenario.hospitals if by_site else ()
-    names: dict[str, str] = dict(zip(dataset.site_names, hospitals, strict=False))
+    names: dict[str, str] = dict(zip(dataset.hospital_sites, hospitals, strict=False))
     with suppress(
         ScenarioError
     ):  # as in `divide_dataset`: a hospital named after a site gets that site
         own = dict(
-            zip(dataset.site_names, name_hospitals_by_site(dataset.site_names, 1), strict=True)
+            zip(
+                dataset.hospital_sites,
+                name_hospitals_by_site(dataset.hospital_sites, 1),
+                strict=True,
+            )
         )
         names = own if set(own.values()) == set(names.values()) else names
     rows, remarks = account_for_rows(scenario, dataset)
@@ -260,7 +264,7 @@ def inspect_table(
     names: Mapping[str, str] = {}
     if count is None:
         try:
-            sites = inferred.dataset.site_names
+            sites = inferred.dataset.hospital_sites
             names = dict(zip(sites, name_hospitals_by_site(sites, 1), strict=True))
         except ScenarioError as error:
             described = replace(described, remarks=(*described.remarks, str(error)))

@@ -194,7 +194,7 @@ def _name_hospitals(document: Document) -> None:
         map(is_folder if data.folders else is_file, data.files.values())
     ):
         return  # likewise
-    sites = read_data(data).site_names
+    sites = read_data(data).hospital_sites
     if not sites:
         place = document.place(("hospitals",))
         raise ScenarioError(

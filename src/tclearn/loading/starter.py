@@ -14,6 +14,7 @@ from tclearn.config.scenario import BY_SITE, Scenario
 from tclearn.config.task_checks import IMAGES_AT_ONCE
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.fl.data import Dataset, Fractions, Iid, divide
+from tclearn.fl.data.dataset import FOR_G
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.validation.sampling_error import jackknife
@@ -21,6 +22,9 @@ from tclearn.fl.validation.sampling_error import jackknife
 from .data import fractions_of
 
 _LINE_CHARACTERS: Final = 100
+_SHARING: Final = (
+    "# global_fraction is the share of all patients whose records every hospital gets."
+)
 _LINEAR_TRAINING: Final = {"steps": 10, "batch_size": 32, "learning_rate": 0.1, "weight_decay": 0.1}
 """Chosen on FLamby's heart disease and TCGA-BRCA tables."""
 _SELECTING_HOSPITALS_MIN: Final = 4
@@ -40,16 +44,18 @@ def propose_scenario(
         data: The keys by which the scenario reads them.
         fractions: The sizes of the sets.
     """
-    count = hospital_count or len(dataset.site_names)
+    count = hospital_count or len(dataset.hospital_sites)
+    draws_g = dataset.reserved is None or FOR_G not in dataset.reserved
     plain = re.sub(r"[^a-z0-9]+", "-", dataset.name.lower()).strip("-")
     tree = {
         "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
         "hospitals": BY_SITE if hospital_count is None else hospital_count,
-        "data": {**data, **_state_fractions(fractions)},
+        "data": {**data, **_state_fractions(fractions, draws_g=draws_g)},
         **_propose_learning(dataset),
         **({"selection": {}} if count >= _SELECTING_HOSPITALS_MIN else {}),
     }
-    return as_yaml(tree, width=_LINE_CHARACTERS, compact=True)
+    text = as_yaml(tree, width=_LINE_CHARACTERS, compact=True)
+    return text.replace("\ndata:", f"\n{_SHARING}\ndata:", 1) if draws_g else text
 
 
 def find_unscorable_set(dataset: Dataset, fractions: Fractions) -> str:
@@ -75,13 +81,13 @@ def find_unscorable_set(dataset: Dataset, fractions: Fractions) -> str:
     return ""
 
 
-def _state_fractions(fractions: Fractions) -> dict[str, str]:
-    """Return the keys of those fractions that differ from the defaults."""
+def _state_fractions(fractions: Fractions, *, draws_g: bool) -> dict[str, str]:
+    """Return the keys of those fractions that differ from the defaults, or make patients public."""
     defaults = asdict(fractions_of(DataSection()))
     return {
         name.replace("_ppm", "_fraction"): f"{ppm / 10_000:g} %"
         for name, ppm in asdict(fractions).items()
-        if ppm != defaults[name]
+        if ppm != defaults[name] or (name == "global_ppm" and draws_g)
     }
 
 
@@ -134,6 +140,7 @@ def as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
         "censoring_time": spec.censoring_time,
         "findings": {"present": spec.present, "absent": spec.absent},
         "test": spec.test,
+        "global": spec.public,
         "site": spec.site,
         "patient": spec.patient,
         "missing": missing,

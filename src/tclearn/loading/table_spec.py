@@ -6,7 +6,8 @@ from tclearn.fl.data.spec import TableSpec
 
 def optional_table_spec(data: DataSection) -> TableSpec | None:
     """Return the column rules of a scenario; None if its source needs none."""
-    return build_table_spec(data) if data.names_outcome or data.merge else None
+    has_rules = data.names_outcome or data.merge or data.global_rows
+    return build_table_spec(data) if has_rules else None
 
 
 def build_table_spec(data: DataSection) -> TableSpec:
@@ -27,6 +28,7 @@ def build_table_spec(data: DataSection) -> TableSpec:
         present=data.findings.present,
         absent=data.findings.absent,
         test=data.test,
+        public=data.global_rows,
         site=data.site,
         patient=data.patient,
         missing=data.missing.values,

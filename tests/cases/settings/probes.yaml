@@ -85,12 +85,15 @@
     data.site: site
     data.patient: patient
     data.test: {grade: 1}
+    data.global: {grade: 1}
     data.columns.drop: [[a]]
     data.columns.categories: [[grade]]
     data.missing.values: [[-9]]
     data.missing.where: {b: -9}
 - given: {data: {source: table.csv, label: ill, test: {grade: 1}}}
   idle: {data.test_fraction: 40 %}
+- given: {data: {source: table.csv, label: ill, global: {grade: 1}}}
+  idle: {data.global_fraction: 40 %}
 - given: {data: {source: table.csv, label: ill, missing: {values: [-9]}, prepare: {impute: mean}}}
   acts:
     data.missing.drop_rows: [[b]]

@@ -141,7 +141,7 @@ def test_results_repeat_with_cached_baselines_and_stay_out_of_a_shared_copy():
     first = json.loads(called("run", "clinic.yaml", "--out", "a", "--json")[1])
     assert "by site" in called("run", "clinic.yaml", "--out", "b", "--verbose")[1]
     assert first["performance"] == tclearn.load_run("b").summary["performance"]
-    assert len(first["performance"]["scores"][-6]["baselines"]) == 4
+    assert len(first["performance"]["scores"][-6]["baselines"]) == 6  # with the site's own two
     assert Path("a/test-set/predictions.csv").stat().st_mode & 0o077 == 0
     tclearn.share("a", "copy")
     assert not Path("copy/test-set").exists()

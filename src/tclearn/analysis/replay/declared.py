@@ -80,7 +80,7 @@ class Declarations:
         for (author, showing), heights in self._updates.items():
             if showing is Showing.HONEST or (showing is Showing.UNKNOWN and not is_simulated):
                 yield _REMARKS[showing].format(author, name_heights(heights))
-        if attackers := _join(each.hospital for each in self._without_update):
+        if attackers := _join(map(self._name_attack, self._without_update)):
             yield (
                 f"No block has an update from the rounds of a declared attack of {attackers}. "
                 "Such updates were refused, or never sent."
@@ -91,6 +91,12 @@ class Declarations:
             yield "The scenario declares reviews of data, but no block has one."
         if not is_simulated and (faults := _join(self._list_other_faults())):
             yield f"Whether these declared faults took place was not checked: {faults}."
+
+    def _name_attack(self, attack: Poison) -> str:
+        """Name the attacker, and the attack's first round if the hospital has several."""
+        if sum(other.hospital == attack.hospital for other in self._attacks) == 1:
+            return attack.hospital
+        return f"{attack.hospital} (from round {attack.from_round or 1})"
 
     def _list_missing_notices(self) -> Iterator[str]:
         for topic, count in Counter(map(topic_of, self._scenario.notices)).items():

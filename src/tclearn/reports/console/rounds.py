@@ -22,14 +22,18 @@ _PROTOCOLS: Final[Mapping[str, str]] = {"scp": "SCP", "pbft": "PBFT"}
 _LEGEND: Final = (
     "Hospitals validate on shared (G) and own (L) patients. None of them sees the test set (T)."
 )
-_HEADINGS: Final = "block outcome     proposer     decided  score      verdicts"
 
 
 def opening_lines(scenario: Scenario) -> Iterator[Text]:
     """Say what is simulated, and name the columns of the blocks."""
     yield bold(scenario.name), f": {', '.join(_list_features(scenario))}"
     yield dim(_LEGEND)
-    yield dim(_HEADINGS)
+    yield dim(f"block outcome     proposer     decided  {_name_score(scenario)}  verdicts")
+
+
+def _name_score(scenario: Scenario) -> str:
+    """The heading of the scores on G, as wide as their column."""
+    return scenario.validation.score.ljust(_SCORE_WIDTH)
 
 
 def _list_features(scenario: Scenario) -> Iterator[str]:
@@ -37,6 +41,8 @@ def _list_features(scenario: Scenario) -> Iterator[str]:
     protocol = _PROTOCOLS.get(scenario.protocol.name, f"protocol {scenario.protocol.name}")
     yield f"{protocol} ({_describe_quorum(scenario)})"
     yield scenario.signature
+    if scenario.protection is not None and scenario.protection.transport == "hybrid":
+        yield "ML-KEM-768"
     if scenario.proof is not None:
         yield "norm proofs"
     if scenario.encrypts_updates:
@@ -62,7 +68,9 @@ def round_line(row: "RoundRow", scenario: Scenario, *, verbose: bool = False) ->
     kind = "empty" if row.is_empty else row.type.value
     verdicts = _describe_verdicts(row)
     score = "" if row.global_score is None else f"G {percent(row.global_score):>7}"
-    what = row.about or score.ljust(_SCORE_WIDTH)
+    what = score.ljust(len(_name_score(scenario)))
+    if row.about:
+        verdicts = f"{row.about}; {verdicts}"
     if row.is_empty and row.loss is not None:
         what = "undecided" if row.loss.cause.had_candidate else "no candidate"
         verdicts = describe_loss(row.loss)

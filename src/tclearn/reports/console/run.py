@@ -25,13 +25,14 @@ from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.summary_parts.gain import tabulate_gain
 from tclearn.simulation.runs.summary_parts.part import Detail, Lines
 from tclearn.simulation.runs.summary_parts.performance import describe_interval, name_metric
 from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 from ..run.advice import Advice, advise
-from ..run.poisoning import describe_poisoning
+from ..run.poisoning import describe_attacks
 
 TRACE_LINES_MAX: Final = 40
 """The most lines shown of a minimal trace; the command that repeats it shows all."""
@@ -82,17 +83,23 @@ def _brief_summary(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part
     if facts.reason and not any(facts.reason in each.reason for each in broken.values()):
         yield unsure(facts.reason)
     yield from _list_problems(facts, advice)
+    yield from _tabulate_sites(facts)
     yield Facts([*_list_results(result), *_list_next_steps(result)])
+
+
+def _tabulate_sites(facts: Summary) -> Iterator[Part]:
+    if facts.gain is not None and facts.gain.sites:
+        yield from ("", tabulate_gain(facts.gain), "")
 
 
 def _list_results(result: RunResult) -> Lines:
     """The score on T and the fate of the poison first, then the lines of the run's features."""
     rows = [row for row in measurement_rows(result.facts) if not isinstance(row, Detail)]
-    scores = {label: text for label, text in rows if label in ("on T", "baselines")}
+    scores = {label: text for label, text in rows if label in ("on T", "baselines", "gain")}
     if scores:
         scores["on T"] += _describe_uncertainty(result.facts)
     yield from scores.items()
-    yield from (("attack", each) for each in describe_poisoning(result))
+    yield from (("attack", each) for each in describe_attacks(result))
     yield from (row for row in rows if row[0] not in scores)
 
 
@@ -125,9 +132,10 @@ def _full_summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> I
     if facts.reason:
         yield unsure(facts.reason)
     yield from _list_problems(facts, advice)
+    yield from _tabulate_sites(facts)
     lines = [
         *measurement_rows(facts),
-        *(("attack", each) for each in describe_poisoning(result)),
+        *(("attack", each) for each in describe_attacks(result)),
         ("chain head", facts.chain_head or ""),
         ("trace", facts.trace_digest or ""),
         ("run", quote_word(str(result.path))),

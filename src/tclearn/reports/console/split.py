@@ -25,9 +25,10 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
         sets[f"{hospital}, L"] = summarise_set(dataset, local)
     table = align_grid(counts(dataset, "set", sets))
     data = {"seed": scenario.seed, "sets": {key: asdict(each) for key, each in sets.items()}}
+    remarks = _remarks(scenario, dataset, has_test_set="T" in sets)
     on_reading = [f"- {remark}" for remark in dataset.remarks]
     return Output(
-        [describe_dataset(dataset), "", table, "", _remarks(scenario, dataset), *on_reading],
+        [describe_dataset(dataset), "", table, "", remarks, *on_reading],
         figures(dataset) | data,
     )
 
@@ -44,7 +45,7 @@ def _describe_separation(dataset: Dataset) -> str:
     return f"No row is in two sets.{copies} {doubt} may be in several sets."
 
 
-def _remarks(scenario: Scenario, dataset: Dataset) -> str:
+def _remarks(scenario: Scenario, dataset: Dataset, *, has_test_set: bool) -> str:
     """The guarantees of the split, and remarks on it."""
     fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
     gaps = (
@@ -58,6 +59,6 @@ def _remarks(scenario: Scenario, dataset: Dataset) -> str:
     elif methods & {"image", "none"}:
         scaling = "Each channel is scaled as `tclearn data check` shows."
     remark = f"{_describe_separation(dataset)} {scaling if prepare.scale else ''}".strip()
-    if not scenario.data.test_fraction_ppm and dataset.reserved is None:
+    if not has_test_set:
         remark += " There is no test set T; set data.test_fraction to hold one out."
     return remark

@@ -64,7 +64,10 @@ for (const field of document.querySelectorAll("input[data-filters]")) {
     for (const each of parent?.querySelectorAll("section > details") ?? []) each.open = true;
   };
   const follow = (hash) => unfold(document.getElementById(hash.slice(1))?.closest("section"));
-  for (const link of document.querySelectorAll("nav a")) link.addEventListener("click", () => follow(link.hash));
+  for (const link of document.querySelectorAll('a[href^="#"]')) {
+    link.addEventListener("click", () => follow(link.getAttribute("href")));
+  }
+  addEventListener("hashchange", () => follow(location.hash));
   addEventListener("beforeprint", () => unfold(document));
   follow(location.hash);
 }

@@ -71,7 +71,8 @@ def _describe_rows(scenario: Scenario, sizes: Dimensions | None) -> str:
     data = scenario.data
     test = "a given fold" if data.test else percent(data.test_fraction_ppm)
     local = f"L {percent(data.local_fraction_ppm)} of each hospital's"
-    return f"G {percent(data.global_fraction_ppm)}, T {test}, {local}"
+    public = "given rows" if data.global_rows else percent(data.global_fraction_ppm)
+    return f"G {public}, T {test}, {local}"
 
 
 def _describe_model(scenario: Scenario, sizes: Dimensions | None) -> str:

@@ -38,7 +38,7 @@ from .learning_table import learning_table
 from .ledger_values import LedgerBackedRun
 from .prediction_charts import prediction_parts
 from .records_part import records_section
-from .score_charts import score_charts, score_table
+from .score_charts import gain_table, score_charts, score_table
 from .screening_part import screening_section
 from .security_charts import security_parts
 from .selection_chart import selection_charts
@@ -56,6 +56,8 @@ _CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
 All other sections are marked as stated by the run.
 """
 _SECONDARY_SECTIONS = frozenset({"scenario", "invariants", "cost", "trust", "security"})
+_CONSENSUS_SECTIONS = frozenset({"ledger", "messages"})
+"""These sections are folded too, unless they explain a fork or the user asks for a slot."""
 _SCOPE = (
     f"The audit covers the ledger. What is marked '{STATED}' comes from other files, and was not "
     "checked; an audit at level L5 checks the results that it can repeat."
@@ -91,12 +93,12 @@ def run_page(
     messages = sequence_section(run, tree, asked)
     sections = (
         _results(run, charged),
+        *_outcome(run),
+        *records_section(run),
+        *screening_section(run),
+        _setup(run),
         ledger_section(run.path, link_slots(tree, messages)),
         messages,
-        _setup(run),
-        *records_section(run),
-        *_outcome(run),
-        *screening_section(run),
         *([] if audit is None else [audit_section(run.path, audit)]),
         PageSection(
             "cost",
@@ -122,6 +124,8 @@ def run_page(
             security,
         ),
     )
+    shows_consensus = bool(asked) or (tree is not None and tree.forked)
+    folded = _SECONDARY_SECTIONS if shows_consensus else _SECONDARY_SECTIONS | _CONSENSUS_SECTIONS
     checked_repeat, stated_repeat = _list_repeat(run)
     return Page(
         "tclearn · report of a run",
@@ -130,7 +134,7 @@ def run_page(
         secrecy_limit(scenario) or "",
         _verdict(_read_verdict(run), audit),
         (),
-        tuple(map(_mark_section, sections)),
+        tuple(_mark_section(section, folded) for section in sections),
         checked_repeat,
         tree,
         outages=_find_outages(run),
@@ -139,11 +143,11 @@ def run_page(
     )
 
 
-def _mark_section(section: PageSection) -> PageSection:
+def _mark_section(section: PageSection, folded: frozenset[str]) -> PageSection:
     return replace(
         section,
         is_stated=section.key not in _CHECKED_SECTIONS,
-        is_folded=section.key in _SECONDARY_SECTIONS,
+        is_folded=section.key in folded,
     )
 
 
@@ -220,7 +224,8 @@ def _results(run: RunResult, charged: Sequence[ProvenFault]) -> PageSection:
     if run.facts.guide is not None:
         about += " All but a hospital alone also train on the root set, as the guide does."
     table = Table(("measure", "result"), tuple(_run_facts(run, charged)), key="facts", about=about)
-    return PageSection("results", "Results", summarise_run(run, charged), (table,))
+    gains = _build_available_parts("Who gains", lambda: gain_table(run))
+    return PageSection("results", "Results", summarise_run(run, charged), (*gains, table))
 
 
 def _build_available_parts(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:

@@ -2,11 +2,13 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import Role, Table
 from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.gain import tabulate_gain
 from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES, GUIDED_BASELINE_NAMES
 from tclearn.simulation.runs.summary_parts.performance import (
     SCORES_FILE,
@@ -29,6 +31,14 @@ _BASELINES: Final[Mapping[str, Role]] = {
     "local": "local",
     "global": "neutral",
 }
+_AT_SITES: Final[Mapping[str, Role]] = {
+    "pooled": "series-3",
+    "own_with_global": "series-2",
+    "own": "local",
+    "global": "neutral",
+}
+"""If the hospitals are sites, a site's own models replace the means over all hospitals."""
+_OWN_NAMES: Final = {"own": "own model", "own_with_global": "own model with public rows"}
 
 
 def score_charts(run: RunResult) -> Iterator[Part]:
@@ -66,6 +76,17 @@ def score_charts(run: RunResult) -> Iterator[Part]:
         by_site = {_ALL: first} | {str(each.site): each for each in largest}
         which = "by site" if len(sites) <= SITES_MAX else f"at {SITES_MAX} of {len(sites)} sites"
         yield _chart(run, "site-scores", f"Score on T, {which}", name, by_site)
+
+
+def gain_table(run: RunResult) -> Iterator[Table]:
+    """Yield the table of who gains, without the sites that have too few test patients to show."""
+    gain, performance = run.facts.gain, run.facts.performance
+    if gain is None or not gain.sites or performance is None:
+        return
+    shown = {score.site for score in _list_shown(run, performance.scores)}
+    if None in shown:
+        sites = (row for row in gain.sites if row.site in shown or (row.row_count or 0) >= ROWS_MIN)
+        yield tabulate_gain(replace(gain, sites=tuple(sites)))
 
 
 def score_table(run: RunResult) -> Iterator[Table]:
@@ -119,7 +140,8 @@ def _chart(
         tuple(_fraction(each.interval[0]) if each.interval else None for each in scores),
         tuple(_fraction(each.interval[1]) if each.interval else None for each in scores),
     )
-    names = BASELINE_NAMES if run.facts.guide is None else GUIDED_BASELINE_NAMES
+    names = _OWN_NAMES | (BASELINE_NAMES if run.facts.guide is None else GUIDED_BASELINE_NAMES)
+    has_own = any("own" in score.baselines for score in scores)
     baselines = [
         Bars(
             names[name],
@@ -127,13 +149,15 @@ def _chart(
             role,
             tuple(f"{names[name]}: {percent(each.baselines.get(name))}" for each in scores),
         )
-        for name, role in _BASELINES.items()
+        for name, role in (_AT_SITES if has_own else _BASELINES).items()
         if any(name in each.baselines for each in scores)
     ]
     about = "The final model."
     if any(each.interval for each in scores):
         about += " Lines are its 95 % intervals."
-    if baselines:
+    if has_own:
+        about += " Each site trains its own models without the coalition."
+    elif baselines:
         about += " The baselines train without a coalition; those of hospitals are averaged."
     return BarChart(
         key,

@@ -9,11 +9,12 @@ from tclearn.formatting.humanize import percent, plural, seconds
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.gain import describe_gain
 
 from ..chain.branches import ChainTree
 from ..page.parts import STATED, mark_stated
 from .accounts_part import find_acted_faults
-from .poisoning import describe_poisoning, name_or_count
+from .poisoning import describe_attacks, name_or_count
 
 _LEDGER_STATES: Final = {
     Judgement.VALID: "The ledger is valid",
@@ -30,7 +31,7 @@ def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | 
     events = chain(
         _describe_violations(run),
         _describe_recalls(run),
-        describe_poisoning(run),
+        describe_attacks(run),
         _describe_outages(run),
     )
     event = list(islice(events, 1))
@@ -70,13 +71,14 @@ def _describe_fork(tree: ChainTree) -> Iterator[str]:
 
 def _describe_gain(run: RunResult) -> Iterator[str]:
     scores = run.facts.test_score or {}
-    if "coalition" in scores:
-        name = run.facts.test_score_name
-        alone = (
-            f", a hospital alone {percent(scores['local'])} on average" if "local" in scores else ""
-        )
-        together = percent(scores["coalition"]) + (f" ({name})" if name else "")
-        yield f"In this run, the coalition scores {together} on test patients{alone}"
+    if "coalition" not in scores:
+        return
+    name = run.facts.test_score_name
+    together = percent(scores["coalition"]) + (f" ({name})" if name else "")
+    yield f"In this run, the coalition scores {together} on test patients"
+    if (gain := run.facts.gain) is not None:
+        opening = "This run" if gain.total.answer == "cannot tell" else "On average,"
+        yield f"Is it worth joining? {opening} {describe_gain(gain)}"
 
 
 def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
@@ -87,7 +89,7 @@ def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
         *_describe_convictions(charged),
         *_describe_outages(run),
     ]
-    poisoned = list(describe_poisoning(run))
+    poisoned = list(describe_attacks(run))
     return " ".join(f"{each}." for each in (*sentences, *(poisoned or _describe_decisions(run))))
 
 

@@ -124,6 +124,8 @@ class HospitalAccount:
     """The number of slots in which its update, or its proposal of a model, did not come in time."""
     omitted: int = 0
     """The number of masked sums that left it out, because it had blocked an earlier one."""
+    hid: int = 0
+    """The number of others' updates that it has hidden as a malicious leader."""
     height: int
     """The height of its replica."""
     byzantine: bool

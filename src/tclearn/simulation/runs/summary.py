@@ -35,11 +35,13 @@ from .summary_parts.defences import (
     search_rows,
 )
 from .summary_parts.dosing import DosingBaselines, dosing_rows, measure_dosing
+from .summary_parts.gain import Gain, gain_rows
 from .summary_parts.guide import GuideResult, guide_rows, measure_guide
 from .summary_parts.norm_proofs import NormProofs, measure_proofs, proof_rows
 from .summary_parts.part import Lines, SummaryPart
 from .summary_parts.performance import Performance, performance_rows
 from .summary_parts.privacy import PrivacySummary, measure_privacy, privacy_rows
+from .summary_parts.public_rows import PublicRows, measure_public_rows, public_row_lines
 from .summary_parts.read_only import ReadOnlyPeriod, measure_read_only, read_only_rows
 from .summary_parts.recall_metrics import Drill, drill_rows
 from .summary_parts.records import RecordsResult, record_rows
@@ -163,6 +165,10 @@ class Summary:
     """The model's recall of each class on T, in millionths."""
     performance: Performance | None = None
     """The scores on T by site, with their intervals and the baselines."""
+    gain: Gain | None = None
+    """The final model against the hospitals' own, at each site if they are sites."""
+    public_rows: PublicRows | None = None
+    """The origin of the rows that every hospital holds."""
     certified: Mapping[str, int] | None = None
     """By number of hospitals, the share of T that is correct for any last updates of theirs."""
     trigger_success: int | None = None
@@ -274,9 +280,12 @@ PARTS: Final[tuple[SummaryPart[Any] | Callable[[Summary], Lines], ...]] = (
         facts.test_score_name,
         facts.test_recalls,
         is_guided=facts.guide is not None,
+        has_sites=bool(facts.gain and facts.gain.sites),
     ),
+    SummaryPart("gain", lazy.measure_gain, gain_rows),
     SummaryPart("performance", lazy.measure_performance, performance_rows),
     SummaryPart("rows", measure_row_counts, row_count_rows),
+    SummaryPart("public_rows", measure_public_rows, public_row_lines),
     SummaryPart("records", lazy.measure_records, record_rows),
     SummaryPart("dosing", measure_dosing, dosing_rows),
     SummaryPart("certified", held_out.measure_certified, held_out.certified_rows),

@@ -219,6 +219,8 @@ class Aggregation(ABC):
         turn = Turn(slot.scenario, slot.state, slot.number)
         updates = {part.entry.author: part.update for part in parts}
         shown = slot.mine.trainer.choose_shown(turn, updates)
+        if hidden := updates.keys() - shown:
+            slot.observer.hid(slot.number, len(hidden))
         return [part for part in parts if part.entry.author in shown]
 
     def _record_of(

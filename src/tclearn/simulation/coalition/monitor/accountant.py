@@ -61,6 +61,7 @@ class Accountant:
         """The authors of poisoned updates, by slot. They act if the leader gets the update."""
         self._due_counts: Counter[str] = Counter()
         self._omitted_counts: Counter[str] = Counter()
+        self._hidden_counts: Counter[str] = Counter()
         self._heights: Counter[str] = Counter()
         self._ended_us: dict[str, int] = {}
 
@@ -126,6 +127,10 @@ class Accountant:
         """A leader left an author out of a masked sum, because it had blocked an earlier one."""
         self._events(slot).omitted.add(author)
 
+    def hid(self, slot: int, update_count: int) -> None:
+        """A malicious leader pretended that some updates had not arrived."""
+        self._events(slot).hidden_count = update_count
+
     def abandoned(self, slot: int) -> None:
         """A leader found that nothing follows from its updates."""
         self._events(slot).is_abandoned = True
@@ -159,6 +164,7 @@ class Accountant:
         late = set(decided.find_late())
         if loss is not None and loss.cause is Cause.LATE_CANDIDATE and ends_round(before, after):
             late.add(before.leader)
+        self._hidden_counts[before.leader] += decided.events.hidden_count
         self._due_counts.update(decided.find_due() | late)
         if block.core.type is RecordType.COLLECTED:
             self._omitted_counts.update(decided.events.omitted)
@@ -182,6 +188,7 @@ class Accountant:
             "settled_us": self._settled_us,
             "due": dict(sorted(self._due_counts.items())),
             "omitted": dict(sorted(self._omitted_counts.items())),
+            "hid": dict(sorted(self._hidden_counts.items())),
             "acted": [each.acted for each in self.faults.accounts()],
         }
 
@@ -197,6 +204,7 @@ class Accountant:
         self._settled_us = int(saved["settled_us"])
         self._due_counts = Counter({name: int(n) for name, n in dict(saved["due"]).items()})
         self._omitted_counts = Counter({name: int(n) for name, n in dict(saved["omitted"]).items()})
+        self._hidden_counts = Counter({name: int(n) for name, n in dict(saved["hid"]).items()})
         self.faults.restore(saved["acted"])
 
     # The result
@@ -222,6 +230,7 @@ class Accountant:
                 due=self._due_counts[name],
                 late=late[name],
                 omitted=self._omitted_counts[name],
+                hid=self._hidden_counts[name],
                 height=self._heights[name],
                 byzantine=hospital_of(name) in self.byzantine,
                 stranded=name in stranded,

@@ -30,6 +30,8 @@ class SlotEvents:
     """The reason of each hospital that chose to send no update."""
     received: list[ReceivedUpdates] = field(default_factory=list)
     """The leader's updates at the end of its wait and, while too few, after each later one."""
+    hidden_count: int = 0
+    """The number of updates that a malicious leader has hidden."""
     omitted: set[NodeId] = field(default_factory=set)
     """The suspects that the leader left out of its masked sum."""
     is_abandoned: bool = False

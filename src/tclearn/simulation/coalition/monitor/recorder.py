@@ -11,7 +11,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.notice import Notice, summary
+from tclearn.ledger.format.notice import EvidenceNotice, Misconduct, Notice, summary
 from tclearn.ledger.format.verdict_scores import THRESHOLDS
 from tclearn.ledger.state import ChainState
 
@@ -150,6 +150,8 @@ def _subject_of(block: Block) -> str:
     body = block.core.body
     if isinstance(body, EndCandidate) and block.core.type is RecordType.REJECTED:
         return "end of the ledger"
+    if isinstance(body, EvidenceNotice) and body.misconduct is Misconduct.NORM:
+        return f"forged proof by {', '.join(body.culprits) or 'nobody'}"
     return summary(body) if isinstance(body, Notice) else ""
 
 

@@ -105,6 +105,10 @@ class RunMonitor:
         """A leader left an author out of a masked sum, because it had blocked an earlier one."""
         self.recorder.accountant.omitted(slot, author)
 
+    def hid(self, slot: int, update_count: int) -> None:
+        """A malicious leader pretended that some updates had not arrived."""
+        self.recorder.accountant.hid(slot, update_count)
+
     def abandoned(self, slot: int) -> None:
         """A leader found that nothing follows from its updates."""
         self.recorder.accountant.abandoned(slot)

@@ -1,6 +1,7 @@
 """Imports each long measurement when a run needs it, so that reading a summary loads no torch."""
 
 from ..summary_parts.cheats import Cheats
+from ..summary_parts.gain import Gain
 from ..summary_parts.part import StoppedRun
 from ..summary_parts.performance import Performance
 from ..summary_parts.recall_metrics import Drill
@@ -21,6 +22,13 @@ def measure_performance(run: StoppedRun) -> Performance | None:
     from .performance_files import write_performance
 
     return write_performance(run.directory, run.scenario, run.coalition, run.outcome)
+
+
+def measure_gain(run: StoppedRun) -> Gain | None:
+    """Compare the final model with the hospitals' own; None if those were not trained."""
+    from . import gains
+
+    return gains.measure_gain(run)
 
 
 def measure_records(run: StoppedRun) -> RecordsResult | None:

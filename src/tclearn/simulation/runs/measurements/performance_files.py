@@ -27,8 +27,10 @@ from tclearn.ledger.storage.record_list import write_private
 from ...coalition.bootstrap import Coalition
 from ...coalition.learning.scorable import reported_score
 from ...coalition.outcome import Outcome
+from ...coalition.sites import OWN_MODELS, list_sites
 from ...engine.directory import RunDirectory
 from ..summary_parts.performance import (
+    OWN_COLUMNS,
     PREDICTIONS_FILE,
     SCORE_COLUMNS,
     SCORES_FILE,
@@ -52,10 +54,15 @@ def write_performance(
     own = outcome.on_test.rows
     models = outcome.on_test.baselines or {}
     baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
+    own_models: dict[str | None, dict[str, list[Evaluation]]] = {
+        site.name: {key: [baselines[name][position]] for key, name in OWN_MODELS.items()}
+        for position, site in enumerate(list_sites(scenario, coalition) if baselines else ())
+    }
     resamples, scores = count_resamples(len(test_set)), list[SiteScore]()
     for number, (site, rows) in enumerate(group_by_site(cohort)):
         rng = stream(scenario.seed, f"bootstrap/{number}")
         intervals = own.intervals(metrics, rows, resamples, rng)
+        rivals = baselines | own_models.get(site, {})
         for metric, interval in zip(metrics, intervals, strict=True):
             score = own.score(metric, rows)
             scores.append(
@@ -65,7 +72,7 @@ def write_performance(
                     row_count=int(metric.select(test_set, rows).sum()),
                     score=score,
                     interval=None if score is None else interval,
-                    baselines=dict(_score_baselines(baselines, metric, rows)),
+                    baselines=dict(_score_baselines(rivals, metric, rows)),
                 )
             )
     if scenario.keeps_blocks:
@@ -103,11 +110,19 @@ def tabulate_predictions(
 def tabulate_scores(scores: Sequence[SiteScore]) -> Iterator[Sequence[object]]:
     """Yield the heading and the rows of the scores: in millionths, and then as fractions."""
     in_millionths = [name for name in SCORE_COLUMNS if name.endswith("_score")]
-    yield *SCORE_COLUMNS, *(f"{name}_fraction" for name in in_millionths)
+    has_own = any("own" in score.baselines for score in scores)
+    own_columns = OWN_COLUMNS if has_own else {}
+    heading = [*SCORE_COLUMNS, *(f"{name}_fraction" for name in in_millionths)]
+    yield *heading, *own_columns.values(), *(f"{name}_fraction" for name in own_columns.values())
     for score in scores:
         cells = dict(zip(SCORE_COLUMNS, score.cells, strict=True))
-        values = (cells[name] for name in in_millionths)
-        yield *score.cells, *(each / PPM if isinstance(each, int) else None for each in values)
+        fractions = (_as_fraction(cells[name]) for name in in_millionths)
+        own_scores = [score.baselines.get(key) for key in own_columns]
+        yield *score.cells, *fractions, *own_scores, *map(_as_fraction, own_scores)
+
+
+def _as_fraction(score_ppm: object) -> float | None:
+    return score_ppm / PPM if isinstance(score_ppm, int) else None
 
 
 def group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]]]:

@@ -29,6 +29,7 @@ from ..stored.recorded import read_run_scenario
 from ..stored.tables import COLUMNS
 from ..summary import Summary, parse_summary, read_summary_json
 from ..summary_parts.performance import (
+    OWN_COLUMNS,
     PREDICTION_COLUMNS,
     PREDICTIONS_FILE,
     SCORE_COLUMNS,
@@ -160,7 +161,9 @@ class RunResult(Displayable):
         """One row per metric and site on T, with its interval and the baselines."""
         from .frames import read_table, with_units
 
-        return with_units(read_table(self._locate_test_file(SCORES_FILE), SCORE_COLUMNS))
+        columns = dict(SCORE_COLUMNS)
+        columns.update(dict.fromkeys(OWN_COLUMNS.values(), "whole"))
+        return with_units(read_table(self._locate_test_file(SCORES_FILE), columns))
 
     @property
     def predictions(self) -> "pd.DataFrame":

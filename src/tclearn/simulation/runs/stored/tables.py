@@ -75,5 +75,15 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
     },
 }
 """Column to kind, by table; in the order in which they are written."""
-LATER_COLUMNS: Final = frozenset({"round_number", "cause", "late", "kept_share", "whole_loss"})
-"""The columns that the runs of some releases lack."""
+LATER_COLUMNS: Final = frozenset(
+    {
+        "round_number",
+        "cause",
+        "late",
+        "kept_share",
+        "whole_loss",
+        "own_score",
+        "own_with_global_score",
+    }
+)
+"""The columns that some runs lack, such as those of earlier releases."""

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from .part import Lines
+from .part import Detail, Lines
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,13 +19,13 @@ class Cheats:
 
 def cheat_rows(cheats: Cheats) -> Lines:
     """The success of one malicious member after the run, by name of the attack."""
-    opened = f"{cheats.decrypted_updates} of {cheats.honest_updates} honest updates"
-    yield (
+    opened = f"{cheats.decrypted_updates} of the {cheats.honest_updates} other updates"
+    yield Detail(
         "insider",
         f"tried after the run: a member's malformed ciphertext lets it decrypt {opened}",
     )
     effect = "costs the round" if cheats.round_lost else "has no effect"
-    yield (
+    yield Detail(
         "sabotage",
         f"tried after the run: encrypting an update other than the proven one {effect}",
     )

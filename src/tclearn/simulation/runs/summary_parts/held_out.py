@@ -47,6 +47,7 @@ def score_rows(
     recalls: Mapping[str, int] | None,
     *,
     is_guided: bool = False,
+    has_sites: bool = False,
 ) -> Lines:
     """Yield the lines with the scores on T of the coalition's model and of the baselines."""
     if scores is None:
@@ -57,7 +58,8 @@ def score_rows(
     yield "on T", f"{texts.get('coalition', '-')} ({details})"
     names = GUIDED_BASELINE_NAMES if is_guided else BASELINE_NAMES
     baselines = (f"{data} {texts[key]}" for key, data in names.items() if key in texts)
-    yield "baselines", ", ".join(baselines) or "not trained"
+    patients = "on the patients of all sites: " if has_sites else ""
+    yield "baselines", patients + (", ".join(baselines) or "not trained")
 
 
 def measure_certified(run: StoppedRun) -> Mapping[str, int] | None:
@@ -71,6 +73,8 @@ def measure_certified(run: StoppedRun) -> Mapping[str, int] | None:
 def certified_rows(certified: Mapping[str, int]) -> Lines:
     """Yield a line for each number of attackers, with the share of T that they cannot change."""
     for count, share in certified.items():
+        if percent(share) == percent(0):
+            continue  # a lower bound of zero says nothing
         whoever = "1 hospital" if count == "1" else f"{count} hospitals"
         yield "certified", f"{percent(share)} of T stays correct, whatever {whoever} had sent last"
 

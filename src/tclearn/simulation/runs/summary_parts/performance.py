@@ -23,6 +23,8 @@ SCORE_COLUMNS: Final[Mapping[str, Kind]] = {
     "high_score": "whole",
     **{f"baseline_{name}_score": "whole" for name in BASELINES},
 }
+OWN_COLUMNS: Final = {"own": "own_score", "own_with_global": "own_with_global_score"}
+"""The last columns of the scores if the hospitals are sites, by the key of a site's own model."""
 PREDICTION_COLUMNS: Final[Mapping[str, Kind]] = {
     "row": "whole",
     **dict.fromkeys(("site", "label", "predicted"), "text"),
@@ -48,7 +50,7 @@ class SiteScore:
     interval: tuple[int, int] | None
     """Its 95 % interval; None if the rows are too few or too alike."""
     baselines: Mapping[str, int]
-    """Of the baselines, on the same rows."""
+    """Of the baselines on the same rows, and of the site's own models if it is a hospital."""
 
     @property
     def cells(self) -> tuple[object, ...]:

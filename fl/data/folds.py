@@ -1,0 +1,119 @@
+"""Reads the columns of a table that reserve rows for the test set T, or make them public."""
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..errors import DataError
+from ..readers.cells import read_names
+from ..readers.missing_values import MissingValues
+from ..readers.names import Names
+from ..readers.table import Table
+from ..readers.text import format_names
+from .dataset import FOR_G, FOR_T, FREE, Labels
+from .spec import TableSpec
+from .targets import comparable
+
+_FILE_COLUMN: Final = "site"
+"""What `data.global` calls the name of a row's file, if each site has one."""
+
+
+def names_files(tables: Mapping[str, Table], spec: TableSpec) -> bool:
+    """Whether `data.global` names whole files instead of the values of a column."""
+    has_column = any(_FILE_COLUMN in table.names for table in tables.values())
+    return _FILE_COLUMN in spec.public and len(tables) > 1 and not has_column
+
+
+def read_reserved(
+    tables: Mapping[str, Table], spec: TableSpec, patients: Labels | None
+) -> tuple[NDArray[np.int8] | None, tuple[str, ...]]:
+    """Return the set for which each row is reserved, if any is, and remarks.
+
+    Raises:
+        DataError: A value does not occur, a set would be empty, or a patient is in two sets.
+    """
+    files = list(tables.values())
+    folds = (read_test_fold(files, *fold, patients) for fold in spec.test.items())
+    reserved = next(folds, None)
+    if not spec.public:
+        return reserved, ()
+
+    ((column, values),) = spec.public.items()
+    if names_files(tables, spec):
+        where = "data.source"
+        cells = [Names(np.zeros(len(tables[site]), np.int64), (site,), ()) for site in tables]
+    else:
+        where, cells = _read_column(files, column)
+    is_public = _select_rows(where, cells, values, "data.global")
+    if row := _find_divided_patient(is_public, patients):
+        raise DataError(
+            f"{where}: the patient of data row {row} has rows inside and outside data.global; "
+            "make all of a patient's rows public, or none"
+        )
+    if reserved is None:
+        return (is_public * FOR_G).astype(np.int8), ()
+
+    # A published fold usually covers all sites, also the one that is public here.
+    overlap_count = np.count_nonzero(reserved[is_public])
+    reserved[is_public] = FOR_G
+    if FOR_T not in reserved:
+        raise DataError(f"{where}: data.global selects every row of data.test, so T is empty")
+    if FREE not in reserved:
+        raise DataError(f"{where}: data.global and data.test leave no row to train on")
+    remark = f"data.global selects {overlap_count} of the rows of data.test; they are not in T"
+    return reserved, (remark,) if overlap_count else ()
+
+
+def read_test_fold(
+    tables: Sequence[Table], column: str, values: Sequence[str], patients: Labels | None
+) -> NDArray[np.int8]:
+    """Reserve for T the rows in which a column has one of some values, in any letter case.
+
+    Raises:
+        DataError: A value does not occur, no other rows are left, or a patient is in both folds.
+    """
+    where, cells = _read_column(tables, column)
+    is_test = _select_rows(where, cells, values, "data.test")
+    if row := _find_divided_patient(is_test, patients):
+        raise DataError(
+            f"{where}: the patient of data row {row} has rows inside and outside the test "
+            "fold, so its score would be too good; keep each patient in one fold"
+        )
+    return (is_test * FOR_T).astype(np.int8)
+
+
+def _read_column(tables: Sequence[Table], column: str) -> tuple[str, list[Names]]:
+    """The place of a column for a message, and its cells in each table."""
+    cells = [read_names(table.cells(column), MissingValues(())) for table in tables]
+    return f"{tables[0].path}, column {column!r}", cells
+
+
+def _select_rows(
+    where: str, cells: Sequence[Names], values: Sequence[str], key: str
+) -> NDArray[np.bool_]:
+    texts = sorted({text for part in cells for text in part.texts})
+    for value in values:
+        if comparable(value) not in map(comparable, texts):
+            raise DataError(
+                f"{where}: no row has the value {value!r} of {key}; found {format_names(texts)}"
+            )
+    wanted = set(map(comparable, values))
+    is_selected = np.concatenate(
+        [
+            np.isin(part.codes, np.flatnonzero([comparable(text) in wanted for text in part.texts]))
+            for part in cells
+        ]
+    )
+    if is_selected.all():
+        raise DataError(f"{where}: {key} selects every row, and leaves none to train on")
+    return is_selected
+
+
+def _find_divided_patient(is_selected: NDArray[np.bool_], patients: Labels | None) -> int | None:
+    """The number, from 1, of the first selected row whose patient also has other rows."""
+    if patients is None:
+        return None
+    rows = np.flatnonzero(is_selected & np.isin(patients, patients[~is_selected]))
+    return int(rows[0]) + 1 if len(rows) else None

@@ -1,0 +1,124 @@
+"""A run says who gains, whose rows are public, and what its attackers did."""
+
+import shutil
+
+import pytest
+
+from tclearn import load_run
+from tclearn.loading.scenario import load
+from tclearn.reports.run.report import run_page
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.studies.measures.patient_sets import jackknife_test_set
+from tests.support.places import ROOT
+from tests.support.program import one_object, tclearn
+from tests.support.sites import SITES, make_sites
+
+pytestmark = pytest.mark.slow
+
+CASES = ROOT / "tests" / "cases" / "gain"
+
+
+def run_case(folder, case, *settings):
+    make_sites().to_csv(folder / "sites.csv", index=False)
+    shutil.copy(CASES / f"{case}.yaml", folder / "case.yaml")
+    options = [word for setting in ("signature=Ed25519", *settings) for word in ("--set", setting)]
+    done = tclearn("run", "case.yaml", "--out", "r", *options, cwd=folder)
+    assert done.returncode in (0, 1), done.stderr
+    return load_run(folder / "r"), done.stdout
+
+
+@pytest.fixture(scope="module")
+def unlike_sites(tmp_path_factory):
+    """The hospitals are not listed in the order of their sites."""
+    order = "hospitals=[west, east, south, north]", "data.partition=by-site"
+    return run_case(tmp_path_factory.mktemp("sites"), "alone-on-other-sites", *order)
+
+
+def test_sites_whose_own_models_are_better_are_told_that_they_lose(unlike_sites):
+    run, text = unlike_sites
+    gain = run.facts.gain
+    assert {row.site: row.answer for row in gain.sites} == dict.fromkeys(SITES, "loses")
+    assert "a site loses" in text
+    assert text.count("loses") == 6
+    predictions = run.predictions
+    accuracies = (predictions["label"] == predictions["predicted"]).groupby(predictions["site"])
+    table = run.test_scores.query("metric == 'accuracy'").set_index("site")
+    for row in gain.sites:
+        assert row.scores["own"] == table["own_score"][row.site] >= 880_000
+        assert row.scores["constant"] < 620_000
+        expected_ppm = 1e6 * accuracies.mean()[row.site] - row.scores["own"]
+        assert row.gain == pytest.approx(expected_ppm, abs=1)
+
+
+def test_a_study_measures_the_same_gain_from_cached_baselines(unlike_sites):
+    run, _ = unlike_sites
+    scenario = load(run.path / "scenario.yaml")
+    coalition = bootstrap(scenario)
+    on_test = learn(scenario, coalition).on_test
+    assert on_test.site_gains["own"] == run.facts.gain.total.gain
+    replicates = jackknife_test_set(scenario, coalition, on_test, "accuracy")["site_gain_alone"]
+    assert sum(replicates) / len(replicates) == pytest.approx(on_test.site_gains["own"], abs=100)
+
+
+def test_the_page_opens_with_who_gains_and_folds_hashes_and_ballots(unlike_sites):
+    page = run_page(unlike_sites[0])
+    assert "a site loses" in page.story
+    assert page.sections[0].parts[0].key == "gain"
+    assert page.sections[1].key == "learning"
+    assert {"ledger", "messages"} <= {section.key for section in page.sections if section.is_folded}
+
+
+def test_a_run_names_the_share_of_public_patients(unlike_sites):
+    assert "20 % of all patients" in unlike_sites[1]
+
+
+def test_with_a_public_site_no_row_of_a_hospital_is_public_and_the_audit_agrees(tmp_path):
+    settings = "data.global={site: north}", "data.test={site: west}", "hospitals=4", "rounds=1"
+    run, _ = run_case(tmp_path, "alone-on-other-sites", *settings)
+    public = run.facts.public_rows
+    assert (public.drawn_ppm, public.hospital_sites) == (0, ())
+    assert run.facts.gain.sites == ()
+    assert tclearn("audit", run.path, "--level", "L5").stdout.endswith("\nVALID\n")
+
+
+def test_a_site_without_test_patients_gets_no_score(tmp_path):
+    frame = make_sites(60)
+    frame["fold"] = (frame.index % 2 == 0) & (frame["site"] != "west")
+    frame.astype({"fold": int}).to_csv(tmp_path / "folds.csv", index=False)
+    settings = "data.source=folds.csv", "data.test={fold: 1}", "rounds=1"
+    gain = run_case(tmp_path, "alone-on-other-sites", *settings)[0].facts.gain
+    assert [row.gain is None for row in gain.sites] == [False, False, False, True]
+    assert gain.total.row_count == 90
+
+
+def test_earlier_rules_claim_no_gain_from_their_weak_baselines(tmp_path):
+    run, _ = run_case(tmp_path, "alone-on-other-sites", "data.semantics=5", "rounds=1")
+    assert run.facts.gain is None
+    assert "own_score" not in run.test_scores
+
+
+def test_an_empty_certificate_is_stored_but_not_printed(tmp_path):
+    run, text = run_case(tmp_path, "empty-certificate")
+    assert run.facts.certified == {"1": 0}
+    assert "certified" not in text
+
+
+def test_the_score_on_g_is_named(tmp_path):
+    assert "likelihood" in run_case(tmp_path, "unnamed-score")[1]
+
+
+def test_a_hiding_leader_is_named(tmp_path):
+    run, text = run_case(tmp_path, "unsaid-hiding")
+    assert (run.updates["fate"] == "left-out").sum() == 3
+    assert "hospital-1 hid 3 honest updates" in text
+
+
+def test_the_tour_tells_its_story(library_run):
+    tour = library_run("tour")
+    run = load_run(tour.path)
+    blocks = ["accepted", "accepted", "rejected", "evidence", "accepted", "end"]
+    assert run.rounds["type"].tolist() == blocks
+    assert run.rounds["accept_count"].tolist() == [7, 7, 0, 6, 6, 6]
+    assert run.facts.accused == {"ghent": 1}
+    assert one_object(tour.stdout)["gain"]["total"]["answer"] == "gains"
