@@ -11,8 +11,8 @@ from ..data import Samples
 from ..models.model import ModelSpec, check_samples
 from ..planning.policy import improve_policies
 from .by_autograd import train_module
-from .kernel import train_sets
 from .loop_memory import LoopMemory
+from .reuse import train_once
 from .spec import TrainingSpec
 from .stopwatch import timed
 
@@ -44,7 +44,7 @@ def learn(
                 check_samples(spec, each)
             return improve_policies(spec, base, sets, keys, training)
         if fits_kernel(spec, training):
-            return train_sets(spec, base, sets, keys, training)
+            return train_once(spec, base, sets, keys, training)
         jobs = zip(base, sets, keys.tolist(), memories or [LoopMemory() for _ in sets], strict=True)
         return torch.stack(
             [

@@ -52,19 +52,19 @@ class Machine:
 def machine(monkeypatch):
     """Training on a sample takes `sample_s`, and scoring it half of that, as in a linear model."""
     machine = Machine()
-    train_sets = learning.train_sets
+    train_once = learning.train_once
     in_batches = scoring.in_batches
 
     def train_slowly(spec, base, sets, keys, training):
         batch_count = sum(len(range(0, len(each), training.batch_size)) for each in sets)
         machine.now_s += machine.sample_s * training.epochs * batch_count * training.batch_size
-        return train_sets(spec, base, sets, keys, training)
+        return train_once(spec, base, sets, keys, training)
 
     def score_slowly(spec, samples):
         machine.now_s += machine.sample_s / 2 * len(samples)
         return in_batches(spec, samples)
 
-    monkeypatch.setattr(learning, "train_sets", train_slowly)
+    monkeypatch.setattr(learning, "train_once", train_slowly)
     monkeypatch.setattr(scoring, "in_batches", score_slowly)
     monkeypatch.setattr(baselines, "_CACHE", {})
     for module in (stopwatch, time_left):
