@@ -102,7 +102,7 @@ CASES = (
     Case("screening --seeds 1", "ageing told the same #%, at least #%; AUC differs by at most #"),
     Case("secure_round --repeat 1", "flooding of one opening under a joint key of five: 47.6 bits"),
     Case("sum_differences", "8 | # | # | # | #"),
-    Case("threshold_speed --scenarios tiny.yaml", "threshold tiny.yaml: … finished # times; …"),
+    Case("threshold_speed --scenarios tiny.yaml", "threshold tiny.yaml: # s, or # times …"),
     Case("training", "| plain PyTorch | # % | # s | # | # ms | # |"),
     Case("trust_chances DATA/fbas/mobilecoin", "| mobilecoin_2021-08-02 | 10 | 0.011 % | … |"),
 )
