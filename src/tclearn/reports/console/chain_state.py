@@ -44,7 +44,7 @@ def explain_time(output: Output, state: ChainState, bounds: DecisionBounds | Non
 
 def describe_time(state: ChainState) -> str:
     """The time of a chain's last block, which is earlier than its decision."""
-    return f"decided after {seconds(state.time_us)}" if state.height else "the genesis"
+    return f"decided later than {seconds(state.time_us)}" if state.height else "the genesis"
 
 
 def members_output(state: ChainState) -> Output:
