@@ -233,3 +233,18 @@ def test_a_trust_graph_says_of_any_failures_and_lies_what_python_says(
         button.click()
         assert button.get_attribute("data-deed") == "lies"
         assert found.troubles == []
+
+
+def test_the_quorum_page_says_when_liars_fork_and_when_they_halt(browser, tmp_path):
+    file = tmp_path / "quorums.html"
+    (tmp_path / "four.yaml").write_text("{scenario: four, hospitals: 4}", "utf-8")
+    called("quorums", tmp_path / "four.yaml", "--html", file)
+    with opened(browser, file) as window:
+        buttons = window.page.locator(".trust-stage button")
+        for liar in (2, 2, 3, 3):  # the first click lets it fail
+            buttons.nth(liar).click()
+        assert window.page.inner_text("#trust-view .story") == (
+            "The ledger can fork if the liars vote on both sides: hospital-1 would decide one "
+            "value, hospital-2 another. If the liars stay silent, no node can decide."
+        )
+        assert buttons.all_inner_texts()[:2] == ["hospital-1 (side 1)", "hospital-2 (side 2)"]

@@ -6,7 +6,7 @@ from tclearn.analysis.replay.comparison import Comparison, ComparisonRow
 from tclearn.formatting.humanize import join_names, plural
 from tclearn.formatting.shell import command_line
 
-from .console.compare import LEGEND, comparison_table, format_value, name_runs
+from .console.compare import LEGEND, comparison_table, describe_forks, format_value, name_runs
 from .page.parts import Page, PageSection
 from .run.security_charts import radar_chart
 
@@ -41,7 +41,9 @@ def _fraction(score_ppm: object) -> float | None:
 
 
 def _describe_differences(comparison: Comparison, names: Sequence[str]) -> Iterator[str]:
-    """Yield sentences that name the best runs in each measure of security."""
+    """Yield sentences that name the forked runs, and the best in each measure of security."""
+    if forks := describe_forks(comparison):
+        yield forks
     leads: dict[tuple[int, ...], list[ComparisonRow]] = {}
     for row in comparison.sections.get("security", ()):
         if row.best:

@@ -15,7 +15,8 @@ from tclearn.ledger.storage.durability import replace_file
 from tclearn.simulation.runs.errors import ReportError
 
 from .charts.address_space import explain_address_limit
-from .charts.chart import BarChart, Chart, HeatMap, QuorumChart, RadarChart, VegaChart
+from .charts.chart import BarChart, Chart, HeatMap, OverlapChart, QuorumChart, RadarChart, VegaChart
+from .charts.svg_charts.overlap import draw_overlap
 from .charts.svg_charts.quorums import draw_quorums
 from .charts.svg_charts.radar import draw_radar
 from .charts.vega import specification
@@ -53,6 +54,8 @@ def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
             return _replace_undrawable(draw_radar(chart, width_px, background))
         case QuorumChart():
             return _replace_undrawable(draw_quorums(chart, width_px, background))
+        case OverlapChart():
+            return _replace_undrawable(draw_overlap(chart, width_px, background))
         case _:
             return _draw_with_vega(chart, width_px, background)
 

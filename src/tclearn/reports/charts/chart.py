@@ -84,6 +84,8 @@ class LineChart:
     lines: tuple[Line, ...]
     bands: tuple[Band, ...] = ()
     """The intervals shaded behind the lines."""
+    reference: tuple[str, float] | None = None
+    """The label and the position of a dashed vertical line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,5 +211,30 @@ class QuorumChart:
     """The quorum set of each node; None if it is unknown."""
 
 
+@dataclass(frozen=True, slots=True)
+class OverlapSide:
+    """One of two overlapping groups of hospitals."""
+
+    heading: str
+    own: tuple[str, ...]
+    """The members that the other group does not have."""
+    lack: str = ""
+    """The label of an empty seat, if the group is too small."""
+
+
+@dataclass(frozen=True, slots=True)
+class OverlapChart:
+    """A picture of two groups of hospitals that may share members."""
+
+    key: str
+    """A stable id, which names the chart's file and its anchor in the page."""
+    title: str
+    about: str
+    """The caption of the chart."""
+    sides: tuple[OverlapSide, OverlapSide]
+    shared: tuple[str, ...]
+    """The members of both groups."""
+
+
 VegaChart: TypeAlias = LineChart | BarChart | HeatMap
-Chart: TypeAlias = VegaChart | RadarChart | QuorumChart
+Chart: TypeAlias = VegaChart | RadarChart | QuorumChart | OverlapChart

@@ -5,9 +5,10 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.analysis.replay.comparison import Comparison, ComparisonRow, Value
-from tclearn.formatting.humanize import percent, seconds
+from tclearn.formatting.humanize import join_names, percent, seconds
 from tclearn.formatting.parts import Output, Part, Table, Text, bad, bold, dim, good
 from tclearn.ledger.storage.folder_names import unescape
+from tclearn.simulation.engine.findings import Invariant, Status
 
 VALUE_WIDTH_MAX = 40
 """The most characters of a value that the table shows; ``--json`` has all."""
@@ -60,7 +61,22 @@ def comparison_table(comparison: Comparison) -> Table:
     return Table(("", *name_runs(comparison.runs)), rows, key="comparison")
 
 
+def describe_forks(comparison: Comparison) -> str:
+    """Name the runs whose ledger forked; empty if none did."""
+    names = [
+        name
+        for row in comparison.sections.get("verdicts", ())
+        for name, status in zip(name_runs(comparison.runs), row.values, strict=True)
+        if row.name == Invariant.AGREEMENT and status == Status.VIOLATED
+    ]
+    if not names:
+        return ""
+    return f"The ledger forked in {join_names(names)}, whose counts and scores may mix branches."
+
+
 def _parts(comparison: Comparison) -> Iterator[Part]:
+    if forks := describe_forks(comparison):
+        yield from (bad(forks), "")
     yield comparison_table(comparison)
     if not comparison.sections["scenario"]:
         yield from ("", "the scenarios are the same")

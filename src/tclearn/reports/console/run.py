@@ -33,6 +33,7 @@ from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 from ..run.advice import Advice, advise
 from ..run.poisoning import describe_attacks
+from .fork import explain_fork
 
 TRACE_LINES_MAX: Final = 40
 """The most lines shown of a minimal trace; the command that repeats it shows all."""
@@ -76,6 +77,7 @@ def _brief_summary(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part
     total = len(facts.verdicts)
     held = f"{total - len(broken)} of {total}" if broken else f"all {total}"
     yield ""
+    yield from explain_fork(result)
     yield *_state_outcome(facts), f"; {held} invariants held"
     for name, each in (broken | dict(facts.unexpected)).items():
         expected = "" if each.as_expected else f", expected {each.expected}"
@@ -128,6 +130,7 @@ def _full_summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> I
     if facts.records is not None and facts.records.years:
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")
+    yield from explain_fork(result)
     yield _state_outcome(facts)
     if facts.reason:
         yield unsure(facts.reason)
@@ -188,6 +191,8 @@ def counterexample(scenario: Scenario, facts: Summary, *, verbose: bool) -> Iter
         unexpected = facts.unexpected.get(invariant)
         if unexpected is None or unexpected.verdict != Status.VIOLATED:
             continue
+        if invariant is Invariant.AGREEMENT and not verbose:
+            continue  # the summary has explained the fork by its quorums
         from tclearn.simulation.consensus_only.minimise import minimise
         from tclearn.simulation.consensus_only.properties import Property
         from tclearn.simulation.consensus_only.trial import build_trial

@@ -17,7 +17,15 @@ from tclearn.formatting.parts import Table
 from ..chain.branches import ChainTree
 from ..chain.explorer import draw_explorer
 from ..chain.picture import draw_chain
-from ..charts.chart import BarChart, Chart, HeatMap, LineChart, QuorumChart, RadarChart
+from ..charts.chart import (
+    BarChart,
+    Chart,
+    HeatMap,
+    LineChart,
+    OverlapChart,
+    QuorumChart,
+    RadarChart,
+)
 from ..drawing import svg
 from ..sequence.diagram import Diagrams
 from ..sequence.viewer import draw_diagrams
@@ -199,7 +207,7 @@ def _part(part: Part) -> Markup:
             return draw_gallery(part)
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
-        case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart():
+        case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart() | OverlapChart():
             return _chart(part)
 
 

@@ -81,23 +81,28 @@ tclearn.trust = (() => {
 
     function words({ halted, sides }) {
       const stopped = count(halted);
-      const first = !stopped ? "The others can decide."
-        : stopped === count(deeds.map((each) => each === 0)) ? "No node can decide."
-          : `Blocked: ${named(halted)}.`;
-      if (sides === undefined) return `${first} The search for a split reached its limit.`;
-      if (sides === null) return `${first} With these nodes, it is not split.`;
-      return `${first} The network can split: ${named(sides[0])} decide one value, ${named(sides[1])} another.`;
+      const outcome = !stopped ? "the others can decide."
+        : stopped === count(deeds.map((each) => each === 0)) ? "no node can decide."
+          : `some are blocked: ${named(halted)}.`;
+      // Liars choose between silence and voting twice, so each outcome names its condition.
+      const lies = deeds.includes(2);
+      const progress = lies ? `If the liars stay silent, ${outcome}` : outcome[0].toUpperCase() + outcome.slice(1);
+      if (sides === undefined) return `${progress} The search for a split reached its limit.`;
+      if (sides === null) return `${progress} With these nodes, it is not split.`;
+      const condition = lies ? " if the liars vote on both sides" : "";
+      return `The ledger can fork${condition}: ${named(sides[0])} would decide one value, ${named(sides[1])} another. ${progress}`;
     }
 
     function show() {
       const found = judge(data, deeds);
       answer.textContent = words(found);
+      const blocked = deeds.includes(2) ? "can be blocked" : "cannot decide";
       buttons.forEach((button, at) => {
         const side = found.sides ? found.sides.findIndex((each) => each[at]) : -1;
         button.dataset.deed = DEEDS[deeds[at]];
-        button.dataset.halted = String(found.halted[at]);
+        button.dataset.halted = String(found.halted[at] && side < 0);
         button.dataset.side = String(side);
-        const state = found.halted[at] ? "cannot decide" : side < 0 ? "" : `side ${side + 1}`;
+        const state = side >= 0 ? `side ${side + 1}` : found.halted[at] ? blocked : "";
         button.textContent = [SIGNS[deeds[at]], data.nodes[at].name, state && `(${state})`].filter(Boolean).join(" ");
         button.title = `${DEEDS[deeds[at]]}; ${data.kinds[data.nodes[at].kind][0]}`;
       });

@@ -28,12 +28,14 @@ from ..audit.part import audit_section
 from ..audit.report import MEANINGS
 from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
+from ..chain.fork import fork_sections
 from ..chain.ledger_part import ledger_section
 from ..charts.chart import Band
 from ..page.parts import STATED, Absent, Labelled, Page, PageSection, Part, Verdict, mark_stated
 from ..run_charts import judgement_charts, learning_charts, traffic_charts
 from ..sequence.slots import link_slots, sequence_section
 from .accounts_part import hospital_tables
+from .failed_fork import failed_fork_sections
 from .learning_table import learning_table
 from .ledger_values import LedgerBackedRun
 from .prediction_charts import prediction_parts
@@ -50,7 +52,7 @@ _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
     Judgement.VALID: "good",
     Judgement.INVALID: "bad",
 }
-_CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
+_CHECKED_SECTIONS = frozenset({"fork", "ledger", "scenario", "audit", "trust"})
 """The sections that show only the ledger and the committed scenario.
 
 All other sections are marked as stated by the run.
@@ -92,6 +94,7 @@ def run_page(
     progress("reading the trace")
     messages = sequence_section(run, tree, asked)
     sections = (
+        *(tuple(fork_sections(run.path, tree, audit)) or failed_fork_sections(run)),
         _results(run, charged),
         *_outcome(run),
         *records_section(run),

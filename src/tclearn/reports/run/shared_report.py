@@ -13,6 +13,7 @@ from ..audit.part import audit_section
 from ..audit.report import MEANINGS
 from ..chain.blocks import ReplicaBlocks, read_replica
 from ..chain.branches import read_tree
+from ..chain.fork import fork_sections
 from ..chain.ledger_part import ledger_section
 from ..charts.chart import ChartAxis, Line, LineChart
 from ..charts.downsampling import POINTS_MAX
@@ -37,6 +38,7 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
         verdict=_verdict(audit),
         facts=(),
         sections=(
+            *fork_sections(copy, tree, audit),
             ledger_section(copy, tree),
             audit_section(copy, audit),
             *(_learning(replica) if replica else ()),

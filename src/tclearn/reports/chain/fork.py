@@ -1,0 +1,129 @@
+"""Explains a fork by the certificates of its first two conflicting blocks."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Set
+from dataclasses import dataclass
+from itertools import islice
+from pathlib import Path
+
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.formatting.humanize import join_names, plural
+from tclearn.ledger.audit import AuditReport
+from tclearn.ledger.audit.target import LEDGER_FOLDER
+from tclearn.ledger.storage.folder_names import owner_of
+
+from ..charts.chart import OverlapChart, OverlapSide
+from ..page.parts import PageSection
+from .blocks import StoredBlock, read_blocks
+from .branches import ChainTree
+
+
+@dataclass(frozen=True, slots=True)
+class Fork:
+    """Two blocks of the same height, each with its certificate."""
+
+    blocks: tuple[StoredBlock, StoredBlock]
+
+    @property
+    def height(self) -> int:
+        """The height of both blocks."""
+        return self.blocks[0].block.core.height
+
+    @property
+    def quorums(self) -> list[frozenset[str]]:
+        """The hospitals whose votes certify each block."""
+        return [frozenset(vote.node for vote in stored.block.seal.votes) for stored in self.blocks]
+
+
+def read_fork(run: Path, audit: AuditReport | None = None) -> Fork | None:
+    """Find the lowest conflict between replicas; with an audit, among the blocks that passed it."""
+    lengths: dict[str, int | None]
+    if audit is None:
+        lengths = {folder.name: None for folder in (run / LEDGER_FOLDER).glob("*/")}
+    else:
+        lengths = {replica.node: (replica.height or 0) + 1 for replica in audit.replicas}
+    replica_counts = Counter(map(owner_of, lengths))
+
+    first_seen: dict[int, StoredBlock] = {}
+    forks = []
+    for name in sort_names(lengths):
+        if replica_counts[owner_of(name)] > 1:
+            continue  # a hospital that differs from its own twin has misled nobody yet
+        blocks = islice(read_blocks(run / LEDGER_FOLDER / name), lengths[name])
+        for height, stored in enumerate(blocks):
+            rival = first_seen.setdefault(height, stored)
+            if rival.core_hash != stored.core_hash:
+                forks.append(Fork((rival, stored)))
+                break
+    # Another genesis is another ledger.
+    return min((fork for fork in forks if fork.height), key=lambda fork: fork.height, default=None)
+
+
+def sort_names(names: Iterable[str]) -> tuple[str, ...]:
+    """Sort hospitals as a reader expects them."""
+    return tuple(sorted(names, key=natural_sort_key))
+
+
+def describe_quorums(fork: Fork, liars: Set[str], honest: Set[str] = frozenset()) -> str:
+    """Add up both quorums: ``3 liars and 2 honest hospitals make a quorum of 5, on both sides``.
+
+    Only the given hospitals are called liars or honest. The certificates alone tell neither: in
+    PBFT, an honest hospital may vote for another block in a later view.
+    """
+    first, second = fork.quorums
+    if first.isdisjoint(second):
+        return f"a quorum of {len(first)} and a quorum of {len(second)} share no hospital"
+    one, other = (_add_up(quorum, liars, honest) for quorum in (first, second))
+    if one == other:
+        return f"{one}, on both sides"
+    return f"{one} on one side, and {other} on the other"
+
+
+def _add_up(quorum: Set[str], liars: Set[str], honest: Set[str]) -> str:
+    verb = "makes" if len(quorum) == 1 else "make"
+    return f"{count_members(quorum, liars, honest)} {verb} a quorum of {len(quorum)}"
+
+
+def count_members(members: Set[str], liars: Set[str], honest: Set[str]) -> str:
+    """Count a group by what is known of its members: ``3 liars and 2 honest hospitals``."""
+    unknown = members - liars - honest
+    groups = {
+        "liar": members & liars,
+        "honest hospital": members & honest,
+        "hospital" if unknown == members else "other hospital": unknown,
+    }
+    return join_names([plural(len(group), noun) for noun, group in groups.items() if group])
+
+
+def chart_fork(fork: Fork, convicted: Set[str]) -> OverlapChart:
+    """Draw the signers of both certificates."""
+    shared = frozenset.intersection(*fork.quorums)
+    left, right = (
+        OverlapSide(
+            heading=f"{plural(len(quorum), 'vote')} for block {stored.core_hash.hex()[:8]}",
+            own=sort_names(quorum - shared),
+        )
+        for stored, quorum in zip(fork.blocks, fork.quorums, strict=True)
+    )
+    return OverlapChart(
+        key="fork-quorums",
+        title="The two quorums",
+        about=f"Height {fork.height}: {describe_quorums(fork, convicted)}.",
+        sides=(left, right),
+        shared=sort_names(shared),
+    )
+
+
+def fork_sections(
+    run: Path, tree: ChainTree | None, audit: AuditReport | None
+) -> Iterator[PageSection]:
+    """Yield the section on a fork, if two conflicting blocks have passed the audit."""
+    if tree is None or audit is None or not tree.split_heights:
+        return
+    if fork := read_fork(run, audit):
+        words = (
+            "A block needs the signed votes of a quorum. These are the voters in the certificates "
+            "of the first two conflicting blocks. A hospital in the middle voted for both."
+        )
+        chart = chart_fork(fork, set(tree.double_signers))
+        yield PageSection("fork", "The fork", words, (chart,))

@@ -1,0 +1,122 @@
+"""Explains why twins on both sides of a partition did not fork the ledger.
+
+A side that decides nothing leaves no certificate, so this counts with the declared quorum sets.
+"""
+
+from collections.abc import Iterator, Set
+from dataclasses import dataclass
+
+from tclearn.config.errors import SimulationError
+from tclearn.config.faults import Partition, hospital_of
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.formatting.humanize import abbreviate_names, plural
+from tclearn.simulation.adversaries import expand_faults
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.adversaries.splitting import splits
+from tclearn.simulation.runs.reading.results import RunResult
+
+from ..chain.fork import count_members, sort_names
+from ..charts.chart import OverlapChart, OverlapSide
+from ..page.parts import PageSection
+from .accounts_part import find_acted_faults
+from .advice import NAMES_MAX
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailedFork:
+    """The two sides of a partition, of which at least one has no quorum."""
+
+    sides: tuple[frozenset[NodeId], ...]
+    """The hospitals of each side; one that has a twin is on both."""
+    liars: frozenset[NodeId]
+    missing_counts: tuple[int, ...]
+    """The hospitals that each side lacks for a quorum."""
+    is_exact: bool
+    """False if the counts are lower bounds, because the missing hospitals may need others."""
+
+
+def find_failed_fork(run: RunResult) -> FailedFork | None:
+    """The first attempt to fork a run that failed for lack of a quorum; None if there was none."""
+    scenario = run.scenario
+    if run.facts.has_fork or scenario.notices or is_plugin(scenario.protocol.name):
+        return None  # in the last two cases, the declared quorums may not be those that counted
+    acted_faults = tuple(find_acted_faults(run).values())
+    try:
+        scenario = expand_faults(scenario.model_copy(update={"faults": acted_faults}))
+    except SimulationError:
+        return None
+    liars = frozenset(lying_hospitals(scenario.faults))
+
+    for fault in scenario.faults:
+        if not isinstance(fault, Partition) or len(fault.groups) != 2:
+            continue
+        first, second = (
+            frozenset(NodeId(hospital_of(instance)) for instance in group) for group in fault.groups
+        )
+        is_attempt = first & second and first - liars and second - liars
+        if not is_attempt or first | second != set(scenario.hospitals):
+            continue
+        sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
+        counts = tuple(_count_missing(side, liars, sets) for side in (first, second))
+        if any(counts):
+            is_exact = len(set(sets.values())) == 1
+            return FailedFork(
+                sides=(first, second), liars=liars, missing_counts=counts, is_exact=is_exact
+            )
+    return None
+
+
+def _count_missing(side: Set[NodeId], liars: Set[NodeId], sets: QuorumSets) -> int:
+    """The hospitals that a side needs at least, before one of its honest members can decide."""
+    honest = side - liars
+    if splits(honest, side & liars, sets, deletion=True):
+        return 0
+    return max(1, min(_count_missing_in_slice(sets[name], side) for name in honest))
+
+
+def _count_missing_in_slice(quorum_set: QuorumSet, side: Set[NodeId]) -> int:
+    counts = [int(name not in side) for name in quorum_set.validators]
+    counts += [_count_missing_in_slice(inner, side) for inner in quorum_set.inner_sets]
+    return sum(sorted(counts)[: quorum_set.threshold])
+
+
+def describe_failed_fork(attempt: FailedFork) -> str:
+    """Say which side lacked how many hospitals."""
+    clauses = []
+    for side, count in zip(attempt.sides, attempt.missing_counts, strict=True):
+        if count:
+            honest = side - attempt.liars
+            names = abbreviate_names(sort_names(honest), NAMES_MAX)
+            members = count_members(side, attempt.liars, honest)
+            lack = count if attempt.is_exact else f"at least {count}"
+            clauses.append(f"{members} ({names}) are {lack} short of a quorum")
+    return "; ".join(clauses)
+
+
+def failed_fork_sections(run: RunResult) -> Iterator[PageSection]:
+    """Yield the section on a failed attempt to fork, if the run had one."""
+    attempt = find_failed_fork(run)
+    if attempt is None:
+        return
+    shared = frozenset.intersection(*attempt.sides)
+    bound = "" if attempt.is_exact else "≥ "
+    left, right = (
+        OverlapSide(
+            heading=plural(len(side), "hospital") + (": no quorum" if count else ""),
+            own=sort_names(side - shared),
+            lack=f"{bound}{count} missing" if count else "",
+        )
+        for side, count in zip(attempt.sides, attempt.missing_counts, strict=True)
+    )
+    chart = OverlapChart(
+        key="fork-sides",
+        title="The two sides",
+        about=f"{describe_failed_fork(attempt)}.",
+        sides=(left, right),
+        shared=sort_names(shared),
+    )
+    words = "Liars took part on both sides of a partition. A fork needs a quorum on each side."
+    yield PageSection("no-fork", "No fork", words, (chart,))

@@ -1,0 +1,122 @@
+"""A fork is explained by its two quorums, and a failed attempt by what a side lacked."""
+
+from dataclasses import replace
+from functools import cache
+
+import pytest
+
+import tclearn
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.formatting.terminal import plain
+from tclearn.ledger.audit import audit_run
+from tclearn.reports.chain.fork import chart_fork, describe_quorums, read_fork
+from tclearn.reports.charts.chart import OverlapChart, OverlapSide
+from tclearn.reports.comparison_report import comparison_page
+from tclearn.reports.console.run import counterexample, run_output
+from tclearn.reports.drawing import svg
+from tclearn.reports.run.failed_fork import _count_missing, find_failed_fork
+from tclearn.reports.run.report import run_page
+from tclearn.reports.run.shared_report import shared_page
+from tests.support.places import ROOT
+from tests.support.reporting import HOSTILE
+
+pytestmark = pytest.mark.slow
+
+SEVEN = {
+    "scenario": "seven",
+    "hospitals": 7,
+    "rounds": 1,
+    "model": "logistic",
+    "signature": "Ed25519",
+    "training": {"baselines": "none"},
+}
+
+
+@pytest.fixture(scope="module")
+def split_by(tmp_path_factory):
+    @cache
+    def run(liar_count):
+        fault = {"kind": "split", "hospitals": list(range(8 - liar_count, 8))}
+        folder = tmp_path_factory.mktemp("split") / f"by-{liar_count}"
+        return tclearn.run({**SEVEN, "faults": [fault]}, folder)
+
+    return run
+
+
+def read_opening(run):
+    return " ".join(plain(run_output(run, "").parts).split())
+
+
+def test_the_summary_opens_with_the_two_quorums(split_by):
+    run = split_by(3)
+    assert read_opening(run).startswith(
+        "the ledger forked at height 1: 3 liars and 2 honest hospitals make a quorum of 5, on both"
+    )
+    assert not list(counterexample(run.scenario, run.facts, verbose=False))
+    assert list(counterexample(run.scenario, run.facts, verbose=True))
+
+
+def test_the_pages_draw_the_voters_of_both_certificates(split_by):
+    run = split_by(3)
+    for page in run_page(run), shared_page(run.path, "copy", lambda _: None):
+        (chart,) = page.sections[0].parts
+        assert list(chart.shared) == page.picture.double_signers
+        assert chart.shared == ("hospital-5", "hospital-6", "hospital-7")
+        assert [side.own for side in chart.sides] == [
+            ("hospital-1", "hospital-2"),
+            ("hospital-3", "hospital-4"),
+        ]
+        assert "honest" not in chart.about  # no ledger proves that
+
+
+def test_certificates_alone_make_nobody_a_liar(split_by):
+    assert "liar" not in describe_quorums(read_fork(split_by(3).path), set())
+
+
+def test_only_blocks_that_passed_the_audit_are_drawn(split_by):
+    run = split_by(3).path
+    audit = audit_run(run)
+    replicas = tuple(replace(replica, height=0) for replica in audit.replicas)
+    assert read_fork(run, replace(audit, replicas=replicas)) is None
+
+
+def test_disjoint_quorums_have_an_empty_middle():
+    run = ROOT / "tests" / "corpus" / "replicas_of_islands_fail"
+    chart = chart_fork(read_fork(run, audit_run(run)), set())
+    assert chart.shared == ()
+    assert "share no hospital" in chart.about
+
+
+@pytest.mark.parametrize(("liar_count", "missing_counts"), [(2, (0, 1)), (1, (1, 1))])
+def test_a_failed_attempt_counts_what_each_side_lacked(split_by, liar_count, missing_counts):
+    run = split_by(liar_count)
+    attempt = find_failed_fork(run)
+    assert attempt.missing_counts == missing_counts
+    for side, count in zip(attempt.sides, missing_counts, strict=True):
+        heights = [run.facts.accounts.hospitals[name].height for name in side - attempt.liars]
+        assert any(heights) == (count == 0)
+    assert read_opening(run).startswith("no fork")
+    assert read_fork(run.path) is None
+    (chart,) = run_page(run).sections[0].parts
+    assert svg(chart, 336).count("1 missing</text>") == sum(missing_counts)
+
+
+@pytest.mark.parametrize(("side", "count"), [("abde", 0), ("abcd", 1), ("abc", 2), ("adg", 2)])
+def test_a_side_needs_members_of_the_right_organisations(side, count):
+    organisations = tuple(QuorumSet(2, tuple(names)) for names in ("abc", "def", "ghi"))
+    sets = dict.fromkeys("abcdefghi", QuorumSet(2, (), organisations))
+    assert _count_missing(set(side), {"a"}, sets) == count
+
+
+def test_a_comparison_names_the_forked_run_first(split_by):
+    comparison = tclearn.compare(split_by(2), split_by(3))
+    for text in repr(comparison), comparison_page(comparison).story:
+        assert text.startswith("The ledger forked in by-3,")
+    assert "forked" not in repr(tclearn.compare(split_by(1), split_by(2)))
+
+
+def test_the_picture_escapes_names_and_counts_those_that_do_not_fit():
+    side = OverlapSide("side", (HOSTILE,) * 30)
+    drawing = svg(OverlapChart("key", "title", "", (side, side), ()), 336)
+    assert HOSTILE not in drawing
+    assert drawing.count("19 more</text>") == 2
