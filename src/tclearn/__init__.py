@@ -289,9 +289,10 @@ def load_study(directory: str | Path) -> "StudyResults":
         >>> len(study.replications)
         20
     """
+    from tclearn.api.study import present_study
     from tclearn.studies.results import load_study as load
 
-    return load(directory)
+    return present_study(load(directory))
 
 
 def audit(

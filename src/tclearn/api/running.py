@@ -109,6 +109,8 @@ def run_study_from_source(
     )
     from tclearn.studies.storage.store import STUDY_FILE
 
+    from .study import present_study
+
     document, place = _open_source(
         source, "study", lambda name: out or _free(default_path(STUDIES_FOLDER, name), ("",))
     )
@@ -123,7 +125,7 @@ def run_study_from_source(
         write_stderr(note)
     try:
         with stop_on_signal("stopping; finished work is saved") as stop:
-            return run_study(
+            results = run_study(
                 planned,
                 place,
                 resume=_is_taken(place),
@@ -136,6 +138,7 @@ def run_study_from_source(
         write_stderr(f"to resume, call study() again with out={str(place)!r}")
         signal.raise_signal(stop.signal() or signal.SIGINT)
         raise
+    return present_study(results)
 
 
 def measure_tolerance_of_source(

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable
 
-from tclearn.formatting.markup import Displayable
+from tclearn.formatting.markup import Displayable, Markup
 from tclearn.formatting.parts import Part
-from tclearn.reports.threshold.report import write_tolerance
+from tclearn.reports.notebook import embed_charts
+from tclearn.reports.threshold.report import draw_opening, write_tolerance
 from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.studies.threshold.result import FaultTolerance
 
@@ -17,6 +18,9 @@ class PrintedTolerance(Displayable, FaultTolerance):
     def parts(self, *, verbose: bool = False) -> Iterable[Part]:
         """Return what ``tclearn threshold`` prints, or prints with ``--verbose``."""
         return tolerance_parts(self, verbose=verbose)
+
+    def _draw_figures(self) -> Markup:
+        return embed_charts([draw_opening(self)])
 
 
 def present_tolerance(result: FaultTolerance) -> PrintedTolerance:

@@ -79,6 +79,10 @@ class Displayable(ABC):
     def parts(self) -> Iterable[Part]:
         """Return the lines and tables to show."""
 
+    def _draw_figures(self) -> Markup:
+        """The figures that a notebook shows above the text; by default none."""
+        return Markup()
+
     def __repr__(self) -> str:
         from .terminal import plain  # loads rich
 
@@ -86,7 +90,7 @@ class Displayable(ABC):
 
     def _repr_html_(self) -> str:
         # Jupyter would typeset the text between two dollar signs as a formula.
-        return join(*map(html, self.parts())).replace("$", "&#36;")
+        return join(self._draw_figures(), *map(html, self.parts())).replace("$", "&#36;")
 
 
 def _table(table: Table) -> Markup:

@@ -3,17 +3,20 @@
 import json
 from collections.abc import Iterator, Mapping
 from functools import cached_property
+from math import nan
 from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from warnings import warn
 
+from tclearn.config.units import PPM
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
 from .measures import NESTED, convert_units
+from .presentation.captions import find_quantity
 from .presentation.tables import result_parts
 from .results_schema import CellResult, StudyFacts, parse_study_facts
 from .storage.store import CELLS_FOLDER, PARTS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
@@ -65,12 +68,32 @@ class StudyResults(Displayable):
         return self.facts.as_expected
 
     @property
+    def estimates(self) -> "pd.DataFrame":
+        """A small table of each cell's answer, in the units that the study prints.
+
+        The columns are the axes, ``of``, ``value``, ``low``, ``high``, ``unit`` (such as ``%`` or
+        ``ms``) and ``replications``.
+        """
+        rows = []
+        for cell in self.facts.cells:
+            quantity = find_quantity(self.facts.question, cell.estimate.of)
+            row = {
+                "of": cell.estimate.of,
+                **_scale_estimate(cell, quantity.factor),
+                "unit": quantity.shown_unit,
+                "replications": cell.replications,
+            }
+            rows.append({**_name_axes(cell, row), **row})
+        return _frame(rows)
+
+    @property
     def cells(self) -> "pd.DataFrame":
         """A table with one row per cell.
 
         The columns are the cell's id, axes and number of replications, and the question's estimate
         (``of``, ``value``, ``low``, ``high``, ``theory``). Each measure adds columns such as
-        ``<measure>.mean`` or ``<measure>.held``.
+        ``<measure>.mean`` or ``<measure>.held``. These have the stored units; the estimate is also
+        given as a fraction (``value_fraction``) or in seconds (``value_s``).
         """
         rows = []
         for cell in self.facts.cells:
@@ -80,6 +103,9 @@ class StudyResults(Displayable):
                 "replications": cell.replications,
             }
             row |= cell.estimate.to_json()
+            unit = find_quantity(self.facts.question, cell.estimate.of).stored_unit
+            if unit in _SUFFIXES:
+                row |= _scale_estimate(cell, 1 / PPM, _SUFFIXES[unit])
             row |= {f"difference.{key}": each for key, each in (cell.difference or {}).items()}
             for name, values in cell.measures.items():
                 row |= {f"{name}.{key}": value for key, value in values.items()}
@@ -176,11 +202,21 @@ class StudyResults(Displayable):
                 for key, each in stored.items()
                 if key not in NESTED or key not in cell.axes
             }
-            axes = {
-                f"axis.{name}" if name in row else name: label for name, label in cell.axes.items()
-            }
+            axes = _name_axes(cell, row)
             converted = {key: each for key, each in convert_units(row).items() if key not in axes}
             yield {"cell": cell.id, **axes, **row, **converted}
+
+
+def _name_axes(cell: CellResult, row: Mapping[str, Any]) -> dict[str, Any]:
+    """The axes of a cell as columns; one whose name is taken in `row` gets a prefix."""
+    return {f"axis.{name}" if name in row else name: label for name, label in cell.axes.items()}
+
+
+def _scale_estimate(cell: CellResult, factor: float, suffix: str = "") -> dict[str, float]:
+    return {
+        key + suffix: number * factor if isinstance(number, int | float) else nan
+        for key, number in cell.estimate.numbers.items()
+    }
 
 
 def _frame(rows: list[dict[str, Any]]) -> "pd.DataFrame":
@@ -189,6 +225,7 @@ def _frame(rows: list[dict[str, Any]]) -> "pd.DataFrame":
     return pd.DataFrame(rows)
 
 
+_SUFFIXES = {"ppm": "_fraction", "us": "_s"}
 _NOT_FLAT = frozenset({"axes", "interval", "theory_interval", "probes"})
 _WHOLE = frozenset({"located", "held", "broken", "theory"})
 _NEEDED: Mapping[str, type] = {

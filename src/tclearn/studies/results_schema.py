@@ -144,6 +144,8 @@ class CellResult(_Shape):
     """Whether the runs have a guide, so that their baselines also train on the root set."""
     by: str | None = None
     """The tag whose groups the axis `faulty` counts; None if it counts hospitals."""
+    hospitals: int | None = None
+    """The size of the coalition, beside an axis `faulty`; None up to release 0.6.0."""
 
     @property
     def unit(self) -> str:

@@ -10,7 +10,8 @@ from tclearn import load_study
 from tclearn.formatting.parts import Table
 from tclearn.reports.charts.chart import BarChart, HeatMap, LineChart
 from tclearn.reports.page.parts import Choice, Part, collect_charts
-from tclearn.reports.study.charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from tclearn.reports.study.attackers import attacker_parts
+from tclearn.reports.study.charts import estimate_parts, heat_map_parts, other_parts
 from tclearn.reports.study.report import study_page
 from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.studies.presentation.headline import describe_finding
@@ -50,7 +51,7 @@ def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
 
 
 def test_rates_are_drawn_against_the_share_of_faulty_hospitals() -> None:
-    choice = one(rate_parts(typed(threshold_results())))
+    choice = one(attacker_parts(typed(threshold_results())))
     assert isinstance(choice, Choice)
     assert choice.axes == (("protocol.name", ("majority", "scp")),)
     chart = choice.charts[0][1]
@@ -101,7 +102,7 @@ def test_a_cell_that_is_missing_is_a_gap() -> None:
 
 def test_names_of_figures_differ_whatever_the_labels_are() -> None:
     results = threshold_results()
-    choice = one(rate_parts(typed(results)))
+    choice = one(attacker_parts(typed(results)))
     keys = [chart.key for _, chart in choice.charts]
     assert keys == ["rates-01-majority", "rates-02-scp"]
     hostile = quantile_results("../../" + HOSTILE)
@@ -118,7 +119,7 @@ def test_a_study_of_one_cell_has_a_figure_too() -> None:
 
 def test_a_study_of_no_cells_draws_nothing() -> None:
     results = {**quantile_results(), "cells": []}
-    assert list(rate_parts(typed(results))) == []
+    assert list(attacker_parts(typed(results))) == []
     assert list(estimate_parts(typed(results))) == []
     assert list(heat_map_parts(typed(results))) == []
 

@@ -1,8 +1,8 @@
 """The page of a run or a study, and the summary that ``tclearn report`` prints."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from tclearn.formatting.humanize import plural, size
 from tclearn.formatting.parts import Output
@@ -13,8 +13,11 @@ from tclearn.simulation.runs.summary import read_summary
 from tclearn.studies.storage.store import SUMMARY_FILE as STUDY_FILE
 from tclearn.studies.storage.store import THRESHOLD_FILE
 
-from ..page.parts import Page
+from ..page.parts import Page, list_main_charts
 from ..sequence.diagram import Diagrams
+
+FIGURES_MAX: Final = 5
+"""The most figures that are named; ``--json`` has all."""
 
 
 def report_output(
@@ -36,8 +39,18 @@ def report_output(
     if slots is not None and slots["left_out"]:
         omitted = plural(len(slots["left_out"]), "slot")
         lines.append(f"the page omits the message diagrams of {omitted}; add one with --slot N")
-    lines += [f"figure      {quote_word(str(path))}" for path in figures]
+    lines += _list_figures(page, figures)
     return Output([*lines, f"report      {quote_word(str(file))}, {size(size_bytes)}"], data)
+
+
+def _list_figures(page: Page, figures: Sequence[Path]) -> Iterator[str]:
+    """Name the files of the main figures, and count the others."""
+    keys = {chart.key for chart in list_main_charts(page)}
+    named = [path for path in figures if not keys or path.stem in keys][:FIGURES_MAX]
+    for path in named:
+        yield f"figure      {quote_word(str(path))}"
+    if count := len(figures) - len(named):
+        yield f"            and {count} more in {quote_word(str(figures[0].parent))}"
 
 
 def detect_result_kind(directory: Path) -> str:

@@ -136,6 +136,12 @@ def collect_charts(page: Page) -> tuple[Chart, ...]:
     return unfold_charts((page.picture, *(part for each in page.sections for part in each.parts)))
 
 
+def list_main_charts(page: Page) -> tuple[Chart, ...]:
+    """The charts of a page's first screen, or else those of the first section that has any."""
+    places = ((page.picture,), *(section.parts for section in page.sections))
+    return next(filter(None, map(unfold_charts, places)), ())
+
+
 def collect_figures(page: Page) -> tuple[Chart | Diagram, ...]:
     """Everything that ``--figures`` writes of a page; a figure's key names its file."""
     shown = collect_charts(page)

@@ -1,10 +1,10 @@
-"""Charts of a study: thresholds, curves with theory, estimates along the axes, heat maps."""
+"""Charts of a study: estimates along the axes, and heat maps."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
-from tclearn.studies.measures import RATE, find_measure
+from tclearn.studies.measures import find_measure
 from tclearn.studies.measures.notation import format_estimate, format_value
 from tclearn.studies.presentation.captions import (
     capitalise,
@@ -15,14 +15,13 @@ from tclearn.studies.presentation.captions import (
     rename_baselines,
 )
 from tclearn.studies.presentation.omissions import mark_omissions
-from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
+from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts
 
 from ..charts.chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
 from ..charts.palette import series
 from ..page.parts import Part
 from .axes import (
     FAULTY,
-    HOSPITALS,
     Value,
     Where,
     along_axis,
@@ -42,71 +41,12 @@ from .thresholds import theory_name
 
 _COUNT_MAX: Final = 1000
 """The value from which an integer axis has ticks at round numbers only."""
-_RATES: Final = Scale(RATE, ChartAxis("share of runs", -0.03, 1.05, percent=True))
 
 
-def rate_parts(results: StudyFacts) -> Iterator[Part]:
-    """Rates against the share of faulty hospitals, from cells that have such an axis."""
-    axes = axes_of(results)
-    cells = [each for each in results.cells if is_number(each.axes.get(FAULTY))]
-    question = results.question
-    if not cells or question.kind not in ("rate", "threshold") or question.margin is not None:
-        return
-    others = [each for each in axes if each[0] != FAULTY]
-    lines = lines_axis(others, FAULTY)
-    yield from draw_selectable(
-        "rates", others, (FAULTY, lines), lambda where: _draw_rates(results, cells, where, lines)
-    )
-
-
-def _draw_rates(
-    results: StudyFacts, cells: Sequence[CellResult], where: Where, lines: str | None
-) -> Chart | None:
-    drawn: list[Line] = []
-    share = all(_size(each) and not each.by for each in cells)
-    for number, value in enumerate(values_of(results, lines)):
-        point = {**where, **({} if lines is None or value is None else {lines: value})}
-        on_line = sorted(select_at(cells, point), key=lambda each: position(each, FAULTY))
-        on_line = [each for each in on_line if each.estimate.value is not None]
-        if not on_line:
-            continue
-        name = line_name(lines, value) or "measured"
-        places = tuple(_share(each) if share else position(each, FAULTY) for each in on_line)
-        drawn.append(_draw_measured(name, places, on_line, _RATES, number))
-        # A deterministic prediction would be hidden under the measurement, so it is drawn as a
-        # step.
-        steps = (
-            _draw_theory_step(results, point, share, number, drawn)
-            if _is_deterministic(on_line)
-            else []
-        )
-        drawn += steps or _draw_theory(places, on_line, number, drawn)
-    if not drawn:
-        return None
-    of = results.question.of or _find_measure(cells, where)
-    return LineChart(
-        "rates",
-        make_title(capitalise(name_statistic(results, of)), where, results),
-        "Lines between points only guide the eye.",
-        ChartAxis(
-            "share of faulty hospitals" if share else f"faulty {results.unit}s",
-            percent=share,
-            whole=not share,
-        ),
-        _RATES.axis,
-        tuple(drawn),
-    )
-
-
-def _find_measure(cells: Sequence[CellResult], where: Where) -> str:
-    """The measure of the cells at a point."""
-    matching = select_at(cells, where)
-    return matching[0].estimate.of if matching else "it"
-
-
-def _draw_measured(
+def draw_measured(
     name: str, places: Sequence[float], cells: Sequence[CellResult], scale: Scale, number: int
 ) -> Line:
+    """The estimates of some cells with their intervals, as the series with this `number`."""
     estimates = [each.estimate for each in cells]
     return Line(
         name,
@@ -129,12 +69,7 @@ def _describe_estimate(cell: CellResult, scale: Scale) -> str:
     return f"{value}\n{point}\n{cell.replications} replications{prediction}"
 
 
-def _is_deterministic(cells: Sequence[CellResult]) -> bool:
-    """Whether every prediction of theory is deterministic."""
-    return all(each.estimate.theory in (None, 0, 1) for each in cells)
-
-
-def _draw_theory(
+def draw_theory(
     places: Sequence[float], cells: Sequence[CellResult], number: int, drawn: Sequence[Line]
 ) -> list[Line]:
     """The rates that theory predicts, if any."""
@@ -149,34 +84,10 @@ def _draw_theory(
     return [Line(theory_name(drawn), x, y, series(number), "theory")]
 
 
-def _draw_theory_step(
-    results: StudyFacts, where: Where, share: bool, number: int, drawn: Sequence[Line]
-) -> list[Line]:
-    """A line at the predicted threshold, between the last tolerated number and the next."""
-    lines = []
-    for each in select_at(results.thresholds, where):
-        size = each.hospitals or _size(each)
-        if each.theory is None or (share and not size):
-            continue
-        x = (each.theory + 0.5) / (size if share and size else 1)
-        lines.append(Line(theory_name(drawn), (x, x), (0.0, 1.0), series(number), "theory"))
-    return lines[:1]
-
-
-def _size(cell: CellResult | ThresholdResult) -> int | None:
-    """The number of hospitals in a cell; None if it is not an axis."""
-    count = cell.axes.get(HOSPITALS)
-    return count if isinstance(count, int) and count > 0 else None
-
-
-def _share(cell: CellResult) -> float:
-    return position(cell, FAULTY) / (_size(cell) or 1)
-
-
 def estimate_parts(results: StudyFacts) -> Iterator[Part]:
     """The estimates along the longest numeric axis, with one line per value of another axis.
 
-    Cells that have an axis of faulty hospitals are drawn by `rate_parts`.
+    Rates along an axis of faulty hospitals are left to `attacker_parts`.
     """
     by_faulty = any(is_number(each.axes.get(FAULTY)) for each in results.cells)
     if by_faulty and results.question.kind in ("rate", "threshold"):
@@ -237,14 +148,14 @@ def _draw_estimates(
         scale = scale or scale_of(cells[0].estimate.of, results)
         places = [position(each, along) for each in cells]
         name = line_name(lines, value) or "measured"
-        drawn.append(_draw_measured(name, places, cells, scale, number))
-        drawn += _draw_theory(places, cells, number, drawn)
+        drawn.append(draw_measured(name, places, cells, scale, number))
+        drawn += draw_theory(places, cells, number, drawn)
     if scale is None:
         return None
     return LineChart(
         "estimates",
         make_title(_describe_question(results, where), where, results),
-        _describe_intervals(results),
+        describe_intervals(results),
         ChartAxis(along, whole=_are_counts(results, along)),
         scale.axis,
         tuple(drawn),
@@ -287,7 +198,7 @@ def _draw_estimate_bars(
     return BarChart(
         "estimates",
         make_title(_describe_question(results, where), where, results),
-        _describe_intervals(results),
+        describe_intervals(results),
         ChartAxis(along),
         scale.axis,
         tuple(map(value_words, categories)),
@@ -296,7 +207,8 @@ def _draw_estimate_bars(
     )
 
 
-def _describe_intervals(results: StudyFacts) -> str:
+def describe_intervals(results: StudyFacts) -> str:
+    """The caption of a chart of estimates: what they measure, and what their intervals cover."""
     question = results.question
     sentences = (
         rename_baselines(results, find_measure(question.of).detail),

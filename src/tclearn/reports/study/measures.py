@@ -1,6 +1,7 @@
 """Puts the measures of a study on the axes of charts."""
 
 from dataclasses import dataclass
+from typing import Final
 
 from tclearn.studies.measures import MEASURES, RATE, Quantity, find_measure
 from tclearn.studies.presentation.captions import find_quantity, rename_baselines
@@ -21,6 +22,10 @@ class Scale:
         if value is None:
             return None
         return value / self.quantity.most if self.axis.percent else value * self.quantity.factor
+
+
+RATES: Final = Scale(RATE, ChartAxis("share of runs", -0.03, 1.05, percent=True))
+"""The scale of the runs in which a property holds."""
 
 
 def scale_of(of: str, results: StudyFacts) -> Scale:

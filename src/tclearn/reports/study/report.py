@@ -1,6 +1,6 @@
 """The report of a study: thresholds and estimates, with intervals and theory."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from tclearn.formatting.humanize import or_dash, percent_of_one, plural
@@ -21,10 +21,11 @@ from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import ExpectationResult, StudyFacts
 from tclearn.studies.storage.store import SUMMARY_FILE, read_json
 
-from ..charts.chart import Chart
+from ..charts.chart import BarChart, Chart
 from ..page.parts import Absent, Choice, Page, PageSection, Part, Verdict, unfold_charts
 from ..sequence.replications import failure_sections
-from .charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from .attackers import attacker_parts, varies_attackers
+from .charts import estimate_parts, heat_map_parts, other_parts
 from .curves import curve_parts
 from .thresholds import threshold_parts
 from .votes import chart_votes
@@ -52,15 +53,18 @@ def study_page(study: StudyResults) -> Page:
     """
     results = study.facts
     thresholds = list(threshold_parts(results)) if results.thresholds else []
-    curves = list(rate_parts(results))
+    curves = list(attacker_parts(results))
     tables = list(overview_tables(results)) if _leads_with_table(results) else []
     # Where scores are compared, tables say what a heat map and dozens of charts would.
     compares_scores = bool(tables) and find_measure(results.question.of).unit == "ppm"
     estimates = [*estimate_parts(results), *(() if compares_scores else heat_map_parts(results))]
     votes: list[Part] = list(chart_votes(results.cells))
     estimates = votes or estimates
-    picture = (
-        tables.pop(0) if tables and not votes else _take_figure(thresholds or curves or estimates)
+    picture: Chart | Choice | Table | None = draw_opening(results)
+    if picture is None:
+        picture = tables.pop(0) if tables else _find_figure(thresholds or curves or estimates)
+    thresholds, curves, estimates = (
+        [part for part in parts if part != picture] for parts in (thresholds, curves, estimates)
     )
     if worst := worst_table(results):
         tables.insert(0, worst)
@@ -88,7 +92,7 @@ def study_page(study: StudyResults) -> Page:
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
         words = (
-            f"How often the property holds as more {results.unit}s are faulty. Dashed lines are "
+            f"The outcome as more {results.unit}s are faulty. Dashed lines are "
             "theory, not measurements."
         )
         sections.append(PageSection("curves", "Curves", words, tuple(curves)))
@@ -124,6 +128,16 @@ def study_page(study: StudyResults) -> Page:
     )
 
 
+def draw_opening(results: StudyFacts) -> Chart | Choice | None:
+    """The figure that compares a study's result with one third; None if attackers do not vary."""
+    if votes := _find_figure(chart_votes(results.cells)):
+        return votes
+    thresholds = _find_figure(threshold_parts(results)) if results.thresholds else None
+    if thresholds is not None and not isinstance(thresholds, BarChart):
+        return thresholds  # the tolerated share of each size sums up many curves
+    return _find_figure(attacker_parts(results)) if varies_attackers(results) else None
+
+
 def _draw_extra_charts(results: StudyFacts) -> tuple[Chart, ...]:
     """The charts that ``--figures`` writes even if the page has tables in their place."""
     # The files are numbered, and release 0.3.0 counted them without the AUROC.
@@ -148,12 +162,8 @@ def _tabulate_others(results: StudyFacts) -> Iterator[Part]:
             yield mean_table(results, of)
 
 
-def _take_figure(parts: list[Part]) -> Chart | Choice | None:
-    """Remove the first of some figures, for the first screen."""
-    if parts and isinstance(first := parts[0], Chart | Choice):
-        del parts[0]
-        return first
-    return None
+def _find_figure(parts: Iterable[Part]) -> Chart | Choice | None:
+    return next((part for part in parts if isinstance(part, Chart | Choice)), None)
 
 
 def _make_verdict(results: StudyFacts) -> Verdict:

@@ -1,13 +1,13 @@
 """The page of `tclearn threshold`, and the files in its folder from which it is drawn again."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from tclearn.formatting.humanize import join_names, percent_of_one, plural
+from tclearn.formatting.humanize import join_names, plural
 from tclearn.formatting.parts import Table
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
@@ -22,24 +22,23 @@ from tclearn.studies.threshold.ledger_thresholds import OF_UNANIMOUS_VOTES
 from tclearn.studies.threshold.result import (
     FAILURES,
     FaultTolerance,
-    ModelScores,
-    ScoreDrop,
     Tolerance,
     ToleranceFacts,
 )
 
 from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
+from ..chain.fork import fork_sections
 from ..chain.ledger_part import ledger_section
 from ..charts.address_space import explain_address_limit
-from ..charts.chart import BarChart, Bars, ChartAxis, Line, LineChart
+from ..charts.chart import BarChart, Bars, ChartAxis, LineChart
 from ..charts.one_third import ONE_THIRD
-from ..charts.palette import series
 from ..drawing import PAPER_PX, svg
 from ..page.document import render
 from ..page.parts import Absent, Listing, Page, PageSection, Part, Verdict
 from ..sequence.slots import draw_slots, link_slots
-from .model import describe_attack, explain_unmeasured, list_plans
+from .curve import chart_scores
+from .model import explain_unmeasured, list_plans
 from .summary import state_answer
 from .text import (
     PAGE_FILE,
@@ -101,6 +100,8 @@ def tolerance_page(folder: Path) -> Page:
     rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
     words = "More and more hospitals are malicious, and the others have no faults."
+    curve, bars = chart_scores(facts), _chart_thresholds(facts)
+    overview = (table, evidence) if curve is None else (bars, table, evidence)
     return Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario,
@@ -109,20 +110,26 @@ def tolerance_page(folder: Path) -> Page:
         verdict=replace(_verdict(facts), label=_label_measurement(facts)),
         facts=(),
         sections=(
-            PageSection("thresholds", "Thresholds", words, (table, evidence)),
+            PageSection("thresholds", "Thresholds", words, overview),
             *_show_votes(facts),
             PageSection(
                 "model",
                 "Attacks on the model",
                 "Each study in this folder has a page of its own:",
-                (_chart_scores(facts), *_show_plans(facts)),
+                tuple(_show_plans(facts)),
                 command_line(["tclearn", "report", str(folder / "model")]),
             ),
             *_show_fork(facts, folder),
         ),
         repeat=(("seed", str(facts.seed)),),
-        picture=_chart_thresholds(facts),
+        picture=curve or bars,
     )
+
+
+def draw_opening(result: FaultTolerance) -> LineChart | BarChart:
+    """The figure with which the page of a result opens."""
+    facts = TypeAdapter(ToleranceFacts).validate_python({**result.to_json(), "advice": ""})
+    return chart_scores(facts) or _chart_thresholds(facts)
 
 
 def _show_votes(facts: ToleranceFacts) -> Iterator[PageSection]:
@@ -137,7 +144,9 @@ def _show_votes(facts: ToleranceFacts) -> Iterator[PageSection]:
     yield PageSection("real-votes", "Real votes", words, parts)
 
 
-def _show_plans(facts: ToleranceFacts) -> Iterator[Listing]:
+def _show_plans(facts: ToleranceFacts) -> Iterator[Part]:
+    if facts.scores is None or facts.scores.honest is None:
+        yield Absent("The scores", explain_unmeasured(facts.scores))
     for heading, faults in list_plans(facts.scores):
         about = "To repeat it, put these lines in place of the scenario's faults."
         yield Listing(heading, about, faults)
@@ -147,18 +156,26 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
     if facts.fork_run is None or not facts.fork_run.forked:
         return
     run = folder / facts.fork_run.path.name
-    words = "The messages of a full run with a smallest splitting set. For its whole report:"
+    words = "A full run with a smallest splitting set. For its whole report:"
     section = PageSection(
         "fork", "The fork", words, (), command_line(["tclearn", "report", str(run)])
     )
     try:
         replica = read_replica(run)
-        tree = None if replica is None else read_tree(run, replica, audit_run(run))
+        audit = None if replica is None else audit_run(run)
+        tree = None if replica is None else read_tree(run, replica, audit)
         diagrams = draw_slots(load_run(run), tree, others=False)
     except (ReportError, LedgerError) as error:
         yield replace(section, parts=(Absent("The messages", str(error)),))
         return
-    section = replace(section, parts=(replace(diagrams, left_out=()),))
+    quorums = (part for fork in fork_sections(run, tree, audit) for part in fork.parts)
+    section = replace(
+        section,
+        parts=(
+            *quorums,
+            replace(diagrams, left_out=()),
+        ),
+    )
     yield section
     yield replace(ledger_section(run, link_slots(tree, section)), is_folded=True)
 
@@ -257,51 +274,3 @@ def _describe_bar(tolerance: Tolerance) -> str:
     if not tolerance.is_measured:
         return "not measured"
     return "never broke" if tolerance.breaks is None else f"breaks with {tolerance.breaks}"
-
-
-def _chart_scores(facts: ToleranceFacts) -> Part:
-    scores = facts.scores
-    if scores is None or scores.honest is None:
-        return Absent("The scores", explain_unmeasured(scores))
-    lines = _draw_worst(scores.honest, scores.drops) or _draw_each_attack(scores.honest, scores)
-    least = scores.honest - scores.margin
-    most = max((each.x[-1] for each in lines), default=1)
-    return LineChart(
-        "attacks",
-        "Score on T under attack",
-        f"Means of {plural(scores.seeds, 'seed')}, with the intervals for other patients.",
-        ChartAxis("malicious hospitals", whole=True),
-        ChartAxis("score on T", percent=True),
-        (*lines, Line("margin", (0, most), (least, least), "neutral", "theory")),
-    )
-
-
-def _draw_worst(honest: float, drops: Sequence[ScoreDrop]) -> list[Line]:
-    """The score under the worst attack of each number, with the interval of its drop."""
-    if not drops:
-        return []
-
-    def score(drop: float | None) -> float | None:
-        return None if drop is None else min(1.0, max(0.0, honest - drop))
-
-    notes = (f"{describe_attack(each)}: {percent_of_one(honest - each.value)}" for each in drops)
-    line = Line(
-        name="worst attack",
-        x=(0, *(len(each.hospitals) for each in drops)),
-        y=(honest, *(score(each.value) for each in drops)),
-        role=series(0),
-        low=(None, *(score(each.high) for each in drops)),
-        high=(None, *(score(each.low) for each in drops)),
-        notes=(f"no attack: {percent_of_one(honest)}", *notes),
-    )
-    return [line]
-
-
-def _draw_each_attack(honest: float, scores: ModelScores) -> list[Line]:
-    """The mean scores that release 0.3.0 stored."""
-    lines = []
-    for number, (attack, by_count) in enumerate(scores.attacked.items()):
-        x, y = zip(*sorted({0: honest, **by_count}.items()), strict=True)
-        notes = tuple(f"{attack}, {n}: {percent_of_one(s)}" for n, s in zip(x, y, strict=True))
-        lines.append(Line(attack, x, y, series(number), notes=notes))
-    return lines

@@ -197,6 +197,8 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         measures=summarise_measures(rows, cell, sequential=stops_early(family)),
         violations=count_violations(rows, family.question),
     )
+    if family.counts is not None:
+        result = result.model_copy(update={"hospitals": len(cell.task.scenario.hospitals)})
     if cell.task.by is not None:
         result = result.model_copy(update={"by": cell.task.by})
     if rows and SAMPLING in rows[0]:

@@ -290,6 +290,7 @@ class ToleranceFacts:
     """The setting to try next; empty if nothing broke."""
     votes: RealVotes | None = None
     """None in results up to release 0.5.0."""
+    defence: DefenceTrial | None = None
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
     notes: tuple[str, ...] = ()

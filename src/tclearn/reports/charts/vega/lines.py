@@ -15,7 +15,8 @@ POINTS_WITH_BARS_MAX: Final = 16
 def line_chart(chart: LineChart) -> Spec:
     """Return the Vega-Lite specification of a line chart."""
     named = [line for line in chart.lines if line.name]
-    layers = [*_bands(chart), *chain.from_iterable(_intervals(line) for line in chart.lines)]
+    layers = [*_bands(chart), *_reference(chart)]
+    layers += chain.from_iterable(map(_intervals, chart.lines))
     for number, line in enumerate(chart.lines):
         above = sum((each.x, each.y) == (line.x, line.y) for each in chart.lines[number + 1 :])
         layers += _line_layers(line, named, 1 + above)
@@ -75,12 +76,27 @@ def _intervals(line: Line) -> list[Spec]:
     mark: Spec = {"type": "area", "opacity": 0.16}
     if line.look != "line" and len(values) <= POINTS_WITH_BARS_MAX:
         mark = {"type": "rule", "opacity": 0.6, "strokeWidth": 1.5}
+    style = {"color": colour_of(line.role), "aria": False}
+    layers: list[Spec] = [{"mark": mark | style, "encoding": y}]
+    if mark["type"] == "rule":  # caps show where a bar ends that lies on another
+        cap = {"type": "point", "shape": "stroke", "size": 64, "strokeWidth": 1.5, **style}
+        layers += [{"mark": cap, "encoding": {"y": {"field": end}}} for end in ("low", "high")]
+    return [{"data": {"values": values}, **layer} for layer in layers]
+
+
+def _reference(chart: LineChart) -> list[Spec]:
+    """Return the layers of a chart's vertical line, which has its label at the foot."""
+    if chart.reference is None:
+        return []
+    name, x = chart.reference
+    data = {"values": [{"x": x}]}
+    style = {"color": colour_of("neutral"), "aria": False}
+    rule = {"type": "rule", "strokeDash": [3, 3], "strokeWidth": 1.5, **style}
+    text = {"type": "text", "text": name, "align": "right", "dx": -4, "dy": -9, **style}
+    foot = {"y": {"value": HEIGHT_PX}}
     return [
-        {
-            "data": {"values": values},
-            "mark": {**mark, "color": colour_of(line.role), "aria": False},
-            "encoding": y,
-        }
+        {"data": data, "mark": rule, "encoding": {**foot, "y2": {"value": 0}}},
+        {"data": data, "mark": {**text, "fontSize": 12}, "encoding": foot},
     ]
 
 

@@ -1,0 +1,105 @@
+"""The opening figure of a threshold: the score on T against the share of malicious hospitals."""
+
+from collections.abc import Iterator
+from math import ceil
+
+from tclearn.formatting.humanize import percent_of_one, plural
+from tclearn.studies.threshold.result import ModelScores, ToleranceFacts
+
+from ..charts.chart import Band, ChartAxis, Line, LineChart
+from ..charts.one_third import THIRD_MARK
+from ..charts.palette import series
+from .model import describe_attack, describe_points
+
+
+def chart_scores(facts: ToleranceFacts) -> LineChart | None:
+    """Draw the scores under attack; None if no attack on the model was measured."""
+    scores, size = facts.scores, facts.hospitals
+    if scores is None or scores.honest is None or size < 1:
+        return None
+    if scores.drops:
+        lines = [_draw_worst(scores.honest, scores, size), *_draw_defence(facts)]
+    else:
+        lines = [*_draw_each_attack(scores.honest, scores, size)]
+    if not lines:
+        return None
+
+    # The axis ends at a tick after the last point, so that a band which begins there shows.
+    ledger_share = _find_ledger_share(facts)
+    last = max(THIRD_MARK[1], ledger_share or 0, *(line.x[-1] for line in lines))
+    end = min(1, ceil(10 * last + 0.5) / 10)
+    least = scores.honest - scores.margin
+    return LineChart(
+        key="attacks",
+        title="Score on T under attack" + ("" if facts.extent == "complete" else " (provisional)"),
+        about=" ".join(_describe_curve(facts, scores)),
+        x=ChartAxis(f"malicious share of {plural(size, 'hospital')}", 0, end, percent=True),
+        y=ChartAxis(f"{scores.metric or 'score'} on T", percent=True),
+        lines=(*lines, Line("margin", (0, end), (least, least), "rejected", "theory")),
+        bands=() if ledger_share is None else (Band("ledger fails", ledger_share, end),),
+        reference=THIRD_MARK,
+    )
+
+
+def _find_ledger_share(facts: ToleranceFacts) -> float | None:
+    """The least share of hospitals that forked or halted the ledger."""
+    counts = (facts.thresholds[name].breaks for name in ("fork", "halt"))
+    return min((count / facts.hospitals for count in counts if count is not None), default=None)
+
+
+def _describe_curve(facts: ToleranceFacts, scores: ModelScores) -> Iterator[str]:
+    yield f"Points are means of {plural(scores.seeds, 'seed')}."
+    if any(drop.first_interval[0] is not None for drop in scores.drops):
+        whom = "these" if any(drop.low_here is not None for drop in scores.drops) else "other"
+        yield f"The bar of an attack is the 95 % interval of its cost, for {whom} patients."
+    if facts.defence is not None and facts.defence.low is not None:
+        yield "The bar of the defence is that of its gain, for other patients."
+    if unsearched := [len(drop.hospitals) for drop in scores.drops if not drop.searched]:
+        yield f"From {plural(unsearched[0], 'attacker')} on, only the best earlier plans ran."
+
+
+def _add_to_score(score: float, change: float | None, sign: int = 1) -> float | None:
+    return None if change is None else min(1.0, max(0.0, score + sign * change))
+
+
+def _draw_worst(honest: float, scores: ModelScores, size: int) -> Line:
+    """The score under the worst attack of each number, with the interval of its drop."""
+    drops = scores.drops
+    notes = (f"{describe_attack(drop)}: {percent_of_one(honest - drop.value)}" for drop in drops)
+    return Line(
+        name="worst attack found",
+        x=(0, *(len(drop.hospitals) / size for drop in drops)),
+        y=(honest, *(_add_to_score(honest, drop.value, -1) for drop in drops)),
+        role=series(0),
+        low=(None, *(_add_to_score(honest, drop.first_interval[1], -1) for drop in drops)),
+        high=(None, *(_add_to_score(honest, drop.first_interval[0], -1) for drop in drops)),
+        notes=(f"no attack: {percent_of_one(honest)}", *notes),
+    )
+
+
+def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
+    """The best defence, at the one number of attackers against which it was tried."""
+    defence, count = facts.defence, facts.thresholds["model"].breaks
+    if defence is None or count is None:
+        return
+    gain = describe_points(defence.after - defence.before, defence.low, defence.high)
+    yield Line(
+        name="best defence tried",
+        x=(count / facts.hospitals,),
+        y=(defence.after,),
+        role=series(2),
+        look="points",
+        symbol="diamond",
+        low=(_add_to_score(defence.before, defence.low),),
+        high=(_add_to_score(defence.before, defence.high),),
+        notes=(f"{' '.join(defence.settings)} gains {gain}",),
+    )
+
+
+def _draw_each_attack(honest: float, scores: ModelScores, size: int) -> Iterator[Line]:
+    """The mean scores that release 0.3.0 stored."""
+    for number, (attack, by_count) in enumerate(scores.attacked.items()):
+        means = dict(sorted({0: honest, **by_count}.items()))
+        notes = tuple(f"{attack}, {count}: {percent_of_one(mean)}" for count, mean in means.items())
+        shares = tuple(count / size for count in means)
+        yield Line(attack, shares, tuple(means.values()), series(number), notes=notes)
