@@ -40,6 +40,7 @@ CASES = (
     Case("barriers --rounds 4 --every 2", "ratio: #"),
     Case("baselines --tasks rare-disease --seeds 2", "|rare-disease, auroc|# …|"),
     Case("consensus_speed --sizes 4 --seconds 0", "| pbft | 4 | # | # |"),
+    Case("study_speed --sizes 5 --protocols majority --baseline ROOT", "| all | # | # | # |"),
     Case("cost_profile --repeat 1", "gflop_ns: #"),
     Case(f"data_marks {_XRAYS} --batches 1 --names 20 --figures .", "JPEG 70 #"),
     Case(

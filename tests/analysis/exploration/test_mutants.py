@@ -6,6 +6,9 @@ from typing import Any
 import pytest
 
 from tclearn.simulation.consensus_only.trial import PROTOCOLS
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import load
+from tclearn.studies.portfolio.attacks import Portfolio
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.hunting import explore, study
@@ -80,6 +83,16 @@ def test_a_study_with_the_guided_search_loses(name, of, tmp_path):
         results = attacked(MUTANTS[name].protocol, 1, tmp_path, "[guided]")
     unmet = [each["expects"] for each in results["expectations"] if not each["met"]]
     assert f"{of} holds within the fault bound" in unmet
+
+
+@pytest.mark.parametrize("name", ["pbft-unjustified", "scp-nominates-anything"])
+def test_the_guided_search_of_two_thirds_catches_what_takes_other_adversaries_many_turns(name):
+    mutant = MUTANTS[name]
+    small = "sweep.hospitals=[4]", f"sweep.protocol.name=[{mutant.protocol}]"
+    task = plan(load("two-thirds", small)).families[0].cell(1).task
+    with mutant.applied():
+        row = Portfolio(task).row(task.adversaries.index("guided"))
+    assert row["validity"] == "violated"
 
 
 def test_runs_that_repeat_each_other_count_once_and_bound_no_rate(tmp_path):
