@@ -134,10 +134,8 @@ def print_kept(studies: Sequence[str]) -> None:
     for name in studies:
         kept = json.loads((ROOT / "docs" / "results" / f"{name}.json").read_bytes())
         families = plan.plan(source.load(name)).families
-        cells = {
-            cell["measures"]["test_local_with_global"]["mean"]: cell for cell in kept["cells"][::-1]
-        }
-        for kept_ppm, cell in cells.items():
+        printed = set()
+        for cell in kept["cells"]:
             family = next(f for f in families if f.axes.items() <= cell["axes"].items())
             scores_ppm = []
             for index in range(cell["replications"]):
@@ -146,8 +144,11 @@ def print_kept(studies: Sequence[str]) -> None:
                 if key not in scores:
                     scores[key] = _score_with_global(scenario)
                 scores_ppm.append(scores[key])
-            axes = ", ".join(map(str, family.axes.values()))
-            print(f"|{name}|{axes}|{_mean([kept_ppm])}|{_mean(scores_ppm)}|", flush=True)
+            pair = _mean([cell["measures"]["test_local_with_global"]["mean"]]), _mean(scores_ppm)
+            if pair not in printed:
+                printed.add(pair)
+                axes = ", ".join(map(str, family.axes.values()))
+                print(f"|{name}|{axes}|{'|'.join(pair)}|", flush=True)
 
 
 def _strip(scenario: Scenario, seed: int) -> Scenario:

@@ -1,8 +1,7 @@
 # The whole design in one run: quorum slices, post-quantum signatures, norm proofs, encrypted updates, and votes on G and L.
 # Both German hospitals poison their updates from the first round on. Nobody judges a single update, so the poison stays in
-# the sum, and the guide limits its harm. On average over seeds, the model still beats a lone hospital and the public rows
-# alone. Under the stronger attack `just-kept`, it does not beat a lone hospital, and if the attackers also hide updates
-# when they lead, it beats neither. docs/spec/guide.md has the figures.
+# the sum, and the guide limits its harm. On average over seeds, the model is then about as good as that of a lone hospital
+# with the public rows. Under the stronger attack `just-kept`, it is worse. docs/spec/guide.md has the figures.
 scenario: whole-design
 description: Quorum slices, ML-DSA, norm proofs, encrypted updates and votes; two of seven hospitals poison.
 seed: 42

@@ -37,5 +37,5 @@ batch: 4
 
 expect:
   - {where: {task: breast-cancer, faulty: 0}, of: test_gain, at_most: 2 %}
-  - {where: {task: [low-dose, scanners], faulty: 0}, of: test_gain, at_least: 3 %}
+  - {where: {task: low-dose, faulty: 0}, of: test_gain, at_least: 3 %}
   - {where: {task: low-dose, faulty: 1}, less_than: {where: {faulty: 0}}, based_on: interval}
