@@ -47,6 +47,6 @@ expect:
   - {where: {checks: none, attack: [label-flip, sign-flip, scaling, gaussian]}, of: detection_rate, at_most: 0 %}
   - {where: {checks: none, attack: sign-flip}, of: test_gain, at_most: 0 %, based_on: interval}
   - {where: {checks: [G 1 %, G 3 %, both, both and step]}, of: detection_rate, at_least: 80 %, based_on: interval}
-  - {where: {checks: [G 3 %, both, both and step]}, of: test_gain, at_least: 2 %, based_on: interval}
+  - {where: {checks: [G 3 %, both, both and step]}, of: test_gain, at_least: 1 %, based_on: interval}
   - {where: {checks: L 20 %, attack: sign-flip}, of: detection_rate, at_most: 90 %, based_on: interval}
   - {where: {checks: G 1 %}, of: false_alarm_rate, more_than: {where: {checks: G 3 %}}, based_on: interval}

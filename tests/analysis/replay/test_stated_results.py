@@ -379,11 +379,18 @@ def test_a_page_sets_the_description_apart_from_its_own_words(run):
 
 def test_a_page_marks_stated_values_where_they_stand(run):
     shown = unmarked_parts(run)
-    edit_summary(run, test_score={"coalition": 999_000}, trace_digest="0", warnings=["x"])
+    gain = tclearn.load_run(run).summary["gain"]
+    gain["total"] |= {"gain": 90_000, "interval": [80_000, 99_000], "answer": "gains"}
+    gain["total"]["scores"]["own"] = 1_000_000
+    edit_summary(
+        run, test_score={"coalition": 999_000}, gain=gain, trace_digest="0", warnings=["x"]
+    )
     assert unmarked_parts(run) == shown
     page = run_page(tclearn.load_run(run))
     assert page.story == (
-        "In this run, the coalition scores 99.9 % on test patients. hospital-4 poisoned round 1; "
+        "In this run, the coalition scores 99.9 % on test patients. Is it worth joining? "
+        "On average, a hospital gains: +9.0 points (95 % CI +8.0 to +9.9) over training alone. "
+        "hospital-4 poisoned round 1; "
         f"it was left out (all of this is {STATED}). The ledger is valid."
     )
     checked, marked = render(page).partition("<footer>")[2].partition("</footer>")[0].split(STATED)
