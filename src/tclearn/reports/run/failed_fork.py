@@ -40,6 +40,11 @@ class FailedFork:
 
 def find_failed_fork(run: RunResult) -> FailedFork | None:
     """The first attempt to fork a run that failed for lack of a quorum; None if there was none."""
+    accounts = run.facts.accounts
+    if accounts is not None and not any(
+        account.byzantine for account in accounts.hospitals.values()
+    ):
+        return None  # which spares most summaries the reading of the scenario
     scenario = run.scenario
     if run.facts.has_fork or scenario.notices or is_plugin(scenario.protocol.name):
         return None  # in the last two cases, the declared quorums may not be those that counted
