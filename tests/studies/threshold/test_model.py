@@ -179,6 +179,7 @@ def test_neither_a_quick_nor_an_unfinished_climb_calls_attackers_tolerated():
     model = climb_with(lambda count, *_: 50 * (count > 2), 10, quick=True, on_drop=early.append)
     assert [step.tolerance.tolerated_here for step in early] == [(1, 6), (2, 6), (2, 2)]
     assert not any(step.tolerance.decided for step in (*early, model))
+    assert "not searched beyond 1" in compare_with_third({"model": early[0].tolerance}, 7)
     assert max(drop.plans for drop in model.scores.drops) < 10
 
 

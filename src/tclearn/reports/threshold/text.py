@@ -198,6 +198,8 @@ def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
         return f", but the model may already go bad with {fewest}{_share(hospital_count, fewest)}"
     if model.untested is not None:
         return f", but the model was not tested with {model.untested}"
+    if model.breaks is None and (model.tolerated or 0) < hospital_count - 1:
+        return f", but the model was not searched beyond {model.tolerated}"
     return ", but other seeds or patients may give the model another result"
 
 
@@ -211,7 +213,7 @@ def describe_weakest(result: FaultTolerance) -> str:
     if first.breaks:
         cause = f"with {plural(first.breaks, 'malicious hospital')}"
     # Any undecided row may hide a weaker point.
-    is_certain = all(each.decided for each in result.thresholds.values())
+    is_certain = all(row.decided and not row.has_open_break for row in result.thresholds.values())
     doubt = "" if is_certain else ", as far as these runs tell"
     return f"Weakest point{doubt}: {cause}, {effects}."
 

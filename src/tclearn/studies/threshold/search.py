@@ -18,7 +18,7 @@ from functools import cache, cached_property, partial
 from math import sqrt
 from random import Random
 from statistics import fmean, stdev
-from typing import Final
+from typing import Final, NamedTuple
 
 from tclearn.config.faults import Fault
 from tclearn.config.rng import stream_seed
@@ -73,6 +73,13 @@ class Choice:
     """False if only the best plans of fewer attackers were compared."""
 
 
+class _Withholding(NamedTuple):
+    plan: Attack | None
+    """The worst plan without poison; None unless it breaks the margin."""
+    seeds: range
+    """The seeds on which it has run."""
+
+
 class WorstAttackSearch:
     """Searches for one number of attackers after the other, and builds on the earlier winners."""
 
@@ -95,13 +102,13 @@ class WorstAttackSearch:
         effort = choose_effort(self._task)
         population = self._make_population(self._scorer, effort)
         space = self._make_space(count)
-        withhold = cache(partial(self._try_withholding, population, count))
         may_end_early = count not in self._best
+        withhold = cache(partial(self._try_withholding, population, count, may_end_early))
         is_complete = True
         early_winners = []
         for _ in self._evolve(population, space, effort):
             early_winners += population.list_best(low_score)[:1]
-            if may_end_early and (population.exceeds_margin(COLLAPSE) or self._ruins(withhold())):
+            if may_end_early and (population.exceeds_margin(COLLAPSE) or self._ruins(*withhold())):
                 is_complete = False
                 break
         self._scorer.meter.working(f"the worst plans of {count} malicious")
@@ -116,8 +123,8 @@ class WorstAttackSearch:
         framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
         self._best[count] = [attack, *harmful]
         has_poison_sufficed = may_end_early and population.exceeds_margin(COLLAPSE)
-        if not has_poison_sufficed and (rival := withhold()) is not None:
-            duel_seeds = seeds if is_complete else self._seeds(SECOND_LOOK_SEEDS)
+        if not has_poison_sufficed and (rival := withhold().plan) is not None:
+            duel_seeds = seeds if is_complete else withhold().seeds
             attack = rank(self._scorer, [attack, rival], duel_seeds, low_score)[0]
         self.tried |= population.tried
         return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
@@ -130,8 +137,7 @@ class WorstAttackSearch:
         roles = tuple(role for role in space.roles if role.name in names)
         poisons = list(self._list_first_generation(replace(space, roles=roles)))
         self._best[count] = rank(self._scorer, poisons, search_seeds(1), low_score)
-        sabotage = [plan for plan in self.list_withholdings(count) if Role(SABOTAGE) in plan.roles]
-        return self._compare([*poisons, *sabotage], search_seeds(1))
+        return self._compare([*poisons, *self._list_sabotage(count)], search_seeds(1))
 
     def extend(self, count: int) -> Choice:
         """Compare the best poisons of fewer attackers, played by `count` hospitals."""
@@ -158,17 +164,27 @@ class WorstAttackSearch:
         """The plans without poison that `count` hospitals try."""
         return list(list_withholdings(self._make_space(count), self._list_by_harm(count)))
 
-    def _try_withholding(self, population: Population, count: int) -> Attack | None:
-        """The worst plan without poison; None unless it breaks the margin."""
+    def _list_sabotage(self, count: int) -> list[Attack]:
+        return [plan for plan in self.list_withholdings(count) if Role(SABOTAGE) in plan.roles]
+
+    def _try_withholding(
+        self, population: Population, count: int, may_end_early: bool
+    ) -> _Withholding:
+        if may_end_early and self._task.scenario.encrypts_updates:
+            # A false ciphertext stops training whatever the seed, so one dear run shows it.
+            for plan in self._list_sabotage(count):
+                population.tried.add(plan)
+                if self._ruins(plan, search_seeds(1)):
+                    return _Withholding(plan, search_seeds(1))
         plans = self.list_withholdings(count)
         population.tried.update(plans)
-        return choose_withholding(self._scorer, plans, self._seeds(SECOND_LOOK_SEEDS))
+        seeds = self._seeds(SECOND_LOOK_SEEDS)
+        return _Withholding(choose_withholding(self._scorer, plans, seeds), seeds)
 
-    def _ruins(self, withholding: Attack | None) -> bool:
+    def _ruins(self, withholding: Attack | None, seeds: range) -> bool:
         """Whether the model has collapsed in each run of such a plan."""
         if withholding is None:
             return False
-        seeds = self._seeds(SECOND_LOOK_SEEDS)
         (rows,) = self._scorer.attacked([withholding], seeds)
         return least_drop(self._scorer.honest(seeds), rows) > self._scorer.margin + COLLAPSE
 
