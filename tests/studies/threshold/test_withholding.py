@@ -93,3 +93,18 @@ def test_one_author_stops_encrypted_training_and_the_advice_is_masks(tmp_path, m
 def test_settings_for_masks_are_advised_only_if_the_scenario_takes_them(setting, fits):
     scenario = scorer_of(*GUIDED, "protection.aggregation=he-threshold", setting).scenario
     assert (find_masking_settings(scenario) is not None) == fits
+
+
+def test_one_ruined_run_with_false_ciphertexts_ends_the_search(monkeypatch):
+    full_runs = set()
+
+    def attacked(_, plans, seeds):
+        full_runs.update((plan.name, seed) for plan in plans if plan.withholds for seed in seeds)
+        scores = [0 if plan.withholds else 900_000 for plan in plans]
+        return [[{"test_score": score, "quarantined_honest": 0}] * len(seeds) for score in scores]
+
+    encrypted = "proof.norm_bound=3", "protection.aggregation=he-threshold"
+    scorer = scorer_of("training.scheme=fedavg", "rounds=1", *encrypted)
+    monkeypatch.setattr(type(scorer), "attacked", attacked)
+    choice = search.WorstAttackSearch(scorer, 5).choose(1)
+    assert (choice.attack.name, choice.is_complete, len(full_runs)) == ("sabotage", False, 1)
