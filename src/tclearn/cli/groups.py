@@ -23,7 +23,6 @@ COMMAND_GROUPS: Final[Mapping[str, Sequence[str]]] = {
 FIRST_SCENARIOS: Final = (
     "quickstart",
     "tour",
-    "whole-design",
     "fedavg",
     "federated-trust",
     "majority-twin",
