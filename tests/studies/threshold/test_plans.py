@@ -207,8 +207,11 @@ def test_every_scenario_of_the_library_has_a_stand_in_that_only_learns():
 def test_the_leaders_of_a_full_run_allow_for_its_other_blocks():
     masked = "hospitals=4", "rounds=2", "proof.norm_bound=3", "protection.aggregation=masking"
     task = scorer_of(AVERAGED, *masked).control.task
-    # The key exchange takes one slot, and each masked round two.
-    assert read_leaders(task, 0) == ("hospital-3", "hospital-1")
+    # One hospital leads all slots of a masked round, but a notice takes a turn.
+    assert read_leaders(task, 0) == ("hospital-1", "hospital-2")
+    joins = "notices=[{kind: join, hospital: hospital-5, from_round: 2}]"
+    task = scorer_of(AVERAGED, "rounds=3", joins).control.task
+    assert read_leaders(task, 0) == ("hospital-1", "hospital-2", "hospital-4")
 
 
 @pytest.mark.parametrize(("members", "colluders"), [(3, 2), (4, 2), (5, 3), (7, 3), (20, 8)])
