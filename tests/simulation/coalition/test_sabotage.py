@@ -61,6 +61,15 @@ def test_training_goes_on_after_each_tactic(tmp_path, fault, sums):
     assert set(map(int, blamed)) <= {fault["hospital"]}
 
 
+def test_a_stand_in_that_blocked_the_sum_is_suspected_despite_its_bad_model(tmp_path):
+    found = run(tmp_path, MASKED, faults=[sabotage(2, "false-shares")], rounds=3)
+    first, _, third = (row for row in found.outcome.rounds if row.ends_round)
+    assert first.proposer == "hospital-2"
+    assert first.loss.cause.had_candidate
+    assert third.loss is None
+    assert list_sums(found)[2] == "134"
+
+
 def test_two_who_are_silent_in_turn_cost_a_round_each(tmp_path):
     faults = [sabotage([6, 7], "false-update")]
     found = run(tmp_path, MASKED, hospitals=7, faults=faults, rounds=4, protocol={"name": "pbft"})
@@ -170,4 +179,6 @@ def test_mixed_tactics_and_crashes_neither_stop_training_nor_harm_the_honest(tmp
     sums = list_sums(found)
     assert all(len(authors) > 2 * count / 3 for authors in sums if authors)
     # In the last turn of all, a saboteur may cost two rounds, and one suspicion may expire.
-    assert sums[-count:].count("") <= 2 * saboteur_count + 1, (faults, sums)
+    last_turn = [row for row in found.outcome.rounds if row.ends_round][-count:]
+    lost = [row for row in last_turn if not row.authors or (row.loss and row.proposer in saboteurs)]
+    assert len(lost) <= 2 * saboteur_count + 1, (faults, sums)

@@ -194,13 +194,13 @@ class Incarnation:
         self.signer.forget_before(block.core.height, ended=self.replica.state.ended)
 
     def _end_unmasking(self, block: Block) -> None:
-        """If a block closes a collection without model or culprit, suspect those who blocked it."""
+        """If a block loses a collection without a culprit, suspect those who blocked its sum."""
         progress, state = self.memory.unmasking, self.replica.state
         if progress is None or self.suspicions is None or state.collection is not None:
             return
         self.memory.unmasking = None
-        has_model = isinstance(block.core.body, ModelCandidate)
-        if not has_model and block.core.type is not RecordType.EVIDENCE:
+        # A rejected model excuses nobody: whoever blocked the sum may propose it as a stand-in.
+        if block.core.type not in (RecordType.ACCEPTED, RecordType.EVIDENCE):
             self.suspicions.note_obstruction(progress.obstructors, state)
 
     def _keep_record_list(self, block: Block, before: ChainState) -> None:

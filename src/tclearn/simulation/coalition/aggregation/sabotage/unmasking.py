@@ -35,7 +35,13 @@ class SabotagedUnmasking(Unmasking):
     def _propose(self) -> Effects:
         if self._slot.leads:
             self._saboteur.note_act()
-        return super()._propose() if self._saboteur.keeps_epoch else ()
+        # Only it can open a sum whose seeds it withholds. A bad model may then pass for the cause.
+        has_bad_model = self._saboteur.keeps_epoch or self._withholds_seeds
+        return super()._propose() if has_bad_model else ()
+
+    @property
+    def _withholds_seeds(self) -> bool:
+        return "false-shares" in self._tactics and self._saboteur.is_first(self._authors)
 
     def _make_model(self, file: bytes) -> Candidate:
         return negate_weights(self._slot.plan, super()._make_model(file))
@@ -53,7 +59,7 @@ class SabotagedUnmasking(Unmasking):
         effects = super()._show(message, cost)
         if not message.own_seed or self._saboteur.keeps_epoch:
             return effects
-        if "false-shares" in self._tactics and self._saboteur.is_first(self._authors):
+        if self._withholds_seeds:
             return ()
         if "partial-seeds" in self._tactics:
             leaders = {slot.state.leader_at(self._collection.slot + step) for step in (1, 2)}
