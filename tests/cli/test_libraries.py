@@ -86,7 +86,7 @@ def test_doctor_knows_every_optional_part_and_how_to_get_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     offered = set(metadata("tclearn").get_all("Provides-Extra") or [])
-    assert offered - {"dev", "site", "test"} == set(PARTS)
+    assert offered - {"dev", "site", "test", "test-quick"} == set(PARTS)
     report = one_object(tclearn("doctor", "--json", cwd=tmp_path).stdout)
     assert report["optional"].keys() == PARTS.keys()
     monkeypatch.setattr("tclearn.cli.doctor._version", lambda name: None)
