@@ -197,7 +197,7 @@ def test_the_policy_of_a_page_stops_scripts_and_requests(
     added.write_text(text.replace("</main>", words, 1), "utf-8")
     with opened(browser, added) as found:
         assert found.page.evaluate("window.hacked") is None
-        said = found.page.evaluate("fetch('http://127.0.0.1:9/').then(() => 1, () => 'refused')")
+        said = found.page.evaluate("fetch('data:,text').then(() => 1, () => 'refused')")
         assert said == "refused"
         refused = [each for each in found.troubles if "Content Security Policy" in each]
         assert len(refused) >= 3
