@@ -14,7 +14,6 @@ from ..readers.files import read_bytes
 from ..readers.small_tables import read_rows
 from ..readers.text import fold_text, normalise_text
 from ..readers.text_rows import Row
-from .consent_register import find_withdrawn_lines
 from .spec import TableSpec
 from .timeline import PatientIds
 
@@ -101,6 +100,8 @@ def _read_column(
     file: Path, names: Sequence[str], rows: Sequence[Row], header: str
 ) -> list[tuple[int, str]]:
     """A row that cannot be understood is an error: to skip it would ignore a withdrawal."""
+    from .consent_register import find_withdrawn_lines  # loads Arrow, which most runs do not need
+
     column = [*map(fold_text, names)].index(fold_text(header))
     by_line = {}
     for number, _, cells in rows:
