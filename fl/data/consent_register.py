@@ -26,6 +26,7 @@ _CONSENT: Final = frozenset(
 )
 _STATUS: Final = frozenset({"status", "state", "statut", "informed", "is", "has", "of", "patient"})
 _OPTED: Final = frozenset({"opt", "opted"})
+_HEADING_WORDS: Final = _CONSENT | _STATUS | _GIVEN | _WITHDRAWN
 
 Cells = Mapping[int, str]
 """A column, by line."""
@@ -44,6 +45,7 @@ def find_withdrawn_lines(file: Path, columns: Mapping[str, Cells]) -> list[int] 
     }
     if not statuses:
         _refuse_dates_as_status(file, columns)
+        _refuse_empty_status(file, columns)
         return None
     deciding = {name: lines for name, lines in statuses.items() if lines}
     if not deciding:
@@ -62,7 +64,7 @@ def _read_statuses(file: Path, name: str, cells: Cells) -> list[int] | None:
     words = split_words(name)
     stated = {line: _is_withdrawn(cell, words) for line, cell in cells.items()}
     values = list(stated.values())
-    is_named = bool(words & _CONSENT) and words <= _CONSENT | _STATUS | _GIVEN | _WITHDRAWN
+    is_named = bool(words & _CONSENT) and words <= _HEADING_WORDS
     texts = {cell for cell in cells.values() if cell and not looks_like_date(cell)}
     is_flag = True in values and _says_withdrawn(words)
     is_mostly_status = False in values or 2 * values.count(True) > len(values)
@@ -107,4 +109,17 @@ def _refuse_dates_as_status(file: Path, columns: Mapping[str, Cells]) -> None:
             raise DataError(
                 f"{file}, line {undated[0]}, column {name!r}: the date is missing; remove the "
                 "patients who have not withdrawn, or add a column with given or withdrawn"
+            )
+
+
+def _refuse_empty_status(file: Path, columns: Mapping[str, Cells]) -> None:
+    """A register in which nobody is ticked would pass for a list, and withdraw everyone."""
+    for name, cells in columns.items():
+        words = split_words(name)
+        is_status = words and words <= _HEADING_WORDS | _OPTED | {"out", "optout", "on", "date"}
+        is_about_consent = _says_withdrawn(words) or words & (_CONSENT | {"status"})
+        if is_status and is_about_consent and cells and not any(cells.values()):
+            raise DataError(
+                f"{file}, column {name!r} is empty: mark who has withdrawn, or remove the column "
+                "if all these patients have"
             )

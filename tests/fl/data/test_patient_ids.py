@@ -76,6 +76,9 @@ def test_a_consent_register_withdraws_only_the_withdrawn(tmp_path, heading, give
         ("status\nP-1,given\nP-2,pending", "line 3, column 'status': expected given or withdrawn"),
         ("consent\nP-1,A\nP-2,W", "line 2, column 'consent': expected given or withdrawn"),
         ("consent\nP-1,given", "nobody in this register has withdrawn"),
+        ("withdrawn\nP-1,\nP-2,", "column 'withdrawn' is empty"),
+        ("opted out\nP-1,\nP-2,", "column 'opted out' is empty"),
+        ("Consent status\nP-1,\nP-2,", "column 'Consent status' is empty"),
         ("study,biobank\nP-1,given,revoked\nP-2,revoked,given", "disagree"),
         (
             "withdrawn on\nP-1,2024-01-05\nP-2,",
