@@ -85,7 +85,9 @@ def ids_in_list(file: Path, header: str | None) -> Iterator[tuple[int, str]]:
         entries = [(row.line, "\t".join(row.cells).strip().rstrip(",;").strip('"')) for row in rows]
     else:
         entries = _read_column(file, names.cells, rows[rows.index(names) + 1 :], header)
-    return ((number, canonical_id(entry)) for number, entry in entries if normalise_text(entry))
+    # A cell may hold several lines, and Word ends a line with other characters than CSV does.
+    lines = ((number, line) for number, entry in entries for line in entry.splitlines())
+    return ((number, canonical_id(line)) for number, line in lines if normalise_text(line))
 
 
 def _find_header(rows: Iterable[Row], header: str | None) -> Row | None:

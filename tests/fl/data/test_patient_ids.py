@@ -17,6 +17,9 @@ def read(folder, text):
     "text",
     [
         "P-1\n2",
+        '"P-1\n2"\n',
+        "Patient ID\nP-1\v2\n",
+        "P-1\u20282",
         '\ufeff"patient id"\r\n"P-1"\r\n\r\n2.0\u00a0\r\n',
         "Patient ID;;\nP-1;;\n;;\n2;;\n",
         'Received,Patient_ID,Note\n2021-03-04,P-1,"a call,\nthen a letter"\n2021-03-05, 2,\n',
