@@ -5,6 +5,7 @@ a unit, and a lone cell may be a patient who withdraws.
 """
 
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
@@ -37,8 +38,17 @@ def read_rows(path: Path, content: bytes, rate_header: RateHeader) -> list[Row]:
         advice = "save it as UTF-8 text (Excel: CSV UTF-8), or as .xlsx"
         raise DataError(f"{path}: expected UTF-8 or UTF-16, found other bytes; {advice}") from None
     readings = TextRows.candidates(path, data, _SEPARATORS, is_lenient=True)
-    best = max(readings, key=lambda reading: rate_header(_normalise(reading.readable_rows())))
+    best = max(readings, key=lambda reading: _rate_reading(reading, rate_header))
     return list(_normalise(best.rows()))
+
+
+def _rate_reading(reading: TextRows, rate_header: RateHeader) -> int:
+    try:
+        return rate_header(_normalise(reading.rows()))
+    except DataError:
+        # A stray quotation mark must not let another separator win: `1,4` would become 1.4.
+        unquoted = replace(reading, data=reading.data.replace(b'"', b" "))
+        return rate_header(_normalise(unquoted.readable_rows()))
 
 
 def _read_sheet(path: Path, rate_header: RateHeader) -> list[Row]:

@@ -51,3 +51,9 @@ def test_stray_quotation_marks_swallow_no_delays(tmp_path):
     (tmp_path / "x.csv").write_text('delay,note\n1,"slow\n2,\n3,"fast\n4,\n')
     with pytest.raises(ScenarioError, match="line 4"):
         read_delays(tmp_path / "x.csv")
+
+
+def test_a_stray_quotation_mark_above_the_header_joins_no_columns(tmp_path):
+    (tmp_path / "x.csv").write_text('# May, "night\nn,delay\n1,4\n2,5\n')
+    with pytest.raises(ScenarioError, match="quotes"):
+        read_delays(tmp_path / "x.csv")
