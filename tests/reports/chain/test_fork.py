@@ -1,5 +1,6 @@
 """A fork is explained by its two quorums, and a failed attempt by what a side lacked."""
 
+import shutil
 from dataclasses import replace
 from functools import cache
 
@@ -73,6 +74,17 @@ def test_certificates_alone_make_nobody_a_liar(split_by):
     assert "liar" not in describe_quorums(read_fork(split_by(3).path), set())
 
 
+def test_quorums_of_different_make_are_added_up_separately(split_by):
+    words = describe_quorums(read_fork(split_by(3).path), {"hospital-1"})
+    assert words.count("a quorum of 5") == 2
+
+
+def test_twins_that_differ_only_from_each_other_are_no_fork(split_by, tmp_path):
+    ignored = shutil.ignore_patterns("hospital-[1-4]")
+    shutil.copytree(split_by(3).path, tmp_path / "twins", ignore=ignored)
+    assert read_fork(tmp_path / "twins") is None
+
+
 def test_only_blocks_that_passed_the_audit_are_drawn(split_by):
     run = split_by(3).path
     audit = audit_run(run)
@@ -99,6 +111,31 @@ def test_a_failed_attempt_counts_what_each_side_lacked(split_by, liar_count, mis
     assert read_fork(run.path) is None
     (chart,) = run_page(run).sections[0].parts
     assert svg(chart, 336).count("1 missing</text>") == sum(missing_counts)
+
+
+@pytest.mark.parametrize(
+    ("liars", "fault", "missing_counts", "is_exact"),
+    [
+        ([6, 7], {"kind": "silence"}, (0, 2), True),
+        ([5, 6, 7], {"kind": "crash", "at": "0 s"}, (0, 1), True),
+        ([6, 7], {"kind": "crash", "at": "1 s"}, (0, 1), False),
+    ],
+)
+def test_a_hospital_that_stops_is_missing_too(liars, fault, missing_counts, is_exact, tmp_path):
+    faults = [{"kind": "split", "hospitals": liars}, {**fault, "hospital": 4}]
+    attempt = find_failed_fork(tclearn.run({**SEVEN, "faults": faults}, tmp_path / "run"))
+    assert (attempt.missing_counts, attempt.is_exact) == (missing_counts, is_exact)
+
+
+def test_different_quorum_sets_give_only_lower_bounds(tmp_path):
+    names = [f"hospital-{number}" for number in range(1, 8)]
+    sets = {
+        "default": {"threshold": 5, "validators": names},
+        "hospital-1": {"threshold": 6, "validators": names},
+    }
+    protocol = {"rule": "quorum-sets", "quorum_sets": sets}
+    scenario = {**SEVEN, "protocol": protocol, "faults": [{"kind": "split", "hospitals": [7]}]}
+    assert not find_failed_fork(tclearn.run(scenario, tmp_path / "run")).is_exact
 
 
 @pytest.mark.parametrize(("side", "count"), [("abde", 0), ("abcd", 1), ("abc", 2), ("adg", 2)])

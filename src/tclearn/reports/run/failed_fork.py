@@ -7,14 +7,14 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass
 
 from tclearn.config.errors import SimulationError
-from tclearn.config.faults import Partition, hospital_of
+from tclearn.config.faults import Crash, Fault, Partition, Silence, hospital_of
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import abbreviate_names, plural
 from tclearn.simulation.adversaries import expand_faults
-from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.adversaries.fault_model import lying_hospitals, stopping_hospitals
 from tclearn.simulation.adversaries.splitting import splits
 from tclearn.simulation.runs.reading.results import RunResult
 
@@ -30,12 +30,12 @@ class FailedFork:
     """The two sides of a partition, of which at least one has no quorum."""
 
     sides: tuple[frozenset[NodeId], ...]
-    """The hospitals of each side; one that has a twin is on both."""
+    """The hospitals that took part on each side; one that has a twin is on both."""
     liars: frozenset[NodeId]
     missing_counts: tuple[int, ...]
     """The hospitals that each side lacks for a quorum."""
     is_exact: bool
-    """False if the counts are lower bounds, because the missing hospitals may need others."""
+    """False if the counts are lower bounds: missing hospitals may need others, or some stopped."""
 
 
 def find_failed_fork(run: RunResult) -> FailedFork | None:
@@ -54,6 +54,8 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
     except SimulationError:
         return None
     liars = frozenset(lying_hospitals(scenario.faults))
+    absent = stopping_hospitals([*filter(_begins_at_start, scenario.faults)]) - liars
+    stopped_later = stopping_hospitals(scenario.faults) - absent
 
     for fault in scenario.faults:
         if not isinstance(fault, Partition) or len(fault.groups) != 2:
@@ -61,17 +63,22 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
         first, second = (
             frozenset(NodeId(hospital_of(instance)) for instance in group) for group in fault.groups
         )
-        is_attempt = first & second and first - liars and second - liars
+        sides = first - absent, second - absent
+        is_attempt = first & second and all(side - liars for side in sides)
         if not is_attempt or first | second != set(scenario.hospitals):
             continue
         sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
-        counts = tuple(_count_missing(side, liars, sets) for side in (first, second))
+        counts = tuple(_count_missing(side, liars, sets) for side in sides)
         if any(counts):
-            is_exact = len(set(sets.values())) == 1
-            return FailedFork(
-                sides=(first, second), liars=liars, missing_counts=counts, is_exact=is_exact
-            )
+            is_exact = len(set(sets.values())) == 1 and not stopped_later
+            return FailedFork(sides=sides, liars=liars, missing_counts=counts, is_exact=is_exact)
     return None
+
+
+def _begins_at_start(fault: Fault) -> bool:
+    if isinstance(fault, Crash):
+        return fault.at_us == 0
+    return isinstance(fault, Silence) and fault.from_round == 1
 
 
 def _count_missing(side: Set[NodeId], liars: Set[NodeId], sets: QuorumSets) -> int:
