@@ -67,3 +67,15 @@ def test_an_undecided_range_is_limited_to_these_data(tmp_path):
     model = Tolerance(**HOLDS, decided=False, tolerated_here=(2, 3))
     answer = plain(tolerance_parts(store_result(tmp_path, model=model)))
     assert "; on these data, the model may tolerate 2 to 3." in answer
+
+
+@pytest.mark.parametrize(
+    ("most", "halt", "verb", "cell"),
+    [(2, 3, "may fail", "2?"), (1, 3, "fails", "2"), (2, 2, "fails", "2?")],
+)
+def test_an_undecided_break_is_not_stated_as_a_failure(most, halt, verb, cell, tmp_path):
+    model = Tolerance(tolerated=1, breaks=2, decided=False, tolerated_here=(0, most))
+    result = store_result(tmp_path, model=model, halt=Tolerance(tolerated=halt - 1, breaks=halt))
+    _, sentence, _, table, *_ = tolerance_parts(result)
+    assert sentence.startswith(f"The coalition {verb} below")
+    assert table.rows[0][3] == f"{cell} (29 %)"

@@ -168,7 +168,9 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
     model = thresholds.get("model")
     is_model_judged = model is not None and model.is_measured and not model.is_void
     intact = "Nothing broke" if is_model_judged else "The ledger held"
-    answer = "The coalition fails" if below else intact
+    may_hold = all(thresholds[name].may_tolerate_break for *_, name in below)
+    failed = "The coalition may fail" if may_hold else "The coalition fails"
+    answer = failed if below else intact
     doubt = _describe_doubt(model, hospital_count)
     if clauses:
         clauses = f": {clauses}" if below else f". From there on, {clauses}"
@@ -225,7 +227,7 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     if result.extent == "quick":
         return "Repeat the command without --quick for the search, real votes and advice."
     if result.extent == "stopped":
-        return "Repeat the command for the whole result, or add --quick for a provisional one."
+        return "Repeat the command: with --quick for a provisional result, without for the whole."
     lines = []
     if "model" in result.weakest:
         if needs_masks(result.scenario, result.thresholds["model"].attack):
@@ -299,7 +301,7 @@ def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:
     least, most = tolerance.tolerated_here or (None, None)
     if tolerance.breaks is None:
         return "never" if least == most else "not found"
-    doubt = "?" if tolerance.has_open_break else ""
+    doubt = "?" if tolerance.may_tolerate_break else ""
     return f"{tolerance.breaks}{doubt}{_share(size, tolerance.breaks)}"
 
 

@@ -79,9 +79,14 @@ class Tolerance:
         return self.margin_too_wide or self.contradicted
 
     @property
+    def may_tolerate_break(self) -> bool:
+        """Whether the runs leave open that `breaks` attackers are tolerated after all."""
+        return self.breaks in (self.tolerated_here or ())
+
+    @property
     def has_open_break(self) -> bool:
         """Whether `tolerated` is decided, but the runs beyond the search leave `breaks` open."""
-        return self.decided and self.breaks in (self.tolerated_here or ())
+        return self.decided and self.may_tolerate_break
 
     def with_note(self, note: str) -> Self:
         """Return a copy whose note also states the limit `note`, unless that is empty."""
