@@ -228,7 +228,11 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     reason = compare_with_third(rows, facts.hospitals)
     if differing := [f"'{name}'" for name, each in rows.items() if each.agrees is False]:
         return Verdict("bad", answer, f"{reason} Theory differs for {join_names(differing)}.")
-    if fails_below_third(rows, facts.hospitals) or any(e.breaks == 1 for e in rows.values()):
+    certain_rows = {
+        name: row for name, row in rows.items() if row.decided or not row.may_tolerate_break
+    }
+    breaks_with_one = any(row.breaks == 1 for row in certain_rows.values())
+    if breaks_with_one or fails_below_third(certain_rows, facts.hospitals):
         return Verdict("bad", answer, reason)
     if undecided := [f"'{name}'" for name, each in rows.items() if not each.decided]:
         doubt = f"These runs do not decide {join_names(undecided)}."
