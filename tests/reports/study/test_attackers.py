@@ -67,6 +67,16 @@ def test_without_a_share_of_hospitals_there_is_no_mark(study, change):
     assert (chart.lines[0].x, chart.reference) == ((0, 2), None)
 
 
+def test_lines_never_mix_measures(study):
+    cells = []
+    for cell in study.facts.cells:
+        measure = "test_score" if cell.axes["defence"] == "plain" else "test_gain"
+        estimate = cell.estimate.model_copy(update={"of": measure})
+        cells.append(cell.model_copy(update={"estimate": estimate}))
+    choice = draw_opening(study.facts.model_copy(update={"cells": cells}))
+    assert choice.axes == (("defence", ("plain", "selection")),)
+
+
 def test_one_number_of_attackers_makes_no_curve(study):
     cells = [cell for cell in study.facts.cells if cell.axes["faulty"] == 2]
     assert draw_opening(study.facts.model_copy(update={"cells": cells})) is None
