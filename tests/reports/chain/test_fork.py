@@ -127,6 +127,15 @@ def test_a_hospital_that_stops_is_missing_too(liars, fault, missing_counts, is_e
     assert (attempt.missing_counts, attempt.is_exact) == (missing_counts, is_exact)
 
 
+@pytest.mark.parametrize("liars", [[7], [5, 6, 7]])
+def test_a_poisoner_beside_a_split_is_neither_honest_nor_blamed_alone(liars, tmp_path):
+    poison = {"kind": "poison", "hospital": 1, "attack": "sign-flip"}
+    faults = [{"kind": "split", "hospitals": liars}, poison]
+    opening = read_opening(tclearn.run({**SEVEN, "faults": faults}, tmp_path / "run"))
+    assert "1 other hospital" in opening
+    assert ("faults of hospital-1, hospital-7" in opening) == (len(liars) == 1)
+
+
 def test_different_quorum_sets_give_only_lower_bounds(tmp_path):
     names = [f"hospital-{number}" for number in range(1, 8)]
     sets = {

@@ -7,8 +7,7 @@ from tclearn.formatting.parts import Facts, Part, bad, good
 from tclearn.simulation.runs.reading.results import RunResult
 
 from ..chain.fork import describe_quorums, read_fork, sort_names
-from ..run.advice import NAMES_MAX
-from ..run.failed_fork import describe_failed_fork, find_failed_fork
+from ..run.failed_fork import NAMES_MAX, describe_failed_fork, find_failed_fork, find_poisoners
 
 
 def explain_fork(run: RunResult) -> Iterator[Part]:
@@ -23,7 +22,7 @@ def explain_fork(run: RunResult) -> Iterator[Part]:
         return
     accounts = {} if run.facts.accounts is None else run.facts.accounts.hospitals
     liars = {name for name, account in accounts.items() if account.byzantine}
-    quorums = describe_quorums(fork, liars, accounts.keys() - liars)
+    quorums = describe_quorums(fork, liars, accounts.keys() - liars - find_poisoners(run))
     yield bad("the ledger forked"), f" at height {fork.height}: {quorums}"
     first, second = fork.quorums
     groups = {

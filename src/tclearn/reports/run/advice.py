@@ -25,6 +25,7 @@ from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 
 from .accounts_part import find_acted_faults
+from .failed_fork import find_failed_fork
 
 NAMES_MAX: Final = 6
 OUTAGE_US: Final = 10_000_000
@@ -264,6 +265,8 @@ def _explain_by_faults(run: RunResult) -> list[Advice]:
     faulty = {node for each in find_acted_faults(run).values() for node in each.subjects}
     if not faulty:
         return []
+    if attempt := find_failed_fork(run):
+        faulty |= attempt.liars  # a split chooses its hospitals itself
     why = (
         f"the faults of {_list_names(faulty)} may be more than this coalition tolerates;"
         " tclearn threshold measures that"

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass
 
 from tclearn.config.errors import SimulationError
-from tclearn.config.faults import Crash, Fault, Partition, Silence, hospital_of
+from tclearn.config.faults import Crash, Fault, Partition, Poison, Silence, hospital_of
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
@@ -22,7 +22,9 @@ from ..chain.fork import count_members, sort_names
 from ..charts.chart import OverlapChart, OverlapSide
 from ..page.parts import PageSection
 from .accounts_part import find_acted_faults
-from .advice import NAMES_MAX
+
+NAMES_MAX = 6
+"""The most hospitals of a side that are named."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,6 +34,7 @@ class FailedFork:
     sides: tuple[frozenset[NodeId], ...]
     """The hospitals that took part on each side; one that has a twin is on both."""
     liars: frozenset[NodeId]
+    poisoners: frozenset[NodeId]
     missing_counts: tuple[int, ...]
     """The hospitals that each side lacks for a quorum."""
     is_exact: bool
@@ -71,8 +74,19 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
         counts = tuple(_count_missing(side, liars, sets) for side in sides)
         if any(counts):
             is_exact = len(set(sets.values())) == 1 and not stopped_later
-            return FailedFork(sides=sides, liars=liars, missing_counts=counts, is_exact=is_exact)
+            return FailedFork(
+                sides=sides,
+                liars=liars,
+                poisoners=find_poisoners(run),
+                missing_counts=counts,
+                is_exact=is_exact,
+            )
     return None
+
+
+def find_poisoners(run: RunResult) -> frozenset[NodeId]:
+    """The hospitals that poison: they may follow the protocol, but are not called honest."""
+    return frozenset(fault.hospital for fault in run.scenario.faults if isinstance(fault, Poison))
 
 
 def _begins_at_start(fault: Fault) -> bool:
@@ -102,7 +116,7 @@ def describe_failed_fork(attempt: FailedFork) -> str:
         if count:
             honest = side - attempt.liars
             names = abbreviate_names(sort_names(honest), NAMES_MAX)
-            members = count_members(side, attempt.liars, honest)
+            members = count_members(side, attempt.liars, honest - attempt.poisoners)
             lack = count if attempt.is_exact else f"at least {count}"
             clauses.append(f"{members} ({names}) are {lack} short of a quorum")
     return "; ".join(clauses)
