@@ -118,6 +118,7 @@ def test_a_reader_that_leaves_in_a_run_stops_it(tmp_path: Path) -> None:
     process = start_long_run(tmp_path)
     process.stdout.close()
     assert process.stderr is not None
+    assert "epsilon_local" in process.stderr.readline()  # said before the run, of an idle setting
     assert process.stderr.read() == ""
     assert process.wait() == 141
     process.stderr.close()

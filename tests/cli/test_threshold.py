@@ -102,7 +102,8 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     check_breaks(result, folder)
     page = (tmp_path / result["page"]).read_text()
     assert "With 1 malicious of 4 hospitals, the model goes bad and the ledger halts." in page
-    assert page.index('data-chart="threshold"') < page.index("</header>")
+    assert page.index('data-chart="attacks"') < page.index("</header>")
+    assert 'data-chart="threshold"' in page
     assert "one third" in (tmp_path / result["picture"]).read_text()
     assert [each["liars"] for each in result["votes"]["lost"]] == [0, 1, 2]
     assert result["votes"]["adopted_worst"][0]["faults"] == scores["drops"][0]["faults"]

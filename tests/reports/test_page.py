@@ -188,6 +188,7 @@ def test_a_chart_is_recoloured_on_dark_ground_and_describes_its_points(page: Ope
     assert "proposed by hospital-1" in page.page.locator(".hint").inner_text()
 
 
+@pytest.mark.usefixtures("page")
 def test_the_policy_of_a_page_stops_scripts_and_requests(
     browser: Browser, run: Path, tmp_path: Path
 ) -> None:

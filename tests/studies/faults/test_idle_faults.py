@@ -66,8 +66,8 @@ def test_threshold_tolerates_no_more_attackers_than_have_a_turn(tmp_path, monkey
     shorten_search(monkeypatch)
     file = tmp_path / "one.yaml"
     file.write_text(
-        "{scenario: one, hospitals: 3, rounds: 1, model: logistic, training: {steps: 1},"
-        " protocol: majority}",
+        "{scenario: one, hospitals: 7, rounds: 1, model: logistic, training: {steps: 1},"
+        " protocol: pbft}",
         "utf-8",
     )
     options = ["--seeds", "1", "--margin", "99 %", "--workers", "1", "--json"]
