@@ -175,7 +175,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     assert done.returncode == 3, done.stderr
     stored = json.loads((tmp_path / "out/threshold.json").read_text())
     assert not stored["thresholds"]["model"]["decided"]
-    assert re.search(r"^model .* \d (or|to) \d \(\d+.\d+ %\) +\d \(", done.stdout, re.MULTILINE)
+    assert re.search(r"^model .* \d (or|to) \d \(\d+.\d+ %\) +\d\? \(", done.stdout, re.MULTILINE)
     doubt = "the model goes bad (other seeds or patients may give another result)"
     assert re.search(
         rf"With \d[^.<]*{re.escape(doubt)}", (tmp_path / "out/threshold.html").read_text()
