@@ -11,7 +11,7 @@ import statistics
 import time
 from collections.abc import Callable
 
-from tclearn.config.sections import Protocol
+from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.quorums.sets import two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.run import TrialOutcome, run_events, run_trial

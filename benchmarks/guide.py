@@ -19,7 +19,7 @@ from typing import Final
 
 import numpy as np
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.fl_only import learn

@@ -18,7 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.studies.estimation.means import estimate_difference, estimate_mean
 from tclearn.studies.measures import JACKKNIFE, SAMPLING
 from tclearn.studies.measures.patient_sets import leave_out_groups

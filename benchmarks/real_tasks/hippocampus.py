@@ -20,8 +20,8 @@ import numpy as np
 import torch
 from torch import nn
 
-from tclearn.config.models import UnetModel
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import UnetModel
 from tclearn.fl.data import Samples
 from tclearn.fl.models.unet import UNet
 from tclearn.fl.training.numerics import pin

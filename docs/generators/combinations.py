@@ -1,15 +1,15 @@
 """Generate the page "What works with what" from the table of features; see reference.py."""
 
-from tclearn.config.feature_checks import opponents_of, providers_of
-from tclearn.config.features import FEATURES
-from tclearn.config.needs import NEEDS, Need
+from tclearn.config.constraints.feature_checks import opponents_of, providers_of
+from tclearn.config.constraints.features import FEATURES
+from tclearn.config.constraints.needs import NEEDS, Need
 
 INTRODUCTION = """\
 # What works with what
 
 Any two settings work together, unless this table says otherwise. A scenario that breaks one of its
 rows is refused with the reason. `make docs` generates this page from the table that
-the program itself checks, `config/features.py`.
+the program itself checks, `config/constraints/features.py`.
 
 | these settings | need | and do not work with | because |
 |---|---|---|---|"""

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from itertools import chain
 
-from tclearn.config.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
+from tclearn.config.notes.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
 
 PAGE = """\
 # Settings without effect
@@ -14,7 +14,7 @@ its JSON file and in Python. It changes no exit status.
 
 A key is chosen if you write it or set it, even to its default. A stored `scenario.yaml` spells out
 every default, so there only the other values count. `make docs` generates this page from the table
-that the program checks, `config/conditions.py`.
+that the program checks, `config/notes/conditions.py`.
 
 {of_runs}
 

@@ -13,7 +13,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.kind_changes import KIND_KEYS
+from tclearn.config.overrides.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
 from tclearn.studies.definition.schema import json_schema as study_schema
 

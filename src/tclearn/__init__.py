@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from tclearn.analysis.replay import Replay
     from tclearn.analysis.replay.comparison import Comparison
     from tclearn.config.errors import ScenarioError
-    from tclearn.config.python_overrides import Settings
+    from tclearn.config.overrides.python_overrides import Settings
     from tclearn.fl.errors import DataError
     from tclearn.ledger.audit import AuditReport
     from tclearn.ledger.errors import StoreError

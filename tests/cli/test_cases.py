@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from tclearn.config.delay_files import read_delays
+from tclearn.config.networks.delay_files import read_delays
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import load
 from tests.support.places import ROOT, SHARED, needs

@@ -9,7 +9,7 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.stored.recorded import check_checkpoints

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.config.delay_files import read_delays
 from tclearn.config.errors import ScenarioError
-from tclearn.config.network_files import read_graph
+from tclearn.config.networks.delay_files import read_delays
+from tclearn.config.networks.network_files import read_graph
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
@@ -115,6 +115,6 @@ def test_a_network_file_of_too_many_parts_is_refused_before_it_is_parsed(
 
 
 def test_a_yaml_file_of_too_many_values_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tclearn.config.yaml_loader.VALUES_MAX", 100)
+    monkeypatch.setattr("tclearn.config.parsing.yaml_loader.VALUES_MAX", 100)
     with pytest.raises(ScenarioError, match=r"x:100: expected at most 100 values, found more"):
         parse("a:\n" + "- 1\n" * 2000, "x")

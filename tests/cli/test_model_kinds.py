@@ -12,7 +12,7 @@ from torch.nn.functional import cross_entropy
 
 import tclearn
 from tclearn.config.errors import ScenarioError
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.data import Samples
 from tclearn.fl.defences.direction import steepest_descent
 from tclearn.fl.errors import SpecError

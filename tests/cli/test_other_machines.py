@@ -11,9 +11,9 @@ import torch
 from safetensors.torch import load_file
 
 from tclearn import system
-from tclearn.config.permission import code_allowed
-from tclearn.config.plugins import read_siblings
 from tclearn.config.provenance import provenance
+from tclearn.config.user_code.permission import code_allowed
+from tclearn.config.user_code.plugins import read_siblings
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.runs.writing import running
 from tclearn.studies.storage.store import find_study_directories, new_directory

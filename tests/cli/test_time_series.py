@@ -8,7 +8,7 @@ import pytest
 import torch
 
 import tclearn
-from tclearn.config.data_section import DataSection
+from tclearn.config.schema.data_section import DataSection
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tests.support.program import called

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.config.delay_files import read_delays
 from tclearn.config.errors import ScenarioError
-from tclearn.config.network_files import read_graph
-from tclearn.config.units import parse_bandwidth, parse_duration, parse_fraction
+from tclearn.config.networks.delay_files import read_delays
+from tclearn.config.networks.network_files import read_graph
+from tclearn.config.schema.units import parse_bandwidth, parse_duration, parse_fraction
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import load, parse
 from tests.support.program import called, one_object

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tclearn.config.document import read_document
-from tclearn.config.fault_pruning import prune_and_check
-from tclearn.config.setting_notes import note_settings
-from tclearn.config.source import open_document
-from tclearn.config.timeouts import LEAST_LENGTHS
+from tclearn.config.notes.setting_notes import note_settings
+from tclearn.config.overrides.fault_pruning import prune_and_check
+from tclearn.config.parsing.document import read_document
+from tclearn.config.parsing.source import open_document
+from tclearn.config.schema.timeouts import LEAST_LENGTHS
 from tclearn.loading.scenario import (
     grammar,
     library,

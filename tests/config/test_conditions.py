@@ -16,11 +16,11 @@ import numpy as np
 import pytest
 import yaml
 
-from tclearn.config.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT
-from tclearn.config.fields import Section
-from tclearn.config.kind_changes import KIND_KEYS
+from tclearn.config.notes.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT
+from tclearn.config.notes.setting_notes import find_idle
+from tclearn.config.overrides.kind_changes import KIND_KEYS
 from tclearn.config.scenario import Scenario
-from tclearn.config.setting_notes import find_idle
+from tclearn.config.schema.fields import Section
 from tclearn.loading.scenario import grammar, parse
 from tclearn.osutil.library_call import library_call
 from tclearn.simulation.coalition import bootstrap

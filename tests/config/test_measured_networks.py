@@ -2,11 +2,11 @@
 
 import pytest
 
-from tclearn.config.delay_files import read_delays
 from tclearn.config.errors import ScenarioError
-from tclearn.config.latency_tables import read_latencies
-from tclearn.config.network import NetworkSection
-from tclearn.config.network_files import describe_unused, read_graph
+from tclearn.config.networks.delay_files import read_delays
+from tclearn.config.networks.latency_tables import read_latencies
+from tclearn.config.networks.network import NetworkSection
+from tclearn.config.networks.network_files import describe_unused, read_graph
 from tclearn.loading.scenario import parse
 from tests.support.places import ROOT
 

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.config.delay_files import read_delays
 from tclearn.config.errors import ScenarioError
-from tclearn.config.network import Constant, Lognormal
-from tclearn.config.network_files import read_graph
-from tclearn.config.region_presets import PRESETS, assign_regions, region_preset
+from tclearn.config.networks.delay_files import read_delays
+from tclearn.config.networks.network import Constant, Lognormal
+from tclearn.config.networks.network_files import read_graph
+from tclearn.config.networks.region_presets import PRESETS, assign_regions, region_preset
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import load, parse, resolved_yaml, scenario_digest

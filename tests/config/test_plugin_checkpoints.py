@@ -2,7 +2,7 @@
 
 import pytest
 
-from tclearn.config.plugin_checkpoints import find_checkpoints, find_named
+from tclearn.config.user_code.plugin_checkpoints import find_checkpoints, find_named
 
 
 @pytest.mark.parametrize(

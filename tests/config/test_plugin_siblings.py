@@ -5,7 +5,7 @@ from importlib.metadata import version
 
 import pytest
 
-from tclearn.config.plugins import PluginError, load_plugin, read_siblings, read_sources
+from tclearn.config.user_code.plugins import PluginError, load_plugin, read_siblings, read_sources
 from tclearn.loading.scenario import parse, scenario_digest
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.stored.recorded import pack_scenario, read_run_scenario

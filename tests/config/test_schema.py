@@ -5,12 +5,12 @@ from typing import Any
 import pytest
 from pydantic import ValidationError
 
-from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
-from tclearn.config.network import Constant, Lognormal
+from tclearn.config.networks.network import Constant, Lognormal
+from tclearn.config.parsing.error_messages import describe_errors
+from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
-from tclearn.config.yaml_loader import dotted
 from tclearn.loading.scenario import grammar, json_schema, parse
 
 pytestmark = pytest.mark.slow

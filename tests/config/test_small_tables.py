@@ -3,9 +3,9 @@
 import pandas as pd
 import pytest
 
-from tclearn.config.delay_files import read_delays
 from tclearn.config.errors import ScenarioError
-from tclearn.config.latency_tables import read_latencies
+from tclearn.config.networks.delay_files import read_delays
+from tclearn.config.networks.latency_tables import read_latencies
 from tclearn.fl.data.patient_ids import ids_in_list
 from tclearn.fl.errors import DataError
 

@@ -7,8 +7,8 @@ import pytest
 from tclearn.analysis.quorums.inputs import scenario_trust
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Firewall, Partition, Silence
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.loading.scenario import parse, resolved_yaml
 from tclearn.simulation.adversaries import expand_faults

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.config import units
 from tclearn.config.errors import ScenarioError
+from tclearn.config.schema import units
 
 
 @pytest.mark.parametrize(

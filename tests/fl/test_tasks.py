@@ -7,7 +7,7 @@ import pytest
 import torch
 from sklearn import metrics
 
-from tclearn.config.learning_sections import TASK_SCORES
+from tclearn.config.schema.learning_sections import TASK_SCORES
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Samples, concatenate_samples, samples_digest
 from tclearn.fl.errors import DataError

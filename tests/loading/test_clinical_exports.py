@@ -5,7 +5,7 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.config.data_section import DATA_SETS, DataSection
+from tclearn.config.schema.data_section import DATA_SETS, DataSection
 from tclearn.fl.data.dictionary import build_dictionary
 from tclearn.fl.data.role_names import find_patient_columns, find_site_columns
 from tclearn.fl.errors import DataError

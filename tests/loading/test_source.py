@@ -14,13 +14,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.config import document
-from tclearn.config.document import DOCUMENT_SIZE_MAX
 from tclearn.config.errors import ScenarioError
-from tclearn.config.fields import PART_MAX_PPM
-from tclearn.config.network import Constant
+from tclearn.config.networks.network import Constant
+from tclearn.config.parsing import document
+from tclearn.config.parsing.document import DOCUMENT_SIZE_MAX
+from tclearn.config.parsing.source import open_document
 from tclearn.config.scenario import Scenario
-from tclearn.config.source import open_document
+from tclearn.config.schema.fields import PART_MAX_PPM
 from tclearn.crypto.digest import Digest
 from tclearn.loading.scenario import (
     library,

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import tclearn
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.studies.definition import source
 from tclearn.studies.definition.plan import plan

@@ -706,7 +706,7 @@ _JOINT_KEY = (
     ),
     Defence(
         "a malformed ciphertext gives the joint key away: refused where members may be liars",
-        "src/tclearn/config/protection_checks.py",
+        "src/tclearn/config/constraints/protection_checks.py",
         'if trust == "C" and mode != "masking":',
         'if trust == "C" and mode not in ("masking", "he-threshold"):',
         _OBSERVERS + "what_cannot_protect_is_refused_with_the_reason",

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.studies.running import StudyInterruptedError
 from tclearn.studies.threshold.designs import design_stand_in, plan_control

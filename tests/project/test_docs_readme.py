@@ -261,7 +261,7 @@ def test_the_page_on_scenarios_names_every_key_of_a_cost_profile() -> None:
 
 
 def test_the_examples_on_the_page_on_studies_are_read() -> None:
-    from tclearn.config.yaml_loader import Tree, read_yaml
+    from tclearn.config.parsing.yaml_loader import Tree, read_yaml
     from tclearn.studies.definition.plan import plan
     from tclearn.studies.definition.source import load, parse
 

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 import tclearn as api
-from tclearn.config import document, source
-from tclearn.config.source import read_python_source
+from tclearn.config.parsing import document, source
+from tclearn.config.parsing.source import read_python_source
 from tests.support.program import one_object, tclearn
 from tests.support.studies import RATES
 

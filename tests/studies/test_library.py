@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import library, load, parse, resolved
 from tclearn.studies.execution.cell import replications

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tclearn.config import quorum_sets
+from tclearn.config.schema import quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.studies.execution.cell import build_scenario, trial_at
 from tclearn.studies.results_schema import StudyFacts

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from functools import cache
 from itertools import combinations
 
-from tclearn.config.features import FEATURES
+from tclearn.config.constraints.features import FEATURES
 from tests.support.settings import CHOICES, SETTINGS
 
 _PROVIDED = {need for feature in FEATURES.values() for need in feature.provides}

@@ -11,7 +11,7 @@ from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import TwinsResult, decision_rounds, search
 from tclearn.analysis.exploration.twins.space import Bounds, Space
-from tclearn.config.sections import ProtocolSection
+from tclearn.config.schema.sections import ProtocolSection
 from tclearn.consensus.messages import Restorable
 from tclearn.consensus.protocols.authority import authority_quorum_sets
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets

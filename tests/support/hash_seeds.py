@@ -17,7 +17,7 @@ import numpy as np
 
 from tclearn.analysis.exploration.limits import Limit
 from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest, split

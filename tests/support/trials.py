@@ -6,7 +6,7 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault
-from tclearn.config.sections import Protocol
+from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.fault_model import faulty_hospitals

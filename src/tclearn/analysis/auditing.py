@@ -104,7 +104,7 @@ def plan_audit(
 def _parse_tolerance(share: str | float) -> int:
     """The millionths of a share; a whole step would accept a round without any training."""
     from tclearn.config.errors import ScenarioError
-    from tclearn.config.units import PPM, parse_fraction
+    from tclearn.config.schema.units import PPM, parse_fraction
 
     try:
         tolerance_ppm = parse_fraction(share)

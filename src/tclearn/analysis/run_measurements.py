@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.analysis import Fbas, minimum_blocking_set, minimum_splitting_set
 from tclearn.consensus.quorums.analysis.deadline import after
 from tclearn.consensus.quorums.analysis.engine import Engine

@@ -18,7 +18,7 @@ from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
 from tclearn.analysis.replay import Replay, replay
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.analysis.security_comparison import compare_with_security
-from tclearn.config.source import Source, is_named, read_python_source
+from tclearn.config.parsing.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport

@@ -9,11 +9,11 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from tclearn.config.document import Document
-from tclearn.config.fields import NAME_PATTERN
-from tclearn.config.python_overrides import Settings, to_cli_settings
-from tclearn.config.seed_setting import with_seed
-from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
+from tclearn.config.overrides.python_overrides import Settings, to_cli_settings
+from tclearn.config.overrides.seed_setting import with_seed
+from tclearn.config.parsing.document import Document
+from tclearn.config.parsing.source import UNNAMED, Kind, Source, is_named, read_python_source
+from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.loading.data import scenario_warnings
 from tclearn.loading.scenario import announce_notes, scenario_from

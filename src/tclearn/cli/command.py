@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, TypeVar
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.formatting.parts import Output
 
 from .archives import open_archives

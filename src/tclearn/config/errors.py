@@ -1,4 +1,4 @@
-"""The exceptions of ``scenarios``, by cause.
+"""The exceptions of tclearn's commands and functions, by cause.
 
 Every exception keeps the default ``__init__``, so that simpy can raise it again by its arguments.
 """
@@ -9,7 +9,7 @@ from typing import Final
 
 from tclearn.errors import Error
 
-from .vocabulary import VALUE_SYNONYMS
+from .parsing.vocabulary import VALUE_SYNONYMS
 
 SHOWN_MAX: Final = 80
 """The most characters of user input that a message quotes."""

@@ -9,7 +9,7 @@ from pydantic_core import InitErrorDetails, core_schema
 
 from tclearn.crypto.keys.identity import NodeId
 
-from .checks import (
+from .constraints.checks import (
     problems_in_data,
     problems_in_names,
     problems_in_planning,
@@ -17,11 +17,28 @@ from .checks import (
     problems_in_screening,
     problems_in_tags,
 )
-from .data_section import PLANNING, DataSection
+from .constraints.feature_checks import problems_in_features
+from .constraints.guide import with_guide_defaults
+from .constraints.protection_checks import (
+    problems_in_masked_slices,
+    problems_in_proof,
+    problems_in_protection,
+)
+from .constraints.record_checks import RecordContext, problems_in_records
+from .constraints.selection import problems_in_selection, with_selection_defaults
+from .constraints.task_checks import (
+    problems_in_cox_batches,
+    problems_in_score,
+    problems_in_targets,
+    with_task_defaults,
+)
 from .faults import Fault, Twin, twin_of
 from .faults.base import FaultContext, problems_in_faults
-from .feature_checks import problems_in_features
-from .fields import (
+from .networks.network import NetworkSection
+from .networks.network_checks import problems_in_network
+from .parsing.yaml_loader import REMOVABLE
+from .schema.data_section import PLANNING, DataSection
+from .schema.fields import (
     LINE_MAX,
     NAME_PATTERN,
     PATH_MAX,
@@ -33,8 +50,7 @@ from .fields import (
     refusal,
     yaml_default,
 )
-from .guide import with_guide_defaults
-from .learning_sections import (
+from .schema.learning_sections import (
     CLASSIFICATION,
     AdmissionSection,
     CombinationSection,
@@ -44,15 +60,11 @@ from .learning_sections import (
     TrainingSection,
     ValidationSection,
 )
-from .models import Model, ModelName
-from .network import NetworkSection
-from .network_checks import problems_in_network
-from .notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
-from .protection_checks import problems_in_masked_slices, problems_in_proof, problems_in_protection
-from .recalls import RecallSection, problems_in_recall, problems_in_thefts
-from .record_checks import RecordContext, problems_in_records
-from .reviews import ReviewSection, problems_in_review
-from .sections import (
+from .schema.models import Model, ModelName
+from .schema.notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
+from .schema.recalls import RecallSection, problems_in_recall, problems_in_thefts
+from .schema.reviews import ReviewSection, problems_in_review
+from .schema.sections import (
     Expectations,
     LedgerSection,
     ProofSection,
@@ -61,17 +73,9 @@ from .sections import (
     ProtocolSection,
     ScreeningSection,
 )
-from .selection import problems_in_selection, with_selection_defaults
-from .short_forms import OrName
-from .task_checks import (
-    problems_in_cox_batches,
-    problems_in_score,
-    problems_in_targets,
-    with_task_defaults,
-)
-from .timeouts import SectionWithTimeouts, TimeoutUs, timeout_field
-from .withdrawals import Withdrawals
-from .yaml_loader import REMOVABLE
+from .schema.short_forms import OrName
+from .schema.timeouts import SectionWithTimeouts, TimeoutUs, timeout_field
+from .schema.withdrawals import Withdrawals
 
 HOSPITALS_MAX: Final = 1000
 

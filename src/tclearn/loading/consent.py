@@ -7,12 +7,12 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tclearn.config.checks import Path
+from tclearn.config.constraints.checks import Path
 from tclearn.config.errors import MisfitError
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
-from tclearn.config.withdrawals import Withdrawal
+from tclearn.config.schema.units import PPM
+from tclearn.config.schema.withdrawals import Withdrawal
 from tclearn.fl.data import Dataset, Division
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.patient_ids import TableIds, canonical_id, ids_in_list

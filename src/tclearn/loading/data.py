@@ -8,12 +8,12 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.data_section import DataSection
+from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.errors import MisfitError, ScenarioError
+from tclearn.config.parsing.site_names import name_hospitals_by_site
 from tclearn.config.rng import stream, stream_seed
 from tclearn.config.scenario import Scenario
-from tclearn.config.site_names import name_hospitals_by_site
+from tclearn.config.schema.data_section import DataSection
 from tclearn.fl.data import (
     BySite,
     Cohort,

@@ -6,13 +6,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from tclearn.config.data_section import DATA_SETS, DataSection, describe_unsupported_file
-from tclearn.config.document import Document, is_folder
+from tclearn.config.constraints.task_checks import TASK_OF_KEY
 from tclearn.config.errors import ScenarioError
+from tclearn.config.parsing.document import Document, is_folder
+from tclearn.config.parsing.site_names import name_hospitals_by_site
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import BY_SITE, Scenario
-from tclearn.config.site_names import name_hospitals_by_site
-from tclearn.config.task_checks import TASK_OF_KEY
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.schema.data_section import DATA_SETS, DataSection, describe_unsupported_file
 from tclearn.fl.data import Dataset, Fractions, Preparation, hospital_count
 from tclearn.fl.data.dictionary import ColumnDictionary, build_dictionary
 from tclearn.fl.data.images.folders import list_folder

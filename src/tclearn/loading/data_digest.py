@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from tclearn.config.data_section import DataSection
-from tclearn.config.document import read_bytes
+from tclearn.config.parsing.document import read_bytes
+from tclearn.config.schema.data_section import DataSection
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from tclearn.config.data_section import DataSection
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.data_section import DataSection
 from tclearn.fl.data.column_inference import InferredTable, infer_columns
 from tclearn.fl.data.dictionary import list_column_remarks
 from tclearn.fl.data.sources import read_table

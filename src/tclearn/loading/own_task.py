@@ -15,8 +15,8 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from tclearn.config.fields import NAME_PATTERN
-from tclearn.config.plugins import LEARNING_SECONDS_MAX, load_plugin
+from tclearn.config.schema.fields import NAME_PATTERN
+from tclearn.config.user_code.plugins import LEARNING_SECONDS_MAX, load_plugin
 from tclearn.fl.tasks import DOSING, MILLION, Tallies, Targets, Task
 
 STRATA_MAX: Final = 100

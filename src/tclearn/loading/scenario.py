@@ -9,11 +9,17 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from tclearn.config.checks import PROFILE_SUFFIX, problems_in_data, suggest_known
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.data_section import DataSection
-from tclearn.config.digest_defaults import drop_unused
-from tclearn.config.document import (
+from tclearn.config.constraints.checks import PROFILE_SUFFIX, problems_in_data, suggest_known
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.task_checks import problems_in_targets
+from tclearn.config.errors import MisfitError, ScenarioError, sanitise_input
+from tclearn.config.faults import EQUIVOCATION_TARGETS, LIARS, Equivocate, PluginLie
+from tclearn.config.library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
+from tclearn.config.networks.network_files import FILE_SUFFIXES, check_files
+from tclearn.config.notes.setting_notes import note_settings
+from tclearn.config.overrides.fault_pruning import prune_and_check
+from tclearn.config.overrides.optional_proofs import drop_proofs
+from tclearn.config.parsing.document import (
     Document,
     anchor_paths,
     at,
@@ -26,18 +32,22 @@ from tclearn.config.document import (
     report,
     without_none,
 )
-from tclearn.config.errors import MisfitError, ScenarioError, sanitise_input
-from tclearn.config.fault_pruning import prune_and_check
-from tclearn.config.faults import EQUIVOCATION_TARGETS, LIARS, Equivocate, PluginLie
-from tclearn.config.fields import NAME_PATTERN
-from tclearn.config.learning_sections import CLASSIFICATION
-from tclearn.config.library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
-from tclearn.config.network_files import FILE_SUFFIXES, check_files
-from tclearn.config.notices import ANSWER_SUFFIXES
-from tclearn.config.optional_proofs import drop_proofs
-from tclearn.config.permission import code_is_allowed
-from tclearn.config.plugin_refs import SUFFIX, file_part, is_plugin
-from tclearn.config.plugins import (
+from tclearn.config.parsing.selectors import resolve_selectors
+from tclearn.config.parsing.site_names import hospital_name, name_hospitals_by_site
+from tclearn.config.parsing.source import open_document
+from tclearn.config.parsing.yaml_loader import as_yaml
+from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
+from tclearn.config.schema.data_section import DataSection
+from tclearn.config.schema.digest_defaults import drop_unused
+from tclearn.config.schema.fields import NAME_PATTERN
+from tclearn.config.schema.learning_sections import CLASSIFICATION
+from tclearn.config.schema.notices import ANSWER_SUFFIXES
+from tclearn.config.schema.short_forms import expand_short_forms
+from tclearn.config.schema.timeouts import list_held_defaults
+from tclearn.config.schema.withdrawals import LIST_SUFFIXES
+from tclearn.config.user_code.permission import code_is_allowed
+from tclearn.config.user_code.plugin_refs import SUFFIX, file_part, is_plugin
+from tclearn.config.user_code.plugins import (
     content_digest,
     describe_refusal,
     load_plugin,
@@ -45,16 +55,6 @@ from tclearn.config.plugins import (
     read_sources,
     read_string_literals,
 )
-from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
-from tclearn.config.selectors import resolve_selectors
-from tclearn.config.setting_notes import note_settings
-from tclearn.config.short_forms import expand_short_forms
-from tclearn.config.site_names import hospital_name, name_hospitals_by_site
-from tclearn.config.source import open_document
-from tclearn.config.task_checks import problems_in_targets
-from tclearn.config.timeouts import list_held_defaults
-from tclearn.config.withdrawals import LIST_SUFFIXES
-from tclearn.config.yaml_loader import as_yaml
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.readers.suffixes import SOURCE_SUFFIXES
 

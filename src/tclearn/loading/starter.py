@@ -7,12 +7,12 @@ from typing import Any, Final
 
 import numpy as np
 
-from tclearn.config.data_section import DataSection
-from tclearn.config.fields import AUTO, NAME_PATTERN
+from tclearn.config.constraints.task_checks import IMAGES_AT_ONCE
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import BY_SITE, Scenario
-from tclearn.config.task_checks import IMAGES_AT_ONCE
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.schema.data_section import DataSection
+from tclearn.config.schema.fields import AUTO, NAME_PATTERN
 from tclearn.fl.data import Dataset, Fractions, Iid, divide
 from tclearn.fl.data.dataset import FOR_G
 from tclearn.fl.data.spec import TableSpec

@@ -8,7 +8,7 @@ import numpy as np
 from tclearn.config.errors import MisfitError
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.fl.data import Dataset, Division, Preparation, build_cohort, fit_on_division
 from tclearn.fl.data.arrivals import (
     apply_drift,

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.models import ModuleModel
-from tclearn.config.plugins import read_content, read_siblings
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugins import read_content, read_siblings
 from tclearn.fl.errors import FlError
 
 ID_MAX: Final = 2**24

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tclearn import system
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.training.process_settings import borrowed_settings
 
 from .signals import write_stderr

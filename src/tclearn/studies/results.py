@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from warnings import warn
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError

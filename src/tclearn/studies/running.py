@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.config.errors import sanitise_input
-from tclearn.config.permission import code_is_allowed
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
+from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.errors import is_out_of_memory, raise_if_out_of_memory
 from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.formatting.shell import command_line, quote_word

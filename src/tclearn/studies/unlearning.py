@@ -15,9 +15,9 @@ from scipy.stats import t as student
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import IgnoreConsent
-from tclearn.config.notices import Unlearn
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.notices import Unlearn
 from tclearn.fl.data import Samples
 from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
 from tclearn.fl.models.model import from_bytes

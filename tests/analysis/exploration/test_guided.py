@@ -15,7 +15,7 @@ from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule, trace
 from tclearn.analysis.exploration.system import ExplorationError, build_system
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.loading.scenario import parse
 from tclearn.simulation.consensus_only.properties import Property

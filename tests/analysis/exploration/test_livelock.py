@@ -12,7 +12,7 @@ from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.schedule import Action, Schedule, parse_schedule
 from tclearn.analysis.exploration.schedules.timely import replay, resume
 from tclearn.analysis.exploration.system import build_system
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.loading.scenario import parse
 from tclearn.studies.reproducing import record_replication
 from tests.support.campaign import CAMPAIGN, tries

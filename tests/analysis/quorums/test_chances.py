@@ -10,8 +10,8 @@ from tclearn.analysis.quorums.core_scenario import core_scenario
 from tclearn.analysis.quorums.files import read_trust_file
 from tclearn.analysis.quorums.probabilities import containment_probability, failure_probabilities
 from tclearn.analysis.quorums.report import analyse
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     minimal_blocking_sets,

@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.config.fields import PART_MAX_PPM
+from tclearn.config.schema.fields import PART_MAX_PPM
 from tclearn.fl.data import (
     Cohort,
     Dataset,

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from safetensors.torch import load, save
 from torch import nn
 
-from tclearn.config.models import PARAMETERS_MAX
+from tclearn.config.schema.models import PARAMETERS_MAX
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import DataError, SpecError, WeightsError
 from tclearn.fl.models.model import (

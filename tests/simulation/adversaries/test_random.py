@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from tclearn.config.faults import Poison
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.monitor.stall import StallDetector
 from tclearn.simulation.consensus_only.trial import Verdicts, build_trial

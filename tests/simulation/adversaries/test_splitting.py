@@ -7,7 +7,7 @@ import pytest
 
 from tclearn.config.faults import Partition, Slices, Twin
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import Protocol
+from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, majority_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries import expand_faults, plan_split

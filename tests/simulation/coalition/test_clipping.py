@@ -7,7 +7,7 @@ import pytest
 import torch
 
 import tclearn
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.models.model import flatten, from_bytes, statistics_mask
 from tclearn.fl.update import l2_norm, subtract_base
 from tclearn.ledger import chain

@@ -4,7 +4,7 @@ import pytest
 from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.simulation.coalition.monitor.fault_log import OCCASIONS
 from tclearn.simulation.runs.measurements.account_warnings import warn_of_idle_faults
 from tests.support.engine import run

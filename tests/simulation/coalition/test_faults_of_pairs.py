@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.tasks import TASKS
 from tclearn.fl.validation.adaptive_thresholds import MeasuredChange
 from tclearn.loading.scenario import load, parse

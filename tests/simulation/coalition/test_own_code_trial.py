@@ -7,7 +7,7 @@ import types
 import pytest
 
 import tclearn
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.loading.scenario import parse
 from tclearn.reports.console.run import run_output
 from tclearn.studies.execution.replication import full_outcome

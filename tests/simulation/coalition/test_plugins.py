@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.aggregation.rules import RuleInputs, apply_rules, check_chain
 from tclearn.fl.attacks.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.attacks.collusion import AttackerKnowledge

@@ -11,9 +11,9 @@ from typing import Any, Literal
 import pytest
 
 from tclearn.config.faults import twin_of
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.config.rng import stream
-from tclearn.config.sections import Protocol
+from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries import plan_split

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tclearn.config.network import NetworkSection
-from tclearn.config.sections import Protocol
+from tclearn.config.networks.network import NetworkSection
+from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only import run as engine

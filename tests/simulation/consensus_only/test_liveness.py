@@ -11,8 +11,8 @@ import pytest
 
 from tclearn.config.faults import twin_of
 from tclearn.config.rng import stream
-from tclearn.config.sections import Protocol
-from tclearn.config.units import PPM
+from tclearn.config.schema.sections import Protocol
+from tclearn.config.schema.units import PPM
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.trial import Trial, Verdicts
 from tclearn.simulation.engine.findings import Status

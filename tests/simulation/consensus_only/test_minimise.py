@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from tclearn.config.errors import ScenarioError, SimulationError
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.quorums.sets import majority_of
 from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.minimise import minimise

@@ -8,9 +8,9 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import Protocol
+from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.errors import CertificateError
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of
 from tclearn.consensus.statements import Vote

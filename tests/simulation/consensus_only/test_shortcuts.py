@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Verdict, ViewPrepare, Vote
 from tclearn.consensus.validity import FACES_MAX, ValidatingNode

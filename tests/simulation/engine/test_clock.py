@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.calendar_clock import WINDOW_US, CalendarClock

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Partition
-from tclearn.config.network import Latency
+from tclearn.config.networks.network import Latency
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.engine.network.channel import Traffic

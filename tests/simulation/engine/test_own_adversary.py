@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.consensus.statements import Message
 from tclearn.loading.scenario import parse
 from tclearn.simulation.adversaries import build_interposer

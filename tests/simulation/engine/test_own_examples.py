@@ -11,7 +11,7 @@ from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import TwinsResult, search
 from tclearn.analysis.exploration.twins.space import Bounds, Space
-from tclearn.config.plugins import PluginError, load_plugin
+from tclearn.config.user_code.plugins import PluginError, load_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.loading.scenario import parse
 from tclearn.simulation.adversaries import plan_split

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.config.plugins import PluginError
-from tclearn.config.sections import BuiltIn
+from tclearn.config.schema.sections import BuiltIn
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.consensus.messages import (
     Accuse,
     Broadcast,

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from tclearn.config.errors import SimulationError
-from tclearn.config.network import NetworkSection
-from tclearn.config.sections import Protocol
+from tclearn.config.networks.network import NetworkSection
+from tclearn.config.schema.sections import Protocol
 from tclearn.simulation.consensus_only.minimise import trace_lines
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial

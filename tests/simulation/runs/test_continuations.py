@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.consensus.statements import Verdict, signing_fields
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import decode, encode

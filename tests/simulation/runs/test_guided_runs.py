@@ -5,7 +5,7 @@ import json
 import pytest
 import torch
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.models.model import from_bytes
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.base import Aggregation

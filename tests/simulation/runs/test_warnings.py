@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import tclearn as api
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.data import Samples
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.loading.scenario import load

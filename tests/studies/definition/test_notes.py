@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.loading.scenario import load as load_scenario
 from tclearn.loading.scenario import resolve_scenario
 from tclearn.studies.definition.plan import plan

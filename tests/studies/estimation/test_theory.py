@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.trial import Verdicts, build_trial

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.analysis import Fbas, minimum_blocking_set
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.simulation.adversaries.splitting import minimum_splitting, splits

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.protocols.scp.leaders import LeaderWeights
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import greatest_quorum

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.loading.scenario import parse as parse_scenario
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import load, parse

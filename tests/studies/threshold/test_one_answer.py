@@ -6,7 +6,7 @@ from itertools import combinations, pairwise
 
 import pytest
 
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.loading.scenario import parse
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_trial

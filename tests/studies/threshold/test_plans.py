@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.config.permission import code_allowed
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load, parse
 from tclearn.reports.threshold.model import list_plans
 from tclearn.simulation.coalition.fl_only import unsupported_reason

@@ -5,7 +5,7 @@ from itertools import combinations
 
 import pytest
 
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.loading.scenario import parse
 from tclearn.studies.faults.placement import sets_of

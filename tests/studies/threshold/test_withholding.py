@@ -3,7 +3,7 @@
 import pytest
 
 from tclearn.config.faults import TACTICS
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.loading.scenario import load, parse, resolved_yaml
 from tclearn.reports.threshold.text import advise
 from tclearn.studies.execution.replication import full_outcome

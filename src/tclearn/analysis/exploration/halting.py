@@ -4,8 +4,8 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.sections import ProtocolSection
+from tclearn.config.schema.sections import ProtocolSection
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Property

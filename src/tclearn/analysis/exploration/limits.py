@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.units import parse_duration
+from tclearn.config.schema.units import parse_duration
 
 from .system import ExplorationError
 

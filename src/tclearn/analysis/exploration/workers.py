@@ -9,8 +9,8 @@ from functools import lru_cache
 from time import process_time
 from typing import Any, Final, TypeVar
 
-from tclearn.config.permission import allow_code, code_is_allowed, code_read
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.permission import allow_code, code_is_allowed, code_read
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.osutil.workers import WorkerPool
 from tclearn.system import WORKERS_MAX
 

@@ -10,8 +10,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Final, Never, TypeAlias
 
-from tclearn.config.document import read_file
 from tclearn.config.errors import sanitise_input
+from tclearn.config.parsing.document import read_file
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.readers.text import normalise_text

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM, parse_duration, parse_fraction
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.units import PPM, parse_duration, parse_fraction
 from tclearn.consensus.quorums.analysis import (
     Deadline,
 )

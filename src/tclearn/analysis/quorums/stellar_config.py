@@ -11,8 +11,8 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.document import read_file
 from tclearn.config.errors import sanitise_input
+from tclearn.config.parsing.document import read_file
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 

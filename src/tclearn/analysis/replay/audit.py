@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.config.errors import ScenarioError, SimulationError
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.crypto.digest import Digest
 from tclearn.fl.errors import FlError, WeightsError
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level

@@ -11,10 +11,10 @@ from typing import Any, Literal
 
 import pandas as pd
 
-from tclearn.config.fields import AUTO
+from tclearn.config.parsing.yaml_loader import REMOVABLE
 from tclearn.config.scenario import Scenario
-from tclearn.config.timeouts import LEAST_LENGTHS, may_grow
-from tclearn.config.yaml_loader import REMOVABLE
+from tclearn.config.schema.fields import AUTO
+from tclearn.config.schema.timeouts import LEAST_LENGTHS, may_grow
 from tclearn.ledger.audit.target import identify_target
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import resolve_scenario

@@ -20,8 +20,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import UpdateError, WeightsError
 from tclearn.fl.models.model import from_bytes

@@ -14,7 +14,7 @@ from typing import Final
 import numpy as np
 import torch
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, Weights, in_batches, scores
 from tclearn.fl.validation.validate import Check, Reason

@@ -3,7 +3,7 @@
 from functools import partial
 from typing import Final
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.codes import Code
 from tclearn.ledger.format.step_limit import StepLimit

@@ -5,10 +5,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.models import LogisticModel, MlpModel, ModuleModel
-from tclearn.config.permission import code_is_allowed
-from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
+from tclearn.config.user_code.permission import code_is_allowed
+from tclearn.config.user_code.plugins import load_plugin
 from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import FlError, SpecError

@@ -92,7 +92,7 @@ def show(
     checked = partial(_load_valid, scenario, overrides or (), study=study)
     if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
         return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: checked()[1], notes=notes)
-    from tclearn.config.yaml_loader import as_yaml
+    from tclearn.config.parsing.yaml_loader import as_yaml
 
     text, values = checked()
     return Output(
@@ -102,7 +102,7 @@ def show(
 
 def _load_valid(name: str, overrides: Sequence[str], *, study: bool) -> tuple[str, dict[str, Any]]:
     """The text of a valid scenario or study, and its values with all defaults."""
-    from tclearn.config.source import document_kind, open_document
+    from tclearn.config.parsing.source import document_kind, open_document
     from tclearn.loading import scenario as scenarios
 
     document = open_document(name, "study" if study else None)

@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from tclearn.config.seed_setting import with_seed
+from tclearn.config.overrides.seed_setting import with_seed
 from tclearn.formatting.parts import Output, Verbatim
 from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal, write_stderr

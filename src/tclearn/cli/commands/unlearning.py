@@ -20,7 +20,7 @@ def unlearning(
     overrides: SetOption = None,
 ) -> Output:
     """Attack the final model for withdrawn patients, beside one retrained without them."""
-    from tclearn.config.source import open_document
+    from tclearn.config.parsing.source import open_document
     from tclearn.loading.scenario import scenario_from
 
     document = open_document(scenario)

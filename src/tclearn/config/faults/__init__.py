@@ -5,7 +5,7 @@ from typing import Annotated, TypeAlias
 
 from pydantic import BeforeValidator, Field
 
-from ..plugin_refs import is_plugin
+from ..user_code.plugin_refs import is_plugin
 from .base import Delivery, hospital_of, twin_of
 from .byzantine import (
     EQUIVOCATION_TARGETS,

@@ -10,11 +10,11 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..checks import Problem, find_repeats, unknown_hospital
-from ..fields import (
+from ..constraints.checks import Problem, find_repeats, unknown_hospital
+from ..constraints.needs import Need
+from ..schema.fields import (
     Section,
 )
-from ..needs import Need
 
 
 def twin_of(hospital: str) -> str:

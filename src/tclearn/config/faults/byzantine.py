@@ -21,9 +21,9 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..checks import Problem, suggest_known, unknown_hospital
+from ..constraints.checks import Problem, suggest_known, unknown_hospital
 from ..errors import sanitise_input, suggestion
-from ..fields import (
+from ..schema.fields import (
     FaultyHospital,
     FractionPpm,
     HospitalRef,
@@ -32,9 +32,9 @@ from ..fields import (
     Round,
     yaml_default,
 )
-from ..plugin_refs import is_plugin, reference_validator
-from ..plugins import load_plugin
-from ..units import PPM
+from ..schema.units import PPM
+from ..user_code.plugin_refs import is_plugin, reference_validator
+from ..user_code.plugins import load_plugin
 from .base import BaseFault, Delivery, FaultContext, distinct_names, hospital_of
 from .equivocation import equivocate_statement
 from .mutation import ANY_FIELD, MUTABLE_FIELDS, mutate_statement

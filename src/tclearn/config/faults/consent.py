@@ -2,7 +2,7 @@
 
 from typing import ClassVar, Literal
 
-from ..fields import FaultyHospital
+from ..schema.fields import FaultyHospital
 from .base import BaseFault
 
 

@@ -6,8 +6,8 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
-from ..checks import Problem, unknown_hospital
-from ..fields import (
+from ..constraints.checks import Problem, unknown_hospital
+from ..schema.fields import (
     DurationUs,
     FaultyHospital,
     HealUs,

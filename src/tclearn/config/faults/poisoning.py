@@ -6,7 +6,8 @@ from typing import Annotated, ClassVar, Literal, TypeAlias
 
 from pydantic import AfterValidator, Field
 
-from ..fields import (
+from ..constraints.needs import Need
+from ..schema.fields import (
     Factor,
     FaultyHospital,
     FractionPpm,
@@ -14,8 +15,7 @@ from ..fields import (
     Round,
     yaml_default,
 )
-from ..needs import Need
-from ..plugin_refs import reference_validator
+from ..user_code.plugin_refs import reference_validator
 from .base import BaseFault
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from statistics import median_low
 from typing import Final
 
-from tclearn.config.units import format_fraction
+from tclearn.config.schema.units import format_fraction
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting import markup
 from tclearn.formatting.humanize import abbreviate_names, or_dash, plural, short_digest

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from tclearn.config.units import format_fraction
+from tclearn.config.schema.units import format_fraction
 from tclearn.formatting.humanize import abbreviate_names, join_names
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import list_proven_faults

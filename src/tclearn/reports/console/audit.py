@@ -6,7 +6,7 @@ from math import isfinite
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.humanize import plural, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Span, Table, bad, good, unsure
 from tclearn.formatting.shell import command_line, quote_word

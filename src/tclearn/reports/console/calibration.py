@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.humanize import percent
 from tclearn.formatting.parts import Part, Table
 from tclearn.studies.calibration.result import Calibration

@@ -10,7 +10,7 @@ from tclearn.analysis.quorums.report import QuorumAnalysis, QuorumAnswer
 from tclearn.analysis.quorums.suggest import QuorumDesign, Suggestion
 from tclearn.analysis.quorums.words import answer_json, describe_analysis, describe_answer
 from tclearn.analysis.quorums.words import as_json as report_json
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.consensus.quorums.analysis import missing_solvers
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.formatting.humanize import plural

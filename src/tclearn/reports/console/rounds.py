@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.formatting.humanize import abbreviate_names, percent, plural, seconds
 from tclearn.formatting.parts import Span, Text, bad, bold, dim, good
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss

@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from tclearn.config.constraints.guide import may_add_guide
+from tclearn.config.constraints.selection import HOSPITALS_MIN
 from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poison
-from tclearn.config.guide import may_add_guide
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
-from tclearn.config.selection import HOSPITALS_MIN
-from tclearn.config.units import format_duration
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.units import format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names

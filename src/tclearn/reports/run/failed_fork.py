@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Crash, Fault, Partition, Poison, Silence, hospital_of
-from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import abbreviate_names, plural

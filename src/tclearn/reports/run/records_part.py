@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_parts.records import years_table

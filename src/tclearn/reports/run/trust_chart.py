@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from tclearn.config.faults import Crash, Poison
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.ledger.audit.attribution import ProvenFault
 from tclearn.simulation.adversaries import lying_hospitals, stopping_hospitals
 

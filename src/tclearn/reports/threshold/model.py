@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.formatting.humanize import abbreviate_names, join_names, percent_of_one, plural
 from tclearn.studies.threshold.result import GroupDrop, ModelScores, ScoreDrop
 

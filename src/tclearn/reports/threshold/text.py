@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from tclearn.config.permission import code_is_allowed
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line

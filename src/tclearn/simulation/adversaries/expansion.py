@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from itertools import permutations
 
 from tclearn.config.faults import Fault, Firewall, Partition, Slices, Split, Twin, twin_of
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSets, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
 

@@ -3,7 +3,7 @@
 from collections.abc import Sequence, Set
 
 from tclearn.config.faults import Crash, Fault, hospital_of
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 

@@ -6,8 +6,8 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest, digest
 from tclearn.loading.scenario import iter_files
 

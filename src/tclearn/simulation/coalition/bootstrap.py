@@ -7,13 +7,13 @@ from secrets import token_bytes
 from typing import cast
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.models import ModuleModel
-from tclearn.config.notices import Opinion
-from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.provenance import Provenance, provenance
-from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.rng import Secret
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.schema.notices import Opinion
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest

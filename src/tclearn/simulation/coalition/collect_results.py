@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import format_duration
+from tclearn.config.schema.units import format_duration
 from tclearn.ledger.format.block import RecordType
 
 from ..engine.findings import Ending, Finding, Invariant, Status

@@ -8,9 +8,9 @@ from dataclasses import dataclass, fields, replace
 from functools import lru_cache
 from pathlib import Path
 
-from tclearn.config.document import read_file
 from tclearn.config.errors import ScenarioError, sanitise_input
-from tclearn.config.yaml_loader import read_yaml
+from tclearn.config.parsing.document import read_file
+from tclearn.config.parsing.yaml_loader import read_yaml
 
 PROFILES = Path(__file__).parents[2] / "library" / "costs"
 """The profiles that come with the program."""

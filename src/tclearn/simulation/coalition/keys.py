@@ -11,10 +11,10 @@ from secrets import token_bytes
 from typing import Final
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.notices import Replace, Rotate
-from tclearn.config.recalls import hospitals_with_stolen_keys
 from tclearn.config.rng import Secret
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.notices import Replace, Rotate
+from tclearn.config.schema.recalls import hospitals_with_stolen_keys
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value

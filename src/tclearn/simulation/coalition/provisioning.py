@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 
 from tclearn.config.faults import IgnoreConsent, Poison, hospital_of
-from tclearn.config.notices import Join, Opinion, Replace
-from tclearn.config.recalls import hospitals_with_stolen_keys
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.notices import Join, Opinion, Replace
+from tclearn.config.schema.recalls import hospitals_with_stolen_keys
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.timeouts import may_grow
+from tclearn.config.schema.timeouts import may_grow
 
 from ..engine.network.bounds import round_up_to_seconds
 from ..engine.timeouts import lengthen_timeouts

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final, Generic, TypeVar
 
-from tclearn.config.permission import allow_code
+from tclearn.config.user_code.permission import allow_code
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.stopwatch import Stopwatch, add_training, timing_training
 from tclearn.osutil.engines.engine import Engine

@@ -6,7 +6,7 @@ A full run also allows for training and for the size of a model, which a trial d
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProtocolSection
+from tclearn.config.schema.sections import ProtocolSection
 
 from ..engine.network import resolve_links
 from ..engine.network.bounds import (

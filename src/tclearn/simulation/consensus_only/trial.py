@@ -12,11 +12,11 @@ from typing import Any, Final, Literal, get_args
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Fault, Twin, twin_of
-from tclearn.config.network import NetworkSection
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import HOSPITALS_MAX, Scenario
-from tclearn.config.sections import BuiltIn, Protocol
-from tclearn.config.units import PPM
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.sections import BuiltIn, Protocol
+from tclearn.config.schema.units import PPM
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key

@@ -10,7 +10,7 @@ from functools import lru_cache
 
 from tclearn.config.faults import Equivocate, Frame, Partition, PluginLie, Poison, Twin, hospital_of
 from tclearn.config.rng import stream_seed
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.statements import REASON_SOUND, Proposal
 from tclearn.crypto.digest import Digest, digest

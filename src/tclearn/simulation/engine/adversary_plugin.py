@@ -15,8 +15,8 @@ from random import Random
 from typing import Any, Final, Never, Protocol
 
 from tclearn.config.faults import LIARS, Fault, PluginLie, hospital_of
-from tclearn.config.plugins import STEP_SECONDS_MAX, Plugin, load_plugin
 from tclearn.config.rng import stream_seed
+from tclearn.config.user_code.plugins import STEP_SECONDS_MAX, Plugin, load_plugin
 from tclearn.consensus.messages import Input, Receive
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Statement

@@ -2,7 +2,7 @@
 
 from typing import cast
 
-from tclearn.config.sections import ProtocolSection
+from tclearn.config.schema.sections import ProtocolSection
 from tclearn.consensus.messages import Agreement, Node, Restorable
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.validity import Timeouts, ValidatingNode

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from inspect import isfunction, signature
 from typing import Any, Final, Literal, TypeVar
 
-from tclearn.config.plugins import STEP_SECONDS_MAX, Plugin
+from tclearn.config.user_code.plugins import STEP_SECONDS_MAX, Plugin
 
 Kind = Literal["always", "sometimes"]
 Marks = frozenset[str]

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from tclearn.config.faults import Fault
-from tclearn.config.network import NetworkSection
-from tclearn.config.plugins import Plugin
+from tclearn.config.networks.network import NetworkSection
+from tclearn.config.user_code.plugins import Plugin
 from tclearn.consensus.quorums.sets import QuorumSets
 from tclearn.crypto.keys.identity import NodeId
 

@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, Final, Never
 
-from tclearn.config.plugins import STEP_SECONDS_MAX, Plugin
+from tclearn.config.user_code.plugins import STEP_SECONDS_MAX, Plugin
 from tclearn.consensus.messages import (
     Accuse,
     AgreementInput,

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, Literal
 
-from tclearn.config.plugins import load_plugin
+from tclearn.config.user_code.plugins import load_plugin
 from tclearn.consensus.messages import Restorable
 from tclearn.consensus.proofs.forensics import Rule, contradiction
 from tclearn.consensus.protocols.authority import AuthorityNode
@@ -68,7 +68,7 @@ BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
         terminates_under_attack=False,
     ),
 }
-"""The protocols that are built in: those of `config.sections.BuiltIn`."""
+"""The protocols that are built in: those of `config.schema.sections.BuiltIn`."""
 
 
 def protocol_kind(name: str, *, ledger: bool = False) -> ProtocolKind:

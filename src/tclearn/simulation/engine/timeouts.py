@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProtocolSection
-from tclearn.config.timeouts import may_grow
+from tclearn.config.schema.sections import ProtocolSection
+from tclearn.config.schema.timeouts import may_grow
 
 from .network.bounds import round_up_to_seconds
 

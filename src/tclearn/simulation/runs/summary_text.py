@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.withdrawals import without_ids
+from tclearn.config.schema.withdrawals import without_ids
 from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.loading.scenario import has_plugins
 

@@ -10,9 +10,9 @@ from itertools import combinations
 from math import comb, floor
 from typing import Final, Literal, TypeAlias
 
-from tclearn.config.checks import DEFAULT
+from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProtocolSection, QuorumSetSection
+from tclearn.config.schema.sections import ProtocolSection, QuorumSetSection
 from tclearn.simulation.engine.network import find_relay_graph
 
 from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_counts

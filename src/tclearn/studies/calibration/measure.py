@@ -22,7 +22,7 @@ from tclearn.config.faults import (
 )
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import format_fraction
+from tclearn.config.schema.units import format_fraction
 from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.loading.scenario import scenario_digest
 from tclearn.osutil.workers import POLL_S, WorkerPool

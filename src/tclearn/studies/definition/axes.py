@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any, Final
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import Problem
-from tclearn.config.fields import LINE_MAX, describe_value
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import Problem
+from tclearn.config.schema.fields import LINE_MAX, describe_value
 
 from .claims import Label
 

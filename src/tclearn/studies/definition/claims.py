@@ -5,12 +5,12 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import Problem
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import Problem
 from tclearn.config.errors import ScenarioError, sanitise_input
-from tclearn.config.fields import Line, Section, describe_value, refusal
 from tclearn.config.scenario import HOSPITALS_MAX
-from tclearn.config.units import parse_duration, parse_fraction
+from tclearn.config.schema.fields import Line, Section, describe_value, refusal
+from tclearn.config.schema.units import parse_duration, parse_fraction
 
 Label: TypeAlias = str | int | float | bool
 """The value of an axis."""

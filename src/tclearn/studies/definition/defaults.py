@@ -13,14 +13,14 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from tclearn.config.document import Document, put
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
-from tclearn.config.fault_pruning import prune_and_check
-from tclearn.config.grammar import default_at
-from tclearn.config.kind_changes import KIND_KEYS
-from tclearn.config.models import ModuleModel
+from tclearn.config.overrides.fault_pruning import prune_and_check
+from tclearn.config.overrides.kind_changes import KIND_KEYS
+from tclearn.config.parsing.document import Document, put
+from tclearn.config.parsing.grammar import default_at
 from tclearn.config.scenario import BY_SITE
-from tclearn.config.short_forms import expand_path
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.schema.short_forms import expand_path
 from tclearn.loading.scenario import grammar, resolve_scenario
 
 from .axes import Axis, Setting, combinations

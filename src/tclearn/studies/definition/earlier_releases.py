@@ -4,8 +4,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.data_section import DataSection
-from tclearn.config.document import Document, at, find, is_file, matches
+from tclearn.config.parsing.document import Document, at, find, is_file, matches
+from tclearn.config.schema.data_section import DataSection
 
 
 def is_early_study(folder: Path) -> bool:

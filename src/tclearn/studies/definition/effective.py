@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from tclearn.config.fields import LINE_MAX
+from tclearn.config.schema.fields import LINE_MAX
 
 from .claims import Label
 from .plan import StudyPlan

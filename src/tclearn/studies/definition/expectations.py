@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import Problem, suggest_known
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import Problem, suggest_known
 from tclearn.config.errors import sanitise_input
-from tclearn.config.yaml_loader import dotted
+from tclearn.config.parsing.yaml_loader import dotted
 
 from ..errors import StudyError
 from ..measures import MEASURES, measures_of

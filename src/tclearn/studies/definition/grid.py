@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Any, Final, TypeGuard
 from pydantic import ValidationError
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import Problem, suggest_known, unknown_hospital
-from tclearn.config.document import Document, anchor_paths, put, report
-from tclearn.config.error_messages import describe_errors
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import Problem, suggest_known, unknown_hospital
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
-from tclearn.config.fields import Section
-from tclearn.config.plugins import read_sources
+from tclearn.config.parsing.document import Document, anchor_paths, put, report
+from tclearn.config.parsing.error_messages import describe_errors
+from tclearn.config.parsing.selectors import select_hospital
+from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
-from tclearn.config.selectors import select_hospital
-from tclearn.config.yaml_loader import dotted
+from tclearn.config.schema.fields import Section
+from tclearn.config.user_code.plugins import read_sources
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import percent_of_one
 from tclearn.loading.scenario import FILES, check, read_plugin_sources

@@ -6,7 +6,7 @@ cell of the axis value that sets it.
 
 from collections.abc import Iterator
 
-from tclearn.config.choices import (
+from tclearn.config.notes.choices import (
     describe_dropped,
     is_spelled_out,
     list_assigned,
@@ -14,11 +14,11 @@ from tclearn.config.choices import (
     list_dropped,
     list_leaves,
 )
-from tclearn.config.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
-from tclearn.config.document import Assignment, Document, find
+from tclearn.config.notes.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
+from tclearn.config.notes.setting_notes import describe_idle, find_idle, is_within
+from tclearn.config.parsing.document import Assignment, Document, find
+from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
-from tclearn.config.setting_notes import describe_idle, find_idle, is_within
-from tclearn.config.yaml_loader import dotted
 from tclearn.loading.scenario import grammar as scenario_grammar
 
 from .axes import list_settings

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from tclearn.config.checks import suggest_known
-from tclearn.config.vocabulary import KEY_SYNONYMS
-from tclearn.config.yaml_loader import dotted
+from tclearn.config.constraints.checks import suggest_known
+from tclearn.config.parsing.vocabulary import KEY_SYNONYMS
+from tclearn.config.parsing.yaml_loader import dotted
 
 from ..errors import StudyError
 from ..estimation.margins import group_rivals

@@ -2,10 +2,10 @@
 
 from typing import Final, get_args
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import suggest_known
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import suggest_known
 from tclearn.config.errors import MisfitError, standard_value, suggestion
-from tclearn.config.guesses import advise_on_word
+from tclearn.config.parsing.guesses import advise_on_word
 
 from ..measures import MEASURES, SAFETY, Fidelity, measures_of
 from .axes import FAULTY_AXIS

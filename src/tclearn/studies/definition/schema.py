@@ -18,9 +18,10 @@ from pydantic import (
 )
 from pydantic_core import InitErrorDetails
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import Problem
-from tclearn.config.fields import (
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import Problem
+from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
+from tclearn.config.schema.fields import (
     LINE_MAX,
     NAME_PATTERN,
     PATH_MAX,
@@ -33,8 +34,7 @@ from tclearn.config.fields import (
     refusal,
     yaml_default,
 )
-from tclearn.config.plugin_refs import or_plugin
-from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
+from tclearn.config.user_code.plugin_refs import or_plugin
 
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection

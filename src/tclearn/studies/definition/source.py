@@ -12,8 +12,20 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from tclearn.config.checks import Path as YamlPath
-from tclearn.config.document import (
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.errors import ScenarioError
+from tclearn.config.library import (
+    SCENARIOS,
+    STUDIES,
+    STUDY_SCHEMA,
+    LibraryEntry,
+    entries,
+    is_shipped,
+    read_schema,
+)
+from tclearn.config.overrides.kind_changes import KIND_KEYS
+from tclearn.config.overrides.optional_proofs import has_optional_proofs
+from tclearn.config.parsing.document import (
     Assignment,
     Document,
     anchor_paths,
@@ -24,23 +36,11 @@ from tclearn.config.document import (
     report,
     without_none,
 )
-from tclearn.config.errors import ScenarioError
-from tclearn.config.fields import describe_value
-from tclearn.config.kind_changes import KIND_KEYS
-from tclearn.config.library import (
-    SCENARIOS,
-    STUDIES,
-    STUDY_SCHEMA,
-    LibraryEntry,
-    entries,
-    is_shipped,
-    read_schema,
-)
-from tclearn.config.optional_proofs import has_optional_proofs
-from tclearn.config.plugin_refs import SUFFIX
-from tclearn.config.short_forms import expand_path, expand_short_forms
-from tclearn.config.source import open_document
-from tclearn.config.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
+from tclearn.config.parsing.source import open_document
+from tclearn.config.parsing.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
+from tclearn.config.schema.fields import describe_value
+from tclearn.config.schema.short_forms import expand_path, expand_short_forms
+from tclearn.config.user_code.plugin_refs import SUFFIX
 from tclearn.loading.scenario import FILES, read_base
 
 from ..measures import measures_of

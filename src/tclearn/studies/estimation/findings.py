@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from math import isclose
 from typing import Final, Literal
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.humanize import describe_threshold, plural
 
 from ..definition.axes import matches

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 

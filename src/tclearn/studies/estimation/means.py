@@ -18,7 +18,7 @@ from math import hypot, inf, sqrt
 from statistics import NormalDist, fmean
 from typing import Any, TypeAlias
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 from ..measures import JACKKNIFE, MEASURES, METRIC, SAMPLING, Measure, Quantity
 from ..results_schema import Origin, PatientSet

@@ -21,7 +21,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from tclearn.config.faults import Bias, Crash, Fault, Poison, Silence, Split
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.consensus_only.trial import Verdicts
 from tclearn.simulation.engine.network import find_relay_graph

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault, Split
-from tclearn.config.permission import allow_code
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.permission import allow_code
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.osutil.engines.versions import describe_versions
 from tclearn.simulation.adversaries.fault_model import lying_hospitals

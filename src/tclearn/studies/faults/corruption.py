@@ -8,8 +8,8 @@ the other side then learns the first decision.
 from pydantic import Field
 
 from tclearn.config.faults import Twin, twin_of
-from tclearn.config.fields import PositiveDurationUs, Section
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.fields import PositiveDurationUs, Section
 from tclearn.simulation.adversaries import expand_faults
 
 

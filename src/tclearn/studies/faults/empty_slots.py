@@ -7,7 +7,7 @@ slot can neither fork nor adopt a bad model, however many hospitals lie.
 from collections.abc import Iterator
 
 from tclearn.config.faults import Bias, Partition, Twin, hospital_of
-from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.splitting import splits

@@ -13,7 +13,7 @@ from typing import Annotated, Final, TypeAlias
 
 from pydantic import Field
 
-from tclearn.config.fields import Section
+from tclearn.config.schema.fields import Section
 
 PRICED: Final = ("attack_cost", "least_deposit")
 """The measures that need incentives."""

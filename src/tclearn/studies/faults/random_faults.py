@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.crypto.keys.identity import NodeId
 
 UNITS_MAX: Final = 16

@@ -5,7 +5,7 @@ from dataclasses import KW_ONLY, dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 if TYPE_CHECKING:
     from .run_readings import RunReadings

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 from .table import MEASURES
 

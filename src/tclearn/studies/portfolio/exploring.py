@@ -20,8 +20,8 @@ from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import decision_rounds, find_case_violation
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.analysis.exploration.twins.trace import trace
-from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.simulation.consensus_only.properties import Property, Violation
 from tclearn.simulation.engine.protocols import protocol_kind
 

@@ -14,7 +14,7 @@ import numpy as np
 from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault, Partition
-from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.expansion import plan_split, plan_splitting

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from textwrap import wrap
 
-from tclearn.config.permission import code_is_allowed
+from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.formatting.humanize import or_dash, percent_of_one, plural
 from tclearn.formatting.parts import (
     Part,

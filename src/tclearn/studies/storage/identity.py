@@ -10,11 +10,11 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.document import canonical, is_file, is_folder
-from tclearn.config.models import ModuleModel
-from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import content_digest
+from tclearn.config.parsing.document import canonical, is_file, is_folder
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugin_refs import file_part
+from tclearn.config.user_code.plugins import content_digest
 from tclearn.crypto.digest import digest, sha256
 from tclearn.errors import Error
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.plugins import read_content
+from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.config.user_code.plugins import read_content
 from tclearn.crypto.digest import sha256
 from tclearn.loading.data_digest import FILE_SIZE_MAX
 from tclearn.loading.scenario import is_data, iter_files

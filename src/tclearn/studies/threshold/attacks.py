@@ -6,8 +6,8 @@ from typing import Any, Final, Literal, Self
 
 from pydantic import ValidationError
 
-from tclearn.config.plugins import read_sources
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugins import read_sources
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.format.versions import CURRENT
 from tclearn.loading.scenario import resolve_scenario

@@ -10,12 +10,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
 
-from tclearn.config.document import without_none
 from tclearn.config.errors import SimulationError
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.parsing.document import without_none
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProtocolSection
-from tclearn.config.units import format_duration
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.sections import ProtocolSection
+from tclearn.config.schema.units import format_duration
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import percent_of_one, plural

@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
+from tclearn.config.constraints.guide import ROOT_FRACTION
 from tclearn.config.errors import ScenarioError
-from tclearn.config.guide import ROOT_FRACTION
+from tclearn.config.notes.setting_notes import find_idle
 from tclearn.config.scenario import Scenario
-from tclearn.config.setting_notes import find_idle
 from tclearn.loading.scenario import resolve_scenario
 
 from .attacks import ADAPTIVE, ADAPTIVE_COST, SABOTAGE, Attack, Role, fits

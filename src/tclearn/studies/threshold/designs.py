@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import Scenario
-from tclearn.config.yaml_loader import as_yaml
 from tclearn.fl.errors import FlError
 from tclearn.loading.scenario import parse, resolve_scenario, resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap

@@ -5,7 +5,7 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any, Final, TypeAlias
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 from ..estimation.means import Rows
 from ..measures import RECALLS, SITE_PATIENTS

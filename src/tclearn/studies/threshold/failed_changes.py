@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from itertools import chain, combinations, islice
 from typing import Final
 
-from tclearn.config.notices import Join, Leave, Trust, declared_after
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.notices import Join, Leave, Trust, declared_after
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, membership

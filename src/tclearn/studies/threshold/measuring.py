@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from tclearn.config.errors import sanitise_input
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.schema.units import PPM
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.codes import Code
 from tclearn.ledger.format.selection import count_tolerated

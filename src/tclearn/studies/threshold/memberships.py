@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.notices import MembershipChange
+from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import Scenario
-from tclearn.config.yaml_loader import as_yaml
+from tclearn.config.schema.notices import MembershipChange
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, two_thirds_of
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.block import decode_block

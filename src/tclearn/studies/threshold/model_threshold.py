@@ -9,7 +9,7 @@ from statistics import fmean
 from typing import Final
 
 from tclearn.config.faults import Fault
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.humanize import join_names, percent_of_one
 from tclearn.ledger.format.selection import count_tolerated
 

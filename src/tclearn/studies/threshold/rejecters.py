@@ -7,8 +7,8 @@ show which acceptances the quorums depend on.
 from collections.abc import Sequence, Set
 from typing import Final
 
-from tclearn.config.permission import allow_code
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.user_code.permission import allow_code
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 

@@ -6,7 +6,7 @@ from statistics import fmean
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 from ..definition.family import Cell
 from ..estimation.means import Rows, estimate_difference

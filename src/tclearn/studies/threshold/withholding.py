@@ -9,7 +9,7 @@ from statistics import fmean
 from typing import Final
 
 from tclearn.config.faults import TACTICS
-from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 

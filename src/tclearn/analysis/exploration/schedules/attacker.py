@@ -12,7 +12,7 @@ from itertools import product
 from random import Random
 from typing import Final
 
-from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.statements import values_of
 from tclearn.crypto.digest import Digest
 

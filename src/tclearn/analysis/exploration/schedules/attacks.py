@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from random import Random
 
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.crypto.digest import Digest
 from tclearn.simulation.consensus_only.properties import Violation
 from tclearn.simulation.engine.own_properties import Marks

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Final
 
-from tclearn.config.plugins import PluginError
 from tclearn.config.rng import stream_seed
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.engine.own_properties import EXCUSED_STALL, NO_MARKS
 

@@ -6,8 +6,8 @@ from contextlib import suppress
 from random import Random
 from typing import Final
 
-from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.consensus.statements import OwnStatement
 from tclearn.simulation.engine.protocols import protocol_kind
 

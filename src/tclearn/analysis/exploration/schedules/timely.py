@@ -12,8 +12,8 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any, Final
 
-from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Message
 from tclearn.crypto.digest import Digest

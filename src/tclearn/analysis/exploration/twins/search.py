@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.crypto.digest import digest
 from tclearn.simulation.consensus_only.properties import Property, Violation, find_invalid_decision
 from tclearn.simulation.consensus_only.run import without_collector

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from itertools import chain, pairwise
 
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.identity import NodeId

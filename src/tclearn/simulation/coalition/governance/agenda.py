@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Final
 
-from tclearn.config import notices as planned
+from tclearn.config.schema import notices as planned
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
 from tclearn.ledger.format.block import Core, RecordType

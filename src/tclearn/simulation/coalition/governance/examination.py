@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
-from tclearn.config.recalls import RecallSection
+from tclearn.config.schema.recalls import RecallSection
 from tclearn.fl.attacks.attack import Target
 from tclearn.fl.data import Samples
 from tclearn.fl.defences.backdoor_detection import Hits, find_better_model, hits, trigger_effect

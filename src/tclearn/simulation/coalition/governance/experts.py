@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from tclearn.config.notices import Opinion
+from tclearn.config.schema.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.evaluation.scoring import try_evaluate
 from tclearn.fl.models.model import from_bytes

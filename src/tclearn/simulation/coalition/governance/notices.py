@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from tclearn.config import notices as planned
+from tclearn.config.schema import notices as planned
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND
 from tclearn.crypto.digest import Digest

@@ -6,8 +6,8 @@ No decision here reads the scenario's faults, except that an attacker does not r
 from collections.abc import Iterator
 from typing import Final
 
-from tclearn.config.notices import REASON_MAX
-from tclearn.config.recalls import RecallSection
+from tclearn.config.schema.notices import REASON_MAX
+from tclearn.config.schema.recalls import RecallSection
 from tclearn.fl.attacks.attack import Target
 from tclearn.fl.defences.backdoor_detection import implausible_triggers
 from tclearn.ledger.data_commitments import UNLEARNING

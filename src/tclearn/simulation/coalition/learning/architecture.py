@@ -10,10 +10,10 @@ import numpy as np
 import torch
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.models import CnnModel, LogisticModel, MlpModel, ModuleModel, UnetModel
-from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import CnnModel, LogisticModel, MlpModel, ModuleModel, UnetModel
+from tclearn.config.user_code.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, describe_net

@@ -9,7 +9,7 @@ from typing import Final
 
 import torch
 
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.scoring import Score, tally_constant
 from tclearn.fl.models.model import ModelSpec, from_bytes

@@ -8,10 +8,10 @@ import torch
 from torch import nn
 
 from tclearn.config.errors import MisfitError, sanitise_input
-from tclearn.config.learning_sections import TrainingSection
-from tclearn.config.plugin_children import importable_by_children
-from tclearn.config.plugins import Plugin, load_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.learning_sections import TrainingSection
+from tclearn.config.user_code.plugin_children import importable_by_children
+from tclearn.config.user_code.plugins import Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.readers.text import format_names

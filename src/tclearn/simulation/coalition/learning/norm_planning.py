@@ -7,7 +7,7 @@ from itertools import accumulate, groupby
 
 from tclearn.config.errors import MisfitError, sanitise_input
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import LayerBoundSection, ProofSection, ProtectionSection
+from tclearn.config.schema.sections import LayerBoundSection, ProofSection, ProtectionSection
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.norm_proof.parameters import LENGTH_MAX
 from tclearn.fl.errors import SpecError

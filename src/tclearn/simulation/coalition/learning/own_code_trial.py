@@ -13,11 +13,11 @@ from typing import Final, TypeVar
 import numpy as np
 import torch
 
-from tclearn.config.models import ModuleModel
-from tclearn.config.plugin_children import importable_by_children
-from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.plugins import Plugin, PluginError, load_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugin_children import importable_by_children
+from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
 from tclearn.fl.aggregation.rules import RuleInputs
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.models.model import (

@@ -4,10 +4,10 @@ from dataclasses import replace
 from typing import Final
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.learning_sections import CombinationSection, ValidationSection
-from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.learning_sections import CombinationSection, ValidationSection
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.aggregation.fedadam import FedAdam
 from tclearn.fl.aggregation.rules import Rule, look_up_rule
 from tclearn.fl.data import Cohort, Samples, samples_digest

@@ -22,7 +22,7 @@ from typing import Any, Final
 import numpy as np
 import torch
 
-from tclearn.config.plugins import Plugin, PluginError, load_plugin
+from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
 from tclearn.fl.aggregation.rules import Rule, RuleInputs
 from tclearn.fl.attacks.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
 from tclearn.fl.attacks.collusion import AttackerKnowledge

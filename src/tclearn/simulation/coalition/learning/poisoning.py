@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from tclearn.config.checks import Path, suggest_known
+from tclearn.config.constraints.checks import Path, suggest_known
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import (
     ALIE,
@@ -29,7 +29,7 @@ from tclearn.config.faults import (
     StaleModel,
     WrongPreprocessing,
 )
-from tclearn.config.recalls import RecallSection, ReportedBackdoor
+from tclearn.config.schema.recalls import RecallSection, ReportedBackdoor
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attacks.attack import Attack, Target
 from tclearn.fl.attacks.partial import Part, list_layers

@@ -9,9 +9,9 @@ import numpy as np
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import Poison
-from tclearn.config.learning_sections import PrivacySection
-from tclearn.config.notices import Leave, Unlearn
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.learning_sections import PrivacySection
+from tclearn.config.schema.notices import Leave, Unlearn
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, parameter_count

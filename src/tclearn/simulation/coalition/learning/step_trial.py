@@ -11,9 +11,9 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from tclearn.config.notices import Join, RollBack, Unlearn
-from tclearn.config.plugins import PluginError
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.notices import Join, RollBack, Unlearn
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.models.model import flatten
 from tclearn.fl.tasks import MILLION

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from tclearn.config.faults import Crash, Delay, Fault, Firewall, Partition, Silence
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import format_duration
+from tclearn.config.schema.units import format_duration
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 

@@ -6,8 +6,8 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Protocol
 
 from tclearn.config.faults import Fault, Partition
-from tclearn.config.network import NetworkSection
-from tclearn.config.network_files import files_in
+from tclearn.config.networks.network import NetworkSection
+from tclearn.config.networks.network_files import files_in
 from tclearn.config.scenario import Scenario
 
 from ..clock import Clock

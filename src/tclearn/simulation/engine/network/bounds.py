@@ -7,8 +7,8 @@ from itertools import permutations
 from math import ceil, hypot, prod, sqrt
 from typing import Final, NamedTuple
 
-from tclearn.config.network import NetworkSection
-from tclearn.config.units import DURATION_MAX_US, PPM
+from tclearn.config.networks.network import NetworkSection
+from tclearn.config.schema.units import DURATION_MAX_US, PPM
 
 from . import Links
 from .channel import RETRIES_MAX, backoff_us

@@ -16,8 +16,16 @@ from typing import Final, TypeAlias
 import numpy as np
 import numpy.typing as npt
 
-from tclearn.config.delay_files import read_delays
-from tclearn.config.network import Constant, Empirical, Gamma, Latency, Lognormal, Normal, Uniform
+from tclearn.config.networks.delay_files import read_delays
+from tclearn.config.networks.network import (
+    Constant,
+    Empirical,
+    Gamma,
+    Latency,
+    Lognormal,
+    Normal,
+    Uniform,
+)
 
 RARE: Final = 1e-6
 """The probability of a delay for which timeouts leave no room."""

@@ -15,9 +15,9 @@ import numpy as np
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import hospital_of
-from tclearn.config.network import NetworkSection
+from tclearn.config.networks.network import NetworkSection
 from tclearn.config.rng import stream
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 from ..clock import Scheduler
 from .channel import Channel, Conditions, FaultyChannel, ReliableChannel, Traffic

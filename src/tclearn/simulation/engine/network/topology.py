@@ -16,18 +16,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from tclearn.config.errors import SimulationError
-from tclearn.config.latency_tables import read_latencies
-from tclearn.config.network import (
+from tclearn.config.networks.latency_tables import read_latencies
+from tclearn.config.networks.network import (
     Constant,
     Edge,
     Lognormal,
     NetworkSection,
     RegionsSection,
 )
-from tclearn.config.network_files import read_graph
-from tclearn.config.region_presets import assign_regions, region_preset
+from tclearn.config.networks.network_files import read_graph
+from tclearn.config.networks.region_presets import assign_regions, region_preset
 from tclearn.config.rng import stream_seed
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 
 from .delays import LinkLatency, load_latency, make_sample, mean_us
 

@@ -5,7 +5,7 @@ from typing import Literal
 
 import numpy as np
 
-from tclearn.config.plugins import PluginError
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.evaluation.gain import Assignment, estimate_gain
 from tclearn.fl.evaluation.performance import Evaluation
 from tclearn.fl.evaluation.scoring import Score, tally_constant

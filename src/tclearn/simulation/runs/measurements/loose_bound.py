@@ -9,9 +9,9 @@ from decimal import ROUND_CEILING, Context
 from statistics import median
 from typing import Final
 
-from tclearn.config.guide import may_add_guide
+from tclearn.config.constraints.guide import may_add_guide
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProofSection
+from tclearn.config.schema.sections import ProofSection
 from tclearn.fl.models.model import parameter_count
 
 from ...coalition.learning.plan import TrainingPlan

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 
 from tclearn.config.faults import Firewall, Partition
-from tclearn.config.network_files import (
+from tclearn.config.networks.network_files import (
     describe_node_order,
     describe_unstated_trips,
     describe_unused,
 )
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import format_duration
+from tclearn.config.schema.units import format_duration
 from tclearn.formatting.humanize import join_names
 
 from ...coalition.bootstrap import Coalition

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.fl.data import Cohort
 from tclearn.fl.evaluation.performance import (
     Evaluation,

@@ -8,9 +8,9 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.errors import MisfitError
+from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProtocolSection
-from tclearn.config.yaml_loader import dotted
+from tclearn.config.schema.sections import ProtocolSection
 from tclearn.fl.data.timeline import NEVER, Timeline
 from tclearn.fl.evaluation.scoring import try_evaluate
 from tclearn.fl.models.model import from_bytes

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.units import parse_duration
+from tclearn.config.schema.units import parse_duration
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.state import ChainState
 

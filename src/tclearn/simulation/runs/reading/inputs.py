@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import MisfitError, ScenarioError
-from tclearn.config.network_files import check_files
+from tclearn.config.networks.network_files import check_files
 from tclearn.config.provenance import provenance
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import CryptoError

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tclearn.config.models import LogisticModel, MlpModel
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import LogisticModel, MlpModel
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
 from tclearn.ledger.audit.reference import undisputed_replica

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.permission import code_is_allowed
-from tclearn.config.plugins import PluginError
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.permission import code_is_allowed
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from tclearn.config.models import LogisticModel
+from tclearn.config.schema.models import LogisticModel
 from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import VaultError
 from tclearn.fl.screening.vault import encrypt_weights, fold_weights, model_columns

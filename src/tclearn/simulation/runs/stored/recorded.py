@@ -12,19 +12,19 @@ from contextlib import suppress
 from pathlib import Path
 
 from tclearn import system
-from tclearn.config.data_section import DataSection
-from tclearn.config.document import at, is_folder, read_file
 from tclearn.config.errors import ScenarioError
-from tclearn.config.models import ModuleModel
-from tclearn.config.plugin_checkpoints import (
+from tclearn.config.parsing.document import at, is_folder, read_file
+from tclearn.config.parsing.yaml_loader import as_yaml, dotted
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.data_section import DataSection
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugin_checkpoints import (
     find_checkpoints,
     find_in_working_directory,
     find_named,
 )
-from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import read_content, read_siblings, read_sought
-from tclearn.config.scenario import Scenario
-from tclearn.config.yaml_loader import as_yaml, dotted
+from tclearn.config.user_code.plugin_refs import file_part
+from tclearn.config.user_code.plugins import read_content, read_siblings, read_sought
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 from tclearn.fl.semantics import FIRST_SEMANTICS

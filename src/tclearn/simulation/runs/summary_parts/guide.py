@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from tclearn.config.units import PPM
+from tclearn.config.schema.units import PPM
 from tclearn.formatting.humanize import plural
 
 from .part import Lines, StoppedRun

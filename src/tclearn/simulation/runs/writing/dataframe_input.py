@@ -16,18 +16,18 @@ from pandas.api.types import is_bool_dtype, is_numeric_dtype
 from pydantic import ValidationError
 from ruamel.yaml import YAML
 
-from tclearn.config.checks import suggest_known
-from tclearn.config.data_section import DataSection
-from tclearn.config.document import Assignment, Document, put
+from tclearn.config.constraints.checks import suggest_known
 from tclearn.config.errors import ScenarioError
-from tclearn.config.frame_section import (
+from tclearn.config.overrides.frame_section import (
     FILE_KEYS,
     fit_to_frame,
     list_declared,
     note_absent_columns,
     repartition,
 )
-from tclearn.config.short_forms import expand_short_forms
+from tclearn.config.parsing.document import Assignment, Document, put
+from tclearn.config.schema.data_section import DataSection
+from tclearn.config.schema.short_forms import expand_short_forms
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.dates import looks_like_date
 from tclearn.fl.readers.header import clean_column_name

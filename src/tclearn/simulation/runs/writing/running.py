@@ -14,9 +14,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
-from tclearn.config.permission import code_is_allowed
 from tclearn.config.provenance import provenance
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.providers.choice import choose
 from tclearn.errors import OUT_OF_MEMORY, is_out_of_memory, raise_if_out_of_memory

@@ -7,8 +7,8 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from typing import Final
 
-from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.training.numerics import depends_on_alignment
 from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.engines.choice import EngineChoice

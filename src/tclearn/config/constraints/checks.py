@@ -1,0 +1,264 @@
+"""Cross-field checks of a scenario, such as known names and satisfiable quorum sets.
+
+Each function returns its errors as a YAML path and one sentence.
+"""
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from difflib import get_close_matches
+from typing import Final, TypeAlias
+
+from tclearn.consensus.quorums.sets import NESTING_MAX
+from tclearn.fl.readers.suffixes import (
+    ARRAYS_SUFFIX,
+    DATA_SUFFIXES,
+    HEART_SUFFIX,
+    TABLE_SUFFIXES,
+    suffix_of,
+)
+
+from ..errors import sanitise_input
+from ..parsing.site_names import hospital_name
+from ..schema.data_section import (
+    DATA_SETS,
+    PLANNING,
+    DataSection,
+    describe_unsupported_file,
+    problems_in_source,
+    table_settings,
+)
+from ..schema.fields import NAME_PATTERN
+from ..schema.learning_sections import ValidationSection
+from ..schema.models import MlpModel, Model
+from ..schema.sections import (
+    QUORUM,
+    ProtocolSection,
+    QuorumSetSection,
+)
+
+Path: TypeAlias = tuple[str | int, ...]
+"""The keys and indices that lead to a value of a scenario file."""
+
+Problem: TypeAlias = tuple[Path, str]
+"""A cross-field error: its YAML path and one sentence."""
+
+DEFAULT: Final = "default"
+"""The quorum set of every hospital that has none of its own."""
+
+DEPTH_MAX: Final = NESTING_MAX + 1
+"""The deepest nesting of quorum sets; a set without inner sets has depth 1."""
+
+PROFILE_SUFFIX: Final = ".yaml"
+"""The suffix of a cost profile."""
+
+
+def suggest_known(name: str, names: Collection[str]) -> str:
+    """Suggest a known name for an unknown one, or list a few that are known."""
+    near = get_close_matches(name, names, n=1)
+    if near:
+        return f"did you mean '{near[0]}'?"
+    shown = sorted(names)[:8]
+    return f"known names: {', '.join(shown)}{', …' if len(names) > len(shown) else ''}"
+
+
+def problems_in_names(
+    hospitals: Sequence[str], validation: ValidationSection, costs: str
+) -> Iterator[Problem]:
+    """Check that names are unique and not reserved."""
+    for index in find_repeats(hospitals):
+        yield ("hospitals", index), f"two hospitals are named '{hospitals[index]}'"
+    if DEFAULT in hospitals:
+        index = hospitals.index(DEFAULT)
+        yield (
+            ("hospitals", index),
+            f"'{DEFAULT}' is reserved and cannot name a hospital; choose another",
+        )
+    for index in find_repeats(validation.checks):
+        yield ("validation", "checks", index), f"'{validation.checks[index]}' is listed twice"
+    if not costs.endswith(PROFILE_SUFFIX) and not re.match(NAME_PATTERN, costs):
+        yield (
+            ("costs",),
+            (
+                f"expected a name or a path that ends in {PROFILE_SUFFIX}, found "
+                f"'{sanitise_input(costs)}'"
+            ),
+        )
+
+
+def problems_in_data(data: DataSection) -> Iterator[Problem]:
+    """Check that the source is known, and that each option applies to the chosen source."""
+    if not data.files and data.source not in DATA_SETS:
+        source = str(data.source)
+        if re.search(r"[/\\]|\.\w{1,8}$", source):
+            yield ("data", "source"), describe_unsupported_file(sanitise_input(source))
+            return  # its column keys are then not reported
+        advice = suggest_known(source, DATA_SETS)
+        problem, ends = f"unknown data set '{sanitise_input(source)}'", ", ".join(DATA_SUFFIXES)
+        yield ("data", "source"), f"{problem}; {advice} (the path of a file ends in {ends})"
+        return
+    yield from problems_in_source(data)
+    suffixes = set(map(suffix_of, data.files.values()))
+    if not data.folders and suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
+        arrays = "; an .npz file stores `sites` and `patients` next to `labels`"
+        for key in table_settings(data):
+            if key == "global" and suffixes == {HEART_SUFFIX}:
+                continue  # these tables have fixed columns, but one of the files may be public
+            more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""
+            yield ("data", key), f"applies to a table (.csv, .xlsx, .parquet) only; remove it{more}"
+    if not data.files and data.sha256 is not None:
+        yield ("data", "sha256"), "applies to a file only; remove it"
+    if not data.files and data.signer is not None:
+        yield ("data", "signer"), "applies to a file only; remove it"
+    if data.partition in ("dirichlet", "quantity") and data.alpha is None:
+        yield ("data", "alpha"), f"missing; partition '{data.partition}' needs one, such as 0.5"
+    if data.partition not in ("dirichlet", "quantity") and data.alpha is not None:
+        yield ("data", "alpha"), f"requires partition 'dirichlet', found '{data.partition}'"
+    if data.partition != "by-site" and data.wards != 1:
+        yield ("data", "wards"), f"requires partition 'by-site', found '{data.partition}'"
+    if data.prepare.fit == "federated" and data.prepare.impute == "median":
+        path = ("data", "prepare", "impute")
+        yield (
+            path,
+            "fit 'federated' cannot compute a median from per-hospital sums; impute the mean",
+        )
+
+
+def problems_in_planning(data: DataSection, score: str) -> Iterator[Problem]:
+    """Check that dose planning, and only it, trains a policy."""
+    plans = data.source == PLANNING
+    if plans is not (score == "return"):
+        problem = (
+            f"expected 'return' with the data set '{PLANNING}', and only there, found '{score}'"
+        )
+        yield ("validation", "score"), problem
+    if plans and data.prepare.scale:
+        what = "expected false: the treatment model needs unscaled measurements"
+        yield ("data", "prepare", "scale"), what
+
+
+def problems_in_screening(data: DataSection, model: Model) -> Iterator[Problem]:
+    """Check that there are patients to screen, and that the model fits the encryption's depth."""
+    if not data.test_fraction_ppm and ARRAYS_SUFFIX not in {
+        suffix_of(each) for each in data.files.values()
+    }:
+        yield ("data", "test_fraction"), "screening needs a test set T; give 20 %"
+    if isinstance(model, MlpModel) and len(model.hidden) > 1:
+        depth = 2 * len(model.hidden)
+        what = f"{len(model.hidden)} hidden layers need {depth} levels of encrypted multiplication"
+        yield ("model", "hidden"), f"{what}, and screening supports 2; use one hidden layer"
+
+
+def problems_in_tags(
+    tags: Mapping[str, Mapping[str, Sequence[str]]], hospitals: Sequence[str]
+) -> Iterator[Problem]:
+    """Check that tags name hospitals, and that a hospital has at most one value per tag."""
+    hospital_names = frozenset(hospitals)
+    for tag, values in tags.items():
+        seen: dict[str, str] = {}
+        for value, names in values.items():
+            for word in (tag, value):
+                if not re.match(NAME_PATTERN, word):
+                    expected = "expected lower-case letters, digits and hyphens"
+                    yield ("tags", tag, value), f"{expected}, found '{sanitise_input(word)}'"
+            for index, name in enumerate(names):
+                path: Path = ("tags", tag, value, index)
+                yield from unknown_hospital(path, name, hospital_names)
+                if name in seen:
+                    yield path, f"'{name}' already has the {tag} '{seen[name]}'"
+                seen[name] = value
+
+
+def problems_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+    """Check that quorum sets match the rule, are well-formed, and cover every hospital."""
+    yield from _breaks_in_authority(protocol, hospitals)
+    yield from _breaks_in_quorum(protocol, len(hospitals))
+    path: Path = ("protocol", "quorum_sets")
+    sets = protocol.quorum_sets
+    if protocol.rule != "quorum-sets":
+        if sets:
+            yield path, f"requires rule 'quorum-sets', found '{protocol.rule}'"
+        return
+    if DEFAULT not in sets:
+        bare = [hospital for hospital in hospitals if hospital not in sets]
+        if bare:
+            others = f" and {len(bare) - 1} more" if len(bare) > 1 else ""
+            yield path, f"no quorum set for '{bare[0]}'{others}; add them or a '{DEFAULT}'"
+    yield from problems_in_quorum_sets(path, sets, frozenset(hospitals))
+
+
+def problems_in_quorum_sets(
+    path: Path, sets: Mapping[str, QuorumSetSection], hospitals: Collection[str]
+) -> Iterator[Problem]:
+    """Check that quorum sets are well-formed, and name known hospitals."""
+    for owner, quorum_set in sets.items():
+        if owner != DEFAULT:
+            yield from unknown_hospital((*path, owner), owner, hospitals)
+        yield from _breaks_in_quorum_set((*path, owner), quorum_set, hospitals, set(), 1)
+
+
+def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterator[Problem]:
+    """Check that a quorum size matches the rule, and does not exceed the hospitals."""
+    path: Path = ("protocol", "quorum")
+    if protocol.rule != QUORUM:
+        if protocol.quorum is not None:
+            yield path, f"cannot be combined with a rule, found '{protocol.rule}'; remove one"
+    elif protocol.quorum is None:
+        yield path, "missing; give the quorum size, such as 4"
+    elif protocol.quorum > hospital_count:
+        problem = f"found {protocol.quorum}: no quorum is possible"
+        yield path, f"expected at most {hospital_count} (all hospitals), {problem}"
+
+
+def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+    path: Path = ("protocol", "authority")
+    if protocol.name == "authority" and protocol.authority is None:
+        yield path, f"missing; name the hospital that decides, such as '{hospitals[0]}'"
+    elif protocol.authority is not None:
+        if protocol.name != "authority":
+            yield path, f"requires protocol 'authority', found '{protocol.name}'"
+        yield from unknown_hospital(path, protocol.authority, frozenset(hospitals))
+
+
+def _breaks_in_quorum_set(
+    path: Path, quorum_set: QuorumSetSection, hospitals: Collection[str], seen: set[str], depth: int
+) -> Iterator[Problem]:
+    """Check one level and its inner sets; ``seen`` collects the validators of the whole tree."""
+    if depth > DEPTH_MAX:
+        yield path, f"expected quorum sets nested at most {DEPTH_MAX} deep"
+        return
+    entries = len(quorum_set.validators) + len(quorum_set.inner_sets)
+    if entries == 0:
+        yield path, "expected at least one entry in validators or inner_sets"
+    elif quorum_set.threshold > entries:
+        expected = f"expected a threshold from 1 to {entries} (its number of entries)"
+        yield (*path, "threshold"), f"{expected}, found {quorum_set.threshold}"
+    for index, validator in enumerate(quorum_set.validators):
+        here = (*path, "validators", index)
+        yield from unknown_hospital(here, validator, hospitals)
+        if validator in seen:
+            yield here, f"'{validator}' is listed twice in this quorum set"
+        seen.add(validator)
+    for index, inner in enumerate(quorum_set.inner_sets):
+        here = (*path, "inner_sets", index)
+        yield from _breaks_in_quorum_set(here, inner, hospitals, seen, depth + 1)
+
+
+def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Iterator[Problem]:
+    """Check that a hospital is known."""
+    if name in hospitals:
+        return
+    if re.fullmatch(r"-?[0-9]+", name):
+        count = sum("/" not in each for each in hospitals)  # a twin has no number of its own
+        advice = f"the hospitals have the numbers 1 to {count}"
+        if hospital_name(name) in hospitals:
+            advice += f"; for the site {name}, write {hospital_name(name)}"
+    elif re.search(r",|^[0-9]+(-|\.\.)[0-9]+$", name):
+        advice = "several hospitals are a list, such as [1, 2, 3]"
+    else:
+        advice = suggest_known(name, hospitals)
+    yield path, f"unknown hospital '{sanitise_input(name)}'; {advice}"
+
+
+def find_repeats(names: Sequence[str]) -> list[int]:
+    """Return the indices of names that repeat an earlier one."""
+    return [index for index, name in enumerate(names) if name in names[:index]]

@@ -1,0 +1,84 @@
+"""Finds the features of a scenario, and refuses those that `features` says do not fit together."""
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any
+
+from ..schema.fields import Section
+from .checks import Path, Problem
+from .features import FEATURES, Feature
+from .needs import NEEDS, Need
+
+
+def providers_of(need: Need) -> list[str]:
+    """Return the features that provide a need; without any, it is met unless it is ruled out."""
+    return [name for name, feature in FEATURES.items() if need in feature.provides]
+
+
+def opponents_of(need: Need) -> list[str]:
+    """Return the features that rule a need out."""
+    return [name for name, feature in FEATURES.items() if need in feature.rules_out]
+
+
+def explain_unmet(need: Need, used: Collection[str], advice: str) -> str | None:
+    """Say why a need is unmet among some features, starting with "needs"; None if it is met."""
+    wording, providers = NEEDS[need], providers_of(need)
+    opponent = next((name for name in opponents_of(need) if name in used), None)
+    sentence = f"needs {wording.phrase}"
+    if opponent is not None:
+        sentence += f", which {FEATURES[opponent].label} rules out"
+    elif providers and not any(name in used for name in providers):
+        advice = wording.advice
+    else:
+        return None
+    if wording.reason:
+        sentence += f": {wording.reason}"
+    return _as_message(f"{sentence}; {advice}")
+
+
+def find_features(scenario: Section) -> dict[str, Path]:
+    """Return the features that a scenario uses, each with the first key that turns it on."""
+    found: dict[str, Path] = {}
+    for name, feature in FEATURES.items():
+        for key in feature.keys.split():
+            for path, value in _values_at(scenario, key.split(".")):
+                if feature.when(value):
+                    found.setdefault(name, path)
+    return found
+
+
+def problems_in_features(scenario: Section) -> Iterator[Problem]:
+    """Name every unmet need of a scenario's features and faults, so that one refusal is enough."""
+    used = find_features(scenario)
+    for name, path in used.items():
+        feature = FEATURES[name]
+        for need in feature.needs:
+            if sentence := explain_unmet(need, used, feature.advice):
+                yield path, _subject(feature) + sentence
+    for path, fault in _values_at(scenario, ("faults", "*")):
+        for key, need in fault.requires:
+            value = getattr(fault, key)
+            if value and (sentence := explain_unmet(need, used, "remove one of the two")):
+                name = key if isinstance(value, bool | tuple) else value
+                yield (*path, key), f"'{name}' {sentence}"
+
+
+def _subject(feature: Feature) -> str:
+    """The start of a refusal; empty if the key before it already names the feature."""
+    return "" if feature.label == f"`{feature.keys}`" else f"{_as_message(feature.label)} "
+
+
+def _as_message(markdown: str) -> str:
+    return markdown.replace("`", "'")
+
+
+def _values_at(value: Any, keys: Sequence[str], path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    """Yield the values at some keys of a scenario file, with their paths."""
+    if not keys:
+        yield path, value
+    elif keys[0] == "*":
+        for index, entry in enumerate(value):
+            yield from _values_at(entry, keys[1:], (*path, index))
+    elif isinstance(value, Section):
+        for attribute, field in type(value).model_fields.items():
+            if (field.alias or attribute) == keys[0]:
+                yield from _values_at(getattr(value, attribute), keys[1:], (*path, keys[0]))

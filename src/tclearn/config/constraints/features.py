@@ -1,0 +1,245 @@
+"""What works with what: the table of features, with what each needs, provides and rules out.
+
+A need that some feature provides is unmet without such a feature. Any other need is met until a
+feature rules it out. The refusals of `feature_checks`, the manual's page combinations.md and the
+scenarios that test every allowed pair all follow from this table. Faults state their needs in
+their classes, as `requires`.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Final
+
+from ..schema.data_section import PLANNING
+from ..schema.learning_sections import CLASSIFICATION
+from .needs import Need
+
+
+@dataclass(frozen=True, slots=True)
+class Feature:
+    """A setting of a scenario that does not work with every other."""
+
+    label: str
+    """Its name in messages and in the manual."""
+    keys: str
+    """The keys that turn it on, separated by spaces; `*` stands for each entry of a list."""
+    when: Callable[[Any], object] = bool
+    """Whether the value of such a key turns it on."""
+    _: KW_ONLY
+    needs: tuple[Need, ...] = ()
+    provides: tuple[Need, ...] = ()
+    rules_out: tuple[Need, ...] = ()
+    advice: str = "remove one of the two"
+    """What to do if another feature rules out one of its needs."""
+
+
+def _one_of(*values: object) -> Callable[[object], bool]:
+    return lambda value: value in values
+
+
+def _other_than(*values: object) -> Callable[[object], bool]:
+    return lambda value: value not in values
+
+
+def _section(key: str, *needs: Need) -> Feature:
+    """A feature that is a key of its own, and only has needs."""
+    return Feature(f"`{key}`", key, needs=needs)
+
+
+def _defence(key: str, *needs: Need) -> Feature:
+    """A section that works on single updates, which all validators then receive."""
+    return Feature(
+        f"`{key}`",
+        key,
+        needs=("fedavg", "plaintext updates", *needs),
+        provides=("recomputed models",),
+        rules_out=("plain mean",),
+        advice=f"`{key}: none` removes it",
+    )
+
+
+_HIDDEN_NEEDS: Final[tuple[Need, ...]] = ("fedavg", "proofs", "all contribute")
+_HIDDEN_RULES_OUT: Final[tuple[Need, ...]] = ("plaintext updates", "visible data")
+_CHANGING_RECORDS: Final[tuple[Need, ...]] = ("fixed records", "foreseeable rounds")
+_MASKING_RULES: Final = ("two-thirds", "quorum-sets")
+_SCALING_RULES: Final = ("majority", "two-thirds", "quorum-sets")
+
+FEATURES: Final[Mapping[str, Feature]] = {
+    # Tasks and models
+    "other task": Feature(
+        "a task other than classification",
+        "task",
+        _other_than(CLASSIFICATION),
+        rules_out=("classes",),
+    ),
+    "survival": Feature(
+        "`task: survival`", "task", _one_of("survival"), rules_out=("independent rows",)
+    ),
+    "policy": Feature(
+        "a dosing policy",
+        "data.source",
+        _one_of(PLANNING),
+        needs=("dense model",),
+        rules_out=("predictions",),
+    ),
+    "network": Feature(
+        "a `cnn`, `unet` or own module",
+        "model.kind",
+        _other_than("logistic", "mlp"),
+        rules_out=("dense model",),
+    ),
+    # It has no key, so it is refused when the model is built.
+    "batch norm": Feature("batch normalisation", "", rules_out=("independent rows",)),
+    # Training
+    "fedavg": Feature(
+        "`fedavg`", "training.scheme", _one_of("fedavg"), provides=("fedavg",), rules_out=("turns",)
+    ),
+    "sampling": Feature(
+        "`training.fraction`",
+        "training.fraction",
+        _other_than(1_000_000),
+        needs=("fedavg",),
+        rules_out=("all contribute", "plain mean"),
+    ),
+    "fedadam": Feature(
+        "`training.server`",
+        "training.server",
+        needs=("fedavg", "recomputed models"),
+        rules_out=("plain mean",),
+    ),
+    "pipeline": _section("training.pipeline", "foreseeable rounds"),
+    "steps": _section("training.steps", "predictions"),
+    "adam": Feature(
+        "Adam",
+        "training.optimizer",
+        _other_than("sgd"),
+        needs=("built-in optimiser", "predictions"),
+        rules_out=("sgd",),
+    ),
+    "weight decay": _section("training.weight_decay", "built-in optimiser", "predictions"),
+    "momentum": _section("training.momentum", "built-in optimiser", "sgd"),
+    "prox": _section("training.prox", "built-in optimiser"),
+    "class weights": _section(
+        "training.class_weights", "classes", "ordinary training", "predictions"
+    ),
+    "loop": Feature(
+        "`training.loop`",
+        "training.loop",
+        needs=("ordinary training", "predictions"),
+        rules_out=("built-in optimiser",),
+    ),
+    "gpu": Feature(
+        "a GPU",
+        "training.device",
+        _other_than("cpu"),
+        needs=("ordinary training", "predictions"),
+        rules_out=("cpu",),
+    ),
+    # Votes and defences
+    "auto": Feature(
+        "the tolerance `auto`",
+        "validation.epsilon_global validation.epsilon_local",
+        _one_of(None),
+        needs=("predictions",),
+        advice="give a fixed tolerance, such as 3 %",
+    ),
+    "conformal": _section("validation.conformal", "fixed records"),
+    "length": _section("validation.length", "fixed records"),
+    "selection": _defence("selection"),
+    "admission": _defence("admission", "predictions"),
+    "combination": _defence("combination"),
+    "root set": _section("data.root_fraction", "fixed records"),
+    "review": _section("review", "classes", "exact sums", "visible data"),
+    "recall": _section("recall", "classes", "predictions"),
+    # Proofs and secrecy
+    "proof": Feature("`proof`", "proof", provides=("proofs", "recomputed models")),
+    "adaptive bound": Feature(
+        "`proof.adaptive`", "proof.adaptive", rules_out=("foreseeable rounds", "one bound")
+    ),
+    "layer bounds": Feature("`proof.layers`", "proof.layers", rules_out=("one bound",)),
+    "guide": Feature(
+        "`proof.guide`",
+        "proof.guide",
+        _one_of("root"),
+        needs=("fedavg", "predictions", "plain mean", "one bound", "cpu", "fixed records"),
+    ),
+    "masking": Feature(
+        "`masking`",
+        "protection.aggregation",
+        _one_of("masking"),
+        needs=(*_HIDDEN_NEEDS, "two-thirds"),
+        provides=("secure aggregation", "masks"),
+        rules_out=_HIDDEN_RULES_OUT,
+    ),
+    "encryption": Feature(
+        "homomorphic encryption",
+        "protection.aggregation",
+        _one_of("he-threshold", "he-single-key"),
+        needs=(*_HIDDEN_NEEDS, "fixed membership", "no barriers"),
+        provides=("secure aggregation",),
+        rules_out=_HIDDEN_RULES_OUT,
+    ),
+    "search": Feature(
+        "`protection.search`",
+        "protection.search",
+        needs=("masks", "predictions"),
+        provides=("search",),
+        rules_out=("plain mean",),
+    ),
+    "privacy": Feature("`privacy`", "privacy", rules_out=("exact sums",)),
+    "dp-sgd": Feature(
+        "the privacy of patients or records",
+        "privacy",
+        lambda section: section is not None and section.level != "hospital",
+        needs=("predictions", "independent rows"),
+        rules_out=("ordinary training",),
+        advice="use the level `hospital`",
+    ),
+    "federated fit": Feature(
+        "`fit: federated`",
+        "data.prepare.fit",
+        _one_of("federated"),
+        needs=("exact sums",),
+        advice="use `global`",
+    ),
+    "screening": _section("screening", "classes", "predictions", "dense model"),
+    # Records and members
+    "arrivals": Feature("`data.arrivals`", "data.arrivals", rules_out=_CHANGING_RECORDS),
+    "withdrawals": Feature("`withdraw`", "withdraw", rules_out=_CHANGING_RECORDS),
+    "dropped rows": Feature(
+        "the notice `withdraw`",
+        "notices.*.kind",
+        _one_of("withdraw"),
+        needs=("fixed records",),
+        advice="move it to the section `withdraw`",
+    ),
+    "membership": Feature(
+        "a change of members or of their trust",
+        "notices.*.kind",
+        _one_of("join", "leave", "trust"),
+        needs=("scaling quorums",),
+        rules_out=("fixed membership",),
+    ),
+    "new key": Feature(
+        "a change of keys",
+        "notices.*.kind",
+        _one_of("rotate", "replace"),
+        rules_out=("fixed membership",),
+    ),
+    "stolen key": Feature("a stolen key", "faults.*.stolen_key", rules_out=("fixed membership",)),
+    "barriers": Feature(
+        "`ledger.barrier_every`", "ledger.barrier_every", rules_out=("no barriers",)
+    ),
+    "other quorums": Feature(
+        "an authority or a rule other than `two-thirds` and `quorum-sets`",
+        "protocol",
+        lambda section: section.name == "authority" or section.rule not in _MASKING_RULES,
+        rules_out=("two-thirds",),
+    ),
+    "fixed quorum": Feature(
+        "a quorum given as a number or a share",
+        "protocol",
+        lambda section: section.authority is None and section.rule not in _SCALING_RULES,
+        rules_out=("scaling quorums",),
+    ),
+}

@@ -1,0 +1,37 @@
+"""The defaults that `proof.guide` changes in a scenario, and whether advice may offer it."""
+
+from typing import Final
+
+from ..schema.fields import Section
+from .feature_checks import explain_unmet, find_features
+from .features import FEATURES
+
+ROOT_FRACTION: Final = "10 %"
+
+_DEFAULTS: Final = {
+    "data": {"root_fraction": ROOT_FRACTION},
+    "expect": {"containment": "any"},  # poisoned updates stay in the sum
+}
+
+
+def with_guide_defaults(tree: object) -> object:
+    """Complete the values of a scenario that has a guide."""
+    if not isinstance(tree, dict):
+        return tree
+    proof = tree.get("proof")
+    if not isinstance(proof, dict) or proof.get("guide") != "root":
+        return tree
+    completed = dict(tree)
+    for name, defaults in _DEFAULTS.items():
+        section = tree.get(name, {})
+        if isinstance(section, dict):
+            completed[name] = defaults | section
+    return completed
+
+
+def may_add_guide(scenario: Section) -> bool:
+    """Whether a scenario has proofs without a guide, and no setting that rules one out."""
+    used = find_features(scenario)
+    if "proof" not in used or "guide" in used:
+        return False
+    return not any(explain_unmet(need, used, advice="") for need in FEATURES["guide"].needs)

@@ -1,0 +1,43 @@
+"""What the section `selection` needs of a scenario, and the default that it changes."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.ledger.format.selection import count_faulty
+
+from ..schema.learning_sections import SelectionSection, TrainingSection
+from .checks import Problem
+
+HOSPITALS_MIN: Final = 4
+"""The fewest hospitals of which one is less than a third."""
+
+
+def problems_in_selection(
+    section: SelectionSection | None, training: TrainingSection, hospital_count: int
+) -> Iterator[Problem]:
+    """Check that something is left out, and that the updates which are kept are the majority."""
+    if section is None:
+        return
+    count = count_faulty(section.leave_out, hospital_count)
+    needed = 2 * count + 1
+    drawn = training.sample_size(hospital_count)
+    if not count:
+        what = f"needs {HOSPITALS_MIN} hospitals to leave out one, found {hospital_count}"
+        remedy = "give 'leave_out: 1', or " if hospital_count == 3 else ""
+        yield ("selection",), f"{what}; {remedy}'selection: none' removes it"
+    elif hospital_count < needed:
+        what = f"leaving out {count} needs {needed} hospitals, found {hospital_count}"
+        yield ("selection", "leave_out"), what
+    elif drawn < needed:
+        what = f"draws {drawn} of {hospital_count} hospitals"
+        yield ("training", "fraction"), f"{what}, and selection needs {needed} to leave out {count}"
+
+
+def with_selection_defaults(tree: object) -> object:
+    """Expect nothing of `containment` under selection, which keeps harmless poisoned updates."""
+    if not isinstance(tree, dict) or tree.get("selection") is None:
+        return tree
+    expect = tree.get("expect", {})
+    if not isinstance(expect, dict):
+        return tree
+    return {**tree, "expect": {"containment": "any", **expect}}

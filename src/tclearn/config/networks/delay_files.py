@@ -1,0 +1,140 @@
+"""Reads measured delays: one per line, or one column of a table.
+
+A bare number has the unit of the heading (`delay (s)`, `rtt_us`), or else milliseconds. Round
+trips are halved.
+"""
+
+import re
+from collections.abc import Iterable, Sequence
+from itertools import islice, takewhile
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from tclearn.fl.readers.missing_values import is_missing_marker
+
+from ..errors import ScenarioError, sanitise_input
+from ..schema import units
+from .delay_tables import DELAY_NAME, Line, count_trips, read_lines, refuse_ambiguous_points
+from .network import DELAYS_MAX
+
+_BEGINNING_LINES_MAX: Final = 1000
+"""The lines by which the separator is chosen."""
+_HAS_VALUE: Final = re.compile(r'(^|[,;\t|])[" ]*[-+<>.]?\d')
+
+
+def read_delays(path: Path) -> tuple[int, ...]:
+    """Return the one-way delays of a file in microseconds, without empty lines and comments.
+
+    Raises:
+        ScenarioError: The file cannot be read, or a line contains no delay.
+    """
+    times_us, trip_count = read_times(path)
+    return tuple(time_us // (trip_count or 1) for time_us in times_us)
+
+
+def read_times(path: Path) -> tuple[list[int], int | None]:
+    """Return the times of a file as written, in microseconds, and what `count_trips` says of them.
+
+    Raises:
+        ScenarioError: See `read_delays`.
+    """
+    lines = read_lines(path, _has_columns)
+    head = _take_head(lines)
+    if len(head) == len(lines):  # no number at all: the first line is reported
+        head = []
+    rows = [line for line in lines[len(head) :] if line.text]
+    if not 1 <= len(rows) <= DELAYS_MAX:
+        count = "more" if rows else "0"
+        raise ScenarioError(f"{path}: expected 1 to {DELAYS_MAX} delays, found {count}")
+    layout, cells, delays = _Layout(), [], []
+    try:
+        for line in head:
+            layout = _with_heading(layout, line)
+        for line in rows:
+            cells.append(layout.cell(line.cells))
+            delays.append(units.parse_delay(cells[-1], layout.unit))
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}:{line.number}: {error}") from None
+    refuse_ambiguous_points(path, list(zip((row.number for row in rows), cells, strict=True)))
+    name = layout.names[layout.column or 0] if layout.names else ""
+    titles = [line.text or line.comment for line in head]
+    return delays, count_trips([name, *titles])
+
+
+def _take_head(lines: Iterable[Line]) -> list[Line]:
+    """Return the lines above the data."""
+    return list(takewhile(lambda line: not _is_data(line.text), lines))
+
+
+def _has_columns(lines: Iterable[Line]) -> bool:
+    """Whether the last heading names several columns, and is no title above a single one."""
+    beginning = [*islice((line for line in lines if line.cells), _BEGINNING_LINES_MAX)]
+    head = _take_head(beginning)
+    # A row of units may be shorter than the names above it.
+    headings = [line for line in head if not units.time_unit(line.text.strip("()[]"))]
+    if not headings or len(_list_names(headings[-1])) == 1:
+        return False
+    has_wide_rows = any(len(line.cells) > 1 for line in beginning[len(head) :])
+    return has_wide_rows or _Layout(headings[-1].cells).column is not None
+
+
+def _list_names(heading: Line) -> Sequence[str]:
+    """Return the names of the columns; `delay, s` is one, with its unit."""
+    name, *others = heading.cells
+    unit = units.time_unit(others[0].strip("()[]")) if len(others) == 1 else None
+    return [heading.text] if unit and DELAY_NAME.search(name) else heading.cells
+
+
+class _Layout(NamedTuple):
+    """The layout of the data lines, as the heading defines it."""
+
+    names: Sequence[str] = ()
+    unit: str = "ms"
+
+    @property
+    def column(self) -> int | None:
+        """The index of the delays; None if the names do not identify one."""
+        named = [index for index, name in enumerate(self.names) if name] or [0]
+        candidates = [
+            index for index in named if len(named) == 1 or DELAY_NAME.search(self.names[index])
+        ]
+        return candidates[0] if len(candidates) == 1 else None
+
+    def cell(self, cells: Sequence[str]) -> str:
+        """Return the cell of a line that contains the delay."""
+        if self.column is None:
+            raise ScenarioError(
+                f"expected one column named delay, found {sanitise_input(', '.join(self.names))}"
+            )
+        if not self.names and "," in cells[0]:
+            text = sanitise_input(cells[0])
+            raise ScenarioError(f"'{text}' may be one number or two; add a heading")
+        width = max(1, len(self.names))
+        if not self.column < len(cells) <= width:
+            raise ScenarioError(f"found {len(cells)} cells, expected {width}; check the heading")
+        if is_missing_marker(cells[self.column]):
+            raise ScenarioError(f"the delay is missing ('{cells[self.column]}'); remove the line")
+        return cells[self.column]
+
+
+def _with_heading(layout: _Layout, line: Line) -> _Layout:
+    """Apply a line above the data: a title, the column names, or a row of units."""
+    if not line.text:  # numpy.savetxt writes its header as a comment
+        unit = units.time_unit(units.split_unit(line.comment)[1])
+        return layout._replace(unit=unit) if unit and DELAY_NAME.match(line.comment) else layout
+    names = line.cells
+    below_name = dict(enumerate(names)).get(layout.column or 0, "")
+    if unit := units.time_unit(below_name.strip("()[]")):
+        return layout._replace(names=layout.names or names, unit=unit)
+    if DELAY_NAME.search("".join(layout.names)) and not DELAY_NAME.search(line.text):
+        raise ScenarioError(
+            f"expected a delay such as '50 ms', found '{sanitise_input(line.text)}'"
+        )
+    names = _list_names(line)
+    layout = layout._replace(names=names)
+    stated = "" if layout.column is None else units.split_unit(names[layout.column])[1]
+    return layout._replace(unit=stated or layout.unit)
+
+
+def _is_data(text: str) -> bool:
+    return bool(text) and (is_missing_marker(text) or bool(_HAS_VALUE.search(text)))

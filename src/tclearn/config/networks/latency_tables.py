@@ -1,0 +1,245 @@
+"""Reads the measured latencies between pairs of hospitals from a table.
+
+The file is a matrix whose rows are the senders, or a table with the columns `from`, `to` and a
+time. The heading of the times, which in a matrix is the corner or a title, gives their unit and
+says whether they are round trips.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from itertools import islice, permutations
+from pathlib import Path
+from typing import Final, NamedTuple, TypeAlias
+
+from tclearn.fl.readers.missing_values import is_missing_marker
+from tclearn.fl.readers.text import fold_text
+
+from ..errors import ScenarioError, sanitise_input
+from ..parsing.site_names import hospital_name
+from ..schema import units
+from .delay_tables import DELAY_NAME, Line, count_trips, read_lines, refuse_ambiguous_points
+
+Pair: TypeAlias = tuple[str, str]
+"""A sender and a receiver."""
+
+_SENDER: Final = frozenset({"from", "source", "src", "sender", "origin"})
+_RECEIVER: Final = frozenset({"to", "target", "destination", "dest", "dst", "receiver"})
+_UNIT: Final = frozenset({"unit", "units"})
+_REMARKS: Final = frozenset(
+    {"min", "max", "avg", "average", "mean", "median", "rtt", "round trip", "one way", "one-way"}
+)
+"""Words that stand where a heading has its unit: `rtt_min` is the least of several pings."""
+_TITLE_LINES_MAX: Final = 100
+
+
+class _Entry(NamedTuple):
+    """One time as the file spells it, with the number of its line."""
+
+    number: int
+    sender: str
+    receiver: str
+    time: str
+    unit: str = ""
+
+
+def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[int, ...]]:
+    """Return the one-way delays of every ordered pair of hospitals, in microseconds.
+
+    A pair that is measured in one direction has the same delays in the other. Sites that are not
+    among the hospitals are skipped.
+
+    Raises:
+        ScenarioError: The file is no such table, lacks a pair, or is ambiguous.
+    """
+    titles, names, rows = _split_table(path, hospitals)
+    ends = _find_ends(names)
+    if ends is None:
+        _refuse_repeats(path, "column", names[1:], hospitals)
+        _refuse_repeats(path, "row", [row.cells[0] for row in rows], hospitals)
+        heading, entries = names[0], list(_list_matrix(names, rows))
+    else:
+        column = _find_time(path, names, ends)
+        heading = names[column]
+        entries = list(_list_table(names, rows, (*ends, column)))
+    refuse_ambiguous_points(path, [(each.number, each.time) for each in entries])
+    measured = _group_entries(entries, hospitals)
+    _refuse_misspelt_sites(path, measured, hospitals)
+    unit_row = [each.time for each in entries[:1] if not each.sender]
+    unit = _choose_unit(heading, [*unit_row, *titles])
+    trip_count = count_trips([heading, *titles]) or 1
+    delays = {}
+    for sender, receiver in permutations(hospitals, 2):
+        either_way = measured.get((sender, receiver)) or measured.get((receiver, sender))
+        if not either_way:
+            raise ScenarioError(
+                f"{path}: expected a time for each pair of hospitals, "
+                f"found none between '{sender}' and '{receiver}'"
+            )
+        times_us = sorted(_parse_time(path, each, unit) for each in either_way)
+        delays[sender, receiver] = tuple(each // trip_count for each in times_us)
+    _refuse_zero_fill(path, delays)
+    return delays
+
+
+def read_trip_count(path: Path, hospitals: Sequence[str]) -> int | None:
+    """Return what `count_trips` says of the headings of a table; raises like `read_latencies`."""
+    titles, names, _ = _split_table(path, hospitals)
+    ends = _find_ends(names)
+    return count_trips([names[0 if ends is None else _find_time(path, names, ends)], *titles])
+
+
+def _refuse_zero_fill(path: Path, delays: Mapping[Pair, Sequence[int]]) -> None:
+    """Refuse the zeros with which a triangular matrix may be filled."""
+    for (sender, receiver), there in delays.items():
+        if not any(there) and all(delays[receiver, sender]):
+            raise ScenarioError(
+                f"{path}: the time from '{sender}' to '{receiver}' is 0, but not the time back; "
+                "leave it empty if it was not measured"
+            )
+
+
+def _split_table(path: Path, hospitals: Sequence[str]) -> tuple[list[str], list[str], list[Line]]:
+    """Return the lines above the column names, these names, and rows of the same width."""
+
+    def rate_header(lines: Iterable[Line]) -> int:
+        header = _find_header(lines, hospitals)
+        return 0 if header is None else len(header.cells)
+
+    lines = read_lines(path, rate_header)
+    header = _find_header(lines, hospitals)
+    if header is None:
+        raise ScenarioError(
+            f"{path}: expected the columns from, to and a time, or a matrix whose first row and "
+            f"column name the hospitals, such as '{hospitals[0]}'"
+        )
+    index, width = lines.index(header), len(header.cells)
+    rows = []
+    for number, cells, _ in lines[index + 1 :]:
+        if len(cells) > width:
+            raise ScenarioError(
+                f"{path}:{number}: found {len(cells)} cells, expected {width}; check the heading"
+            )
+        if cells:
+            rows.append(Line(number, [*cells, *[""] * (width - len(cells))]))
+    return [line.text or line.comment for line in lines[:index]], list(header.cells), rows
+
+
+def _find_header(lines: Iterable[Line], hospitals: Sequence[str]) -> Line | None:
+    """Return the first line that names sender and receiver, or a hospital beside its corner."""
+    for line in islice(lines, _TITLE_LINES_MAX):
+        if _find_ends(line.cells) or set(hospitals) & set(map(hospital_name, line.cells[1:])):
+            return line
+    return None
+
+
+def _find_ends(names: Sequence[str]) -> tuple[int, int] | None:
+    """Return the columns of the sender and the receiver; None for a matrix."""
+    senders = [at for at, name in enumerate(names) if fold_text(name) in _SENDER]
+    receivers = [at for at, name in enumerate(names) if fold_text(name) in _RECEIVER]
+    return (senders[0], receivers[0]) if senders and receivers else None
+
+
+def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
+    """Return the column of the times: the only other one, or the one that is named so."""
+    others = [at for at, name in enumerate(names) if name and at not in ends]
+    others = [at for at in others if fold_text(names[at]) not in _UNIT]
+    candidates = [at for at in others if len(others) == 1 or DELAY_NAME.search(names[at])]
+    if len(candidates) != 1:
+        raise ScenarioError(
+            f"{path}: expected one column named latency or rtt, "
+            f"found {sanitise_input(', '.join(names))}"
+        )
+    return candidates[0]
+
+
+def _refuse_repeats(path: Path, kind: str, sites: Sequence[str], hospitals: Sequence[str]) -> None:
+    """Refuse a matrix in which one hospital's name may have been typed for another's."""
+    for name, count in Counter(map(hospital_name, sites)).items():
+        if count > 1 and name in hospitals:
+            raise ScenarioError(f"{path}: expected one {kind} for '{name}', found {count}")
+
+
+def _list_matrix(names: Sequence[str], rows: Sequence[Line]) -> Iterator[_Entry]:
+    is_transposed = re.match(r"to\W+from\b", names[0], re.IGNORECASE)
+    for number, (row, *times), _ in rows:
+        for column, time in zip(names[1:], times, strict=False):
+            sender, receiver = (column, row) if is_transposed else (row, column)
+            yield _Entry(number, sender, receiver, time)
+
+
+def _list_table(
+    names: Sequence[str], rows: Sequence[Line], columns: Sequence[int]
+) -> Iterator[_Entry]:
+    unit_at = next((at for at, name in enumerate(names) if fold_text(name) in _UNIT), None)
+    for number, cells, _ in rows:
+        sender, receiver, time = (cells[at] for at in columns)
+        yield _Entry(number, sender, receiver, time, "" if unit_at is None else cells[unit_at])
+
+
+def _group_entries(
+    entries: Sequence[_Entry], hospitals: Sequence[str]
+) -> Mapping[Pair, Sequence[_Entry]]:
+    """Return the entries that have a time, by their pair of different sites."""
+    name_of = cache(lambda site: site if site in hospitals else hospital_name(site) or site)
+    measured: dict[Pair, list[_Entry]] = {}
+    for entry in entries:
+        sender, receiver = name_of(entry.sender), name_of(entry.receiver)
+        is_empty = not entry.time.strip("-") or is_missing_marker(entry.time)
+        if not is_empty and sender != receiver:
+            measured.setdefault((sender, receiver), []).append(entry)
+    return measured
+
+
+def _refuse_misspelt_sites(
+    path: Path, measured: Mapping[Pair, Sequence[_Entry]], hospitals: Sequence[str]
+) -> None:
+    """Refuse an unknown site that has a time which a hospital lacks."""
+    pairs = list(permutations(hospitals, 2))
+    two_way = {pair for pair in measured if pair[::-1] in measured}
+    if two_way.isdisjoint(pairs):
+        return  # each pair stands once, so a misspelt name leaves one without any time
+    known = frozenset(hospitals)
+    gaps = [pair for pair in pairs if pair not in measured]
+    lacking_senders = {receiver: sender for sender, receiver in gaps}
+    lacking_receivers = dict(gaps)
+    for (sender, receiver), (entry, *_) in measured.items():
+        for site, spelling, hospital in (
+            (sender, entry.sender, lacking_senders.get(receiver)),
+            (receiver, entry.receiver, lacking_receivers.get(sender)),
+        ):
+            # A site with times to and from the hospital is another place.
+            if hospital and site not in known and (site, hospital) not in two_way:
+                raise ScenarioError(
+                    f"{path}:{entry.number}: '{sanitise_input(spelling)}' is no hospital, but has "
+                    f"a time that '{hospital}' lacks; correct the name, or remove the site"
+                )
+
+
+def _parse_time(path: Path, entry: _Entry, unit: str) -> int:
+    try:
+        return units.parse_delay(entry.time, entry.unit or unit)
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}:{entry.number}: {error}") from None
+
+
+def _choose_unit(heading: str, others: Sequence[str]) -> str:
+    """Return the unit of bare numbers. An unknown one in the heading fails where it is needed."""
+    for text in (heading, *others):
+        if unit := _find_unit(text):
+            return unit
+    stated = units.split_unit(heading)[1]
+    return stated if stated and fold_text(stated) not in _REMARKS else "ms"
+
+
+def _find_unit(text: str) -> str | None:
+    """Return the unit that a heading or title states, as in `rtt (s)`, `time_us` or `ms`."""
+    if phrase := re.search(r"\bin (\w*seconds)\b", text, re.IGNORECASE):
+        return units.time_unit(phrase[1])
+    name, word = units.split_unit(text)
+    is_duration = re.search(r" \d+ \w+$", text)  # as in "pinged every 10 s"
+    is_country = word == "US" and not name.isupper()
+    if is_duration or is_country or fold_text(word or name) in _REMARKS:
+        return None
+    return units.time_unit(word or name)

@@ -1,0 +1,310 @@
+"""The network section of a scenario file: topology and link properties."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
+
+from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
+
+from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
+
+from ..schema.fields import (
+    PATH_MAX,
+    Bandwidth,
+    BandwidthBitsPerS,
+    DurationUs,
+    FractionPpm,
+    HealUs,
+    HospitalRef,
+    Line,
+    Listed,
+    Section,
+    refusal,
+    yaml_default,
+)
+
+EDGES_MAX: Final = 100_000
+"""The most links in a list of edges or a file."""
+
+DELAYS_MAX: Final = 100_000
+"""The most measured delays of an empirical latency."""
+
+GRAPH_SUFFIXES: Final = (".graphml", ".gml")
+"""The suffixes of graph files."""
+
+DELAYS_SUFFIXES: Final = TABLE_SUFFIXES
+"""The suffixes of files of measured delays."""
+
+DEGREE_MAX: Final = 64
+"""The largest degree of a random regular graph."""
+
+
+class Constant(Section):
+    """Always the same delay."""
+
+    distribution: Literal["constant"]
+    """Always the same delay."""
+
+    value_us: DurationUs = Field(alias="value")
+    """The delay."""
+
+
+class Uniform(Section):
+    """Any delay between two."""
+
+    distribution: Literal["uniform"]
+    """A uniformly distributed delay."""
+
+    low_us: DurationUs = Field(alias="low")
+    """The shortest delay."""
+
+    high_us: DurationUs = Field(alias="high")
+    """The longest delay."""
+
+
+class Normal(Section):
+    """A normal delay, drawn again while it is negative."""
+
+    distribution: Literal["normal"]
+    """A normal delay, drawn again while it is negative."""
+
+    mean_us: DurationUs = Field(alias="mean")
+    """The mean before negative delays are drawn again."""
+
+    deviation_us: DurationUs = Field(alias="deviation")
+    """The standard deviation before negative delays are drawn again."""
+
+
+class Lognormal(Section):
+    """A lognormal delay."""
+
+    distribution: Literal["lognormal"]
+    """A lognormal delay: never negative, with a long tail."""
+
+    mean_us: DurationUs = Field(alias="mean")
+    """The mean of the delay itself, not of its logarithm."""
+
+    deviation_us: DurationUs = Field(alias="deviation")
+    """The standard deviation of the delay itself, not of its logarithm."""
+
+
+class Gamma(Section):
+    """A gamma delay."""
+
+    distribution: Literal["gamma"]
+    """A gamma delay: never negative, with a shorter tail than the lognormal."""
+
+    mean_us: DurationUs = Field(alias="mean")
+    """The mean of the delay."""
+
+    deviation_us: DurationUs = Field(alias="deviation")
+    """The standard deviation of the delay."""
+
+
+class Empirical(Section):
+    """Measured delays, of which each message draws one."""
+
+    distribution: Literal["empirical"]
+    """A delay drawn uniformly from measured values."""
+
+    delays_us: (
+        Annotated[tuple[DurationUs, ...], Listed, Field(min_length=1, max_length=DELAYS_MAX)] | None
+    ) = Field(default=None, alias="delays")
+    """The delays; this or `file`."""
+
+    file: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None
+    """The path of a file with a delay in each line, relative to the scenario file."""
+
+
+Latency: TypeAlias = Annotated[
+    Constant | Uniform | Normal | Lognormal | Gamma | Empirical,
+    Field(discriminator="distribution"),
+]
+
+
+class LinkSection(Section):
+    """Properties of one link; an absent key has the value of the network."""
+
+    latency: Latency | None = None
+    """The delay of one message."""
+
+    loss_ppm: FractionPpm | None = Field(default=None, alias="loss")
+    """The fraction of messages that get lost."""
+
+    bandwidth_bits_per_s: BandwidthBitsPerS | None = Field(default=None, alias="bandwidth")
+    """The bandwidth of the link."""
+
+
+def _form_of_link(value: object) -> str:
+    """Distinguish a link from a latency; the tags cannot collide with a key."""
+    if isinstance(value, Mapping) and "distribution" not in value:
+        return "(link)" if value.keys() & {"latency", "loss", "bandwidth"} else "(latency)"
+    return "(link)" if isinstance(value, LinkSection) else "(latency)"
+
+
+class Edge(NamedTuple):
+    """A link of two hospitals: ``[a, b]``, or ``[a, b, …]`` with its own latency or properties."""
+
+    first: HospitalRef
+    second: HospitalRef
+    own: (
+        Annotated[
+            Annotated[Latency, Tag("(latency)")] | Annotated[LinkSection, Tag("(link)")],
+            Discriminator(_form_of_link),
+        ]
+        | None
+    ) = None
+
+    @property
+    def link(self) -> LinkSection:
+        """The link's own properties."""
+        if isinstance(self.own, LinkSection):
+            return self.own
+        return LinkSection.model_construct(
+            latency=self.own, loss_ppm=None, bandwidth_bits_per_s=None
+        )
+
+
+def _as_list(value: object) -> object:
+    # pydantic would read a mapping of the three names as well.
+    if not isinstance(value, (list, tuple)):
+        raise refusal(
+            "expected an edge [hospital, hospital]; an optional third entry is a latency, or a "
+            "mapping of latency, loss and bandwidth"
+        )
+    return value
+
+
+def _form_of_graph(value: object) -> str:
+    if isinstance(value, str) and value.lower().endswith(GRAPH_SUFFIXES):
+        return "file"
+    return "edges" if isinstance(value, (list, tuple)) else "name"
+
+
+GraphName: TypeAlias = Literal["complete", "ring", "star", "path", "random-regular"]
+Graph: TypeAlias = Annotated[
+    Annotated[GraphName, Tag("name")]
+    | Annotated[
+        Annotated[Line, Field(max_length=PATH_MAX)],
+        WithJsonSchema({"type": "string", "pattern": r"\.(graphml|gml)$"}),
+        Tag("file"),
+    ]
+    | Annotated[
+        tuple[Annotated[Edge, BeforeValidator(_as_list)], ...],
+        Listed,
+        Field(max_length=EDGES_MAX),
+        Tag("edges"),
+    ],
+    Discriminator(_form_of_graph),
+]
+
+
+class BeforeGst(Section):
+    """How links behave before the global stabilisation time."""
+
+    latency: Latency | None = None
+    """The delay on each link; by default the link's own."""
+
+    loss_ppm: FractionPpm | None = Field(default=None, alias="loss")
+    """The loss on each link; by default the link's own."""
+
+
+class RegionsSection(Section):
+    """The locations of the hospitals, which determine the latencies."""
+
+    preset: Literal["europe", "world"]
+    """The regions and the published delays between them."""
+
+    places: Mapping[str, str] = Field(default={})
+    """The region of each hospital; the others are assigned to the regions in turn."""
+
+    jitter_ppm: FractionPpm = Field(default=yaml_default("10 %"), alias="jitter")
+    """The standard deviation of a delay as a fraction of its mean; above zero it is lognormal."""
+
+    def __hash__(self) -> int:
+        # A dict is unhashable, and graphs are cached by their network section.
+        return hash((self.preset, frozenset(self.places.items()), self.jitter_ppm))
+
+
+class NetworkSection(Section):
+    """The network between the hospitals."""
+
+    graph: Graph = "complete"
+    """The topology: a shape, a list of edges, or a GraphML or GML file. Shapes follow the order of
+    `hospitals`."""
+
+    degree: Annotated[int, Field(ge=3, le=DEGREE_MAX)] | None = None
+    """The links of each hospital, with the graph `random-regular` only."""
+
+    latency: Latency = Field(
+        default=yaml_default({"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"})
+    )
+    """The delay of one message on one link; not used with `latencies` or `regions`."""
+
+    latencies: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None
+    """The path of a table with the measured latency of each pair of hospitals: a matrix, or the
+    columns `from`, `to` and a time."""
+
+    regions: RegionsSection | None = None
+    """Locations of the hospitals, which determine the latencies."""
+
+    bandwidth_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="bandwidth")
+    """The bandwidth of each link, which every message has to itself."""
+
+    uplink_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="uplink")
+    """The rate at which each hospital sends. Its messages share it, and queue for it."""
+
+    uplinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="uplinks")
+    """The uplinks of single hospitals, in place of `uplink`."""
+
+    relays_when_crashed: bool = True
+    """Whether routes still lead through a crashed hospital, as if its router stayed up."""
+
+    loss_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="loss")
+    """The fraction of messages that each link loses."""
+
+    retransmit_us: HealUs = Field(default=yaml_default("200 ms"), alias="retransmit")
+    """The interval before a lost message is sent again; it doubles with each attempt."""
+
+    duplication_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="duplication")
+    """The fraction of messages that arrive twice."""
+
+    order: Literal["free", "fifo"] = "free"
+    """Whether messages from one instance to another may overtake each other, or arrive in order."""
+
+    reordering_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="reordering")
+    """The fraction of messages that are delayed twice, so that others overtake them."""
+
+    gst_us: DurationUs | None = Field(default=None, alias="gst")
+    """The global stabilisation time, before which links behave as `before_gst` says."""
+
+    before_gst: BeforeGst | None = None
+    """How links behave before `gst`."""
+
+    def __hash__(self) -> int:
+        # A dict is unhashable, and graphs are cached by their network section.
+        return hash(tuple(value for value in vars(self).values() if not isinstance(value, dict)))
+
+    def uplink_of(self, hospital: str) -> int | None:
+        """The bits per second that a hospital can send; None for no limit."""
+        return self.uplinks_bits_per_s.get(hospital, self.uplink_bits_per_s)
+
+    @property
+    def has_uplinks(self) -> bool:
+        """Whether messages may have to queue."""
+        return self.uplink_bits_per_s is not None or any(self.uplinks_bits_per_s.values())
+
+    @property
+    def graph_file(self) -> Path | None:
+        """The file of the graph, if it has one."""
+        is_file = isinstance(self.graph, str) and _form_of_graph(self.graph) == "file"
+        return Path(str(self.graph)) if is_file else None
+
+    @property
+    def loses(self) -> bool:
+        """Whether a message can be lost permanently on a link."""
+        before = self.before_gst
+        lossy = self.loss_ppm or (before is not None and before.loss_ppm)
+        own = () if isinstance(self.graph, str) else self.graph
+        links = any(edge.link.loss_ppm for edge in own)
+        return self.retransmit_us is None and bool(lossy or links)

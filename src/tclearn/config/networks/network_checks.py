@@ -1,0 +1,158 @@
+"""Cross-field checks of a network and its faults.
+
+Each function returns its errors as a YAML path and one sentence.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from ..constraints.checks import Path, Problem, suggest_known, unknown_hospital
+from ..errors import sanitise_input
+from .network import (
+    DELAYS_SUFFIXES,
+    Constant,
+    Edge,
+    Empirical,
+    Gamma,
+    Latency,
+    LinkSection,
+    Lognormal,
+    NetworkSection,
+    Normal,
+    RegionsSection,
+    Uniform,
+)
+from .region_presets import region_preset
+
+
+def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+    """Check the latencies, the degree of a regular graph and that edges connect the hospitals."""
+    yield from _breaks_in_latency(("network", "latency"), network.latency)
+    yield from _breaks_in_delivery(network)
+    if network.regions is not None:
+        yield from _breaks_in_regions(network.regions, hospitals)
+    for hospital in network.uplinks_bits_per_s:
+        yield from unknown_hospital(
+            ("network", "uplinks", hospital), hospital, frozenset(hospitals)
+        )
+    yield from _breaks_in_measured_pairs(network)
+    path: Path = ("network", "degree")
+    degree, count = network.degree, len(hospitals)
+    if network.graph != "random-regular":
+        if degree is not None:
+            yield path, "applies to graph 'random-regular' only; remove it"
+    elif degree is None:
+        yield path, "missing; graph 'random-regular' needs one, such as 4"
+    elif degree >= count:
+        yield path, f"expected fewer than the {count} hospitals, found {degree}"
+    elif degree * count % 2:
+        yield path, f"expected an even number with {count} hospitals, found {degree}"
+    if not isinstance(network.graph, str):
+        yield from problems_in_edges(network.graph, hospitals)
+
+
+def _breaks_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
+    if network.latencies is None:
+        return
+    path: Path = ("network", "latencies")
+    if not network.latencies.lower().endswith(DELAYS_SUFFIXES):
+        found = sanitise_input(network.latencies)
+        yield (
+            path,
+            f"expected a path that ends in one of {', '.join(DELAYS_SUFFIXES)}, found '{found}'",
+        )
+    if network.graph != "complete":
+        yield path, "measured pairs take no route over a graph; remove this or 'graph'"
+    if network.regions is not None:
+        yield path, "'regions' gives latencies too; remove one of them"
+
+
+def _breaks_in_delivery(network: NetworkSection) -> Iterator[Problem]:
+    """Check the keys for loss, stabilisation time and message order."""
+    if network.retransmit_us == 0:
+        yield ("network", "retransmit"), "expected more than zero, or never"
+    if network.order == "fifo" and network.reordering_ppm:
+        yield ("network", "reordering"), "requires order 'free', found 'fifo'"
+    before = network.before_gst
+    if network.gst_us is None:
+        if before is not None:
+            yield ("network", "before_gst"), "requires 'gst'; give one or remove it"
+    elif before is None or (before.latency is None and before.loss_ppm is None):
+        yield ("network", "before_gst"), "missing; give the latency or the loss before 'gst'"
+    if before is not None and before.latency is not None:
+        yield from _breaks_in_latency(("network", "before_gst", "latency"), before.latency)
+
+
+def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+    hospital_names = frozenset(hospitals)
+    regions = region_preset(section.preset).regions
+    for hospital, region in section.places.items():
+        path: Path = ("network", "regions", "places", hospital)
+        yield from unknown_hospital(path, hospital, hospital_names)
+        if region not in regions:
+            yield (
+                path,
+                f"unknown region '{sanitise_input(region)}'; {suggest_known(region, regions)}",
+            )
+
+
+def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Problem]:
+    """Check that edges join known hospitals, each pair once, and connect them all."""
+    path: Path = ("network", "graph")
+    hospital_names = frozenset(hospitals)
+    neighbours: dict[str, set[str]] = {hospital: set() for hospital in hospitals}
+    for index, edge in enumerate(edges):
+        here = (*path, index)
+        unknown = [
+            broken
+            for end, name in enumerate((edge.first, edge.second))
+            for broken in unknown_hospital((*here, end), name, hospital_names)
+        ]
+        yield from unknown
+        if isinstance(edge.own, LinkSection):
+            if edge.own.latency is not None:
+                yield from _breaks_in_latency((*here, 2, "latency"), edge.own.latency)
+        elif edge.own is not None:
+            yield from _breaks_in_latency((*here, 2), edge.own)
+        if unknown:
+            continue
+        if edge.first == edge.second:
+            yield here, f"links '{edge.first}' with itself; remove it"
+        elif edge.second in neighbours[edge.first]:
+            yield here, f"links '{edge.first}' and '{edge.second}' again; remove it"
+        neighbours[edge.first].add(edge.second)
+        neighbours[edge.second].add(edge.first)
+    reached = _find_reachable(neighbours, hospitals[0])
+    apart = [hospital for hospital in hospitals if hospital not in reached]
+    if apart:
+        yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; add an edge"
+
+
+def _find_reachable(neighbours: Mapping[str, set[str]], start: str) -> set[str]:
+    reached, frontier = {start}, [start]
+    while frontier:
+        new = neighbours[frontier.pop()] - reached
+        reached |= new
+        frontier.extend(new)
+    return reached
+
+
+def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Problem]:
+    match latency:
+        case Uniform():
+            if latency.low_us > latency.high_us:
+                yield (*path, "high"), "expected at least as much as 'low'"
+        case Lognormal() | Gamma():
+            if latency.mean_us == 0:
+                yield (*path, "mean"), f"expected more than zero for a {latency.distribution}"
+        case Empirical(delays_us=delays, file=file):
+            if (delays is None) == (file is None):
+                actual = "neither" if delays is None else "both"
+                yield path, f"expected 'delays' or 'file', found {actual}"
+            if file is not None and not file.lower().endswith(DELAYS_SUFFIXES):
+                ends = f"one of {', '.join(DELAYS_SUFFIXES)}"
+                yield (
+                    (*path, "file"),
+                    f"expected a path that ends in {ends}, found '{sanitise_input(file)}'",
+                )
+        case Constant() | Normal():
+            pass

@@ -1,0 +1,438 @@
+"""Reads the links of a network from GraphML or GML, and checks the files that a network names.
+
+An error is one sentence with the file, the line or link, and the expected and the found value.
+Irrelevant attributes, such as the colours of a drawing, are ignored.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from difflib import get_close_matches
+from itertools import islice, pairwise
+from math import inf
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+from xml.etree import ElementTree
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.readers.text import fold_text, split_words
+from tclearn.formatting.humanize import abbreviate_names
+
+from ..constraints.checks import Path as YamlPath
+from ..errors import ScenarioError, sanitise_input, suggestion
+from ..parsing.document import read_bytes, read_file
+from ..parsing.site_names import hospital_name
+from ..schema import units
+from .delay_files import read_delays, read_times
+from .delay_tables import count_trips
+from .latency_tables import read_latencies, read_trip_count
+from .network import (
+    DELAYS_SUFFIXES,
+    EDGES_MAX,
+    GRAPH_SUFFIXES,
+    Constant,
+    Edge,
+    Empirical,
+    Latency,
+    LinkSection,
+    Lognormal,
+    NetworkSection,
+)
+from .network_checks import problems_in_edges
+from .physical_links import LENGTH_HINT, SPEED_HINT, Attributes, propagation_us, speed_bits_per_s
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+GRAPH_SIZE_MAX: Final = 32 * 2**20
+"""The largest graph, in bytes."""
+
+_PARTS: Final = {
+    ".graphml": (re.compile("<"), 400_000, "tags"),
+    ".gml": (re.compile(r"[^\s\[\]]+"), 1_000_000, "words"),
+}
+"""The limit on each kind of element, derived from the most links with a latency each. Parsers need
+about a thousand bytes per element.
+"""
+
+_GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
+"""The beginning of a graph in GraphML."""
+
+_GML_GRAPH: Final = re.compile(r"^[ \t]*graph\s*\[", re.MULTILINE)
+
+_GML_MANTISSA: Final = re.compile(r'"[^"]*"|#.*|(?<![\w.])(\d+)(?=[eE][+-]?\d)')
+"""A string, a comment, or a whole number before an exponent."""
+
+_ENCODING: Final = re.compile(rb"""<\?xml[^>]*encoding=["']([\w-]+)""")
+
+_ATTRIBUTES: Final = {
+    **dict.fromkeys(("latency", "delay"), "latency"),
+    **dict.fromkeys(("loss", "packet loss", "packetloss", "loss rate"), "loss"),
+    "jitter": "jitter",
+    "bandwidth": "bandwidth",
+}
+"""The supported attributes of an edge, by their `fl.readers.text.fold_text` names."""
+
+_TRIP_WORDS: Final = frozenset(
+    {"rtt", "srtt", "avgrtt", "ping", "round", "trip", "roundtrip", "one", "way", "oneway"}
+    | {"time", "delay", "latency", "avg", "average", "mean", "median"}
+)
+"""The words in the name of a typical time; `rtt_max` and `ping_count` have others."""
+
+_NODES_SHOWN_MAX: Final = 12
+
+_HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
+"""Attributes of a node in the graphs of the Shadow simulator."""
+
+
+_DEFAULTS: Final = NetworkSection()
+
+
+def read_graph(
+    path: Path, hospitals: Sequence[str], network: NetworkSection = _DEFAULTS
+) -> tuple[Edge, ...]:
+    """Read the links of the hospitals from a GraphML or GML file.
+
+    A node names its hospital by its attribute ``name``, or else by its id (GraphML) or label (GML).
+    An edge may have a ``latency`` (a number of ms, or text such as ``50 ms``), a ``jitter`` (its
+    standard deviation, which makes it lognormal), a ``loss`` and a ``bandwidth``; in GraphML, the
+    default of such a key applies to every edge without a value. A name may carry its unit, as in
+    ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself. Of parallel links,
+    the fastest is kept. Lengths and link speeds stand in for a latency and a bandwidth that neither
+    the edge nor the `network` gives. An ``rtt`` is twice the latency.
+
+    Raises:
+        ScenarioError: The file is not such a graph.
+    """
+    graph = _parse(path)
+    if graph.is_directed():
+        raise ScenarioError(f"{path}: expected an undirected graph, found a directed one")
+    if graph.number_of_edges() > EDGES_MAX:
+        raise ScenarioError(f"{path}: expected at most {EDGES_MAX} edges, found more")
+    names = _names(graph, path, hospitals)
+    parallel: dict[tuple[str, str], list[LinkSection]] = {}
+    for *ends, attributes in graph.edges(data=True):
+        first, second = sorted(names[end] for end in ends)
+        if first != second:
+            nodes = [graph.nodes[end] for end in ends]
+            link = _read_link(attributes, nodes, network, f"{path}: {first} - {second}")
+            parallel.setdefault((first, second), []).append(link)
+    edges = tuple(
+        Edge(NodeId(first), NodeId(second), min(links, key=_slowness))
+        for (first, second), links in sorted(parallel.items())
+    )
+    for _, sentence in problems_in_edges(edges, hospitals):
+        raise ScenarioError(f"{path}: {sentence}")
+    return edges
+
+
+def _slowness(link: LinkSection) -> tuple[float, int]:
+    """Order links by latency and then by bandwidth; one that states none comes last."""
+    match link.latency:
+        case Constant(value_us=mean_us) | Lognormal(mean_us=mean_us):
+            return mean_us, -(link.bandwidth_bits_per_s or 0)
+        case _:
+            return inf, -(link.bandwidth_bits_per_s or 0)
+
+
+def describe_unused(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence if a graph file has lengths or speeds, and some links take none from it."""
+    path = network.graph_file
+    if path is None:
+        return
+    graph = _parse(path)
+    parts = (*graph.nodes.values(), *graph.edges.values())
+    keys = sorted({str(key) for attributes in parts for key in attributes})
+    links = [edge.link for edge in read_graph(path, hospitals, network)]
+    latency_key = "latency" if network.regions is None else "regions"
+    for hint, key, count in (
+        (LENGTH_HINT, latency_key, sum(link.latency is None for link in links)),
+        (SPEED_HINT, "bandwidth", sum(link.bandwidth_bits_per_s is None for link in links)),
+    ):
+        hinted = sanitise_input(", ".join(filter(hint.search, keys)))
+        if hinted and count:
+            yield (
+                f"{count} of {len(links)} links follow network.{key}, "
+                f"and not the graph file's {hinted}"
+            )
+
+
+def describe_node_order(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence if the order of a graph file gives hospitals nodes with other numbers."""
+    path = network.graph_file
+    if path is None:
+        return
+    graph = _parse(path)
+    pairs = []
+    for node, hospital in _names(graph, path, hospitals).items():
+        label = _label(graph, node)
+        numbers = re.findall(r"0*(\d+)", label)
+        own_number = re.fullmatch(r"hospital-0*(\d+)", hospital)
+        if numbers and own_number and numbers[-1] != own_number[1]:
+            pairs.append(f"node '{sanitise_input(label)}' is {hospital}")
+    if pairs:
+        yield (
+            f"the hospitals take the nodes of {path.name} in the order of the file: "
+            f"{abbreviate_names(pairs, _NODES_SHOWN_MAX)}; to choose, name each node like its "
+            "hospital"
+        )
+
+
+def describe_unstated_trips(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence on the files that do not say whether their times are round trips."""
+    trip_counts = {path: read_times(path)[1] for path in dict.fromkeys(_delay_files(network))}
+    if network.latencies is not None:
+        path = Path(network.latencies)
+        trip_counts[path] = read_trip_count(path, hospitals)
+    if names := [path.name for path, count in trip_counts.items() if count is None]:
+        yield (
+            f"the times in {', '.join(names)} were read as one-way delays; a heading with 'rtt' "
+            "halves them, and one with 'one way' confirms them"
+        )
+
+
+def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[YamlPath, str] | None:
+    """Read every file that a network names.
+
+    Returns:
+        The YAML path and the error of the first invalid file, or None.
+    """
+    here: YamlPath = ("network", "graph")
+    try:
+        if network.graph_file is not None:
+            read_graph(network.graph_file, hospitals, network)
+        if network.latencies is not None:
+            here = ("network", "latencies")
+            read_latencies(Path(network.latencies), hospitals)
+        for path, latency in latencies_in(network):
+            here = path
+            if isinstance(latency, Empirical) and latency.file is not None:
+                read_delays(Path(latency.file))
+    except ScenarioError as error:
+        return here, str(error)
+    return None
+
+
+def files_in(network: NetworkSection) -> list[Path]:
+    """Return every file that a network section names."""
+    files = (network.graph_file, network.latencies, *_delay_files(network))
+    return [Path(file) for file in files if file]
+
+
+def _delay_files(network: NetworkSection) -> Iterator[Path]:
+    for _, latency in latencies_in(network):
+        if isinstance(latency, Empirical) and latency.file:
+            yield Path(latency.file)
+
+
+def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
+    """Return every latency of a network section with its YAML path."""
+    latencies: list[tuple[YamlPath, Latency]] = [(("network", "latency"), network.latency)]
+    if network.before_gst is not None and network.before_gst.latency is not None:
+        latencies.append((("network", "before_gst", "latency"), network.before_gst.latency))
+    if not isinstance(network.graph, str):
+        for index, edge in enumerate(network.graph):
+            latency = edge.link.latency
+            if latency is not None:
+                own = ("latency",) if isinstance(edge.own, LinkSection) else ()
+                latencies.append((("network", "graph", index, 2, *own), latency))
+    return latencies
+
+
+def _parse(path: Path) -> "nx.Graph[Any]":
+    import networkx as nx  # heavy; most scenarios name no file
+
+    text, suffix = _text(path), path.suffix.lower()
+    part, count_max, name = _PARTS[suffix]
+    if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
+        raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")
+    if suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
+        raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
+    try:
+        if suffix == ".gml":
+            # Published files have parallel links without declaring them, which networkx refuses.
+            text = _GML_GRAPH.sub(r"\g<0> multigraph 1 ", text, count=1)
+            # igraph writes 1e-05. Without a point, networkx reads 1, and a key `e`.
+            text = _GML_MANTISSA.sub(lambda match: f"{match[1]}.0" if match[1] else match[0], text)
+            parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
+        else:
+            parsed = nx.parse_graphml(text)
+            defaults = _edge_defaults(text)
+            for *_, attributes in parsed.edges(data=True):
+                attributes.update(defaults | attributes)
+    except Exception as error:  # networkx raises whatever its parsers raise
+        reason = sanitise_input((str(error) or type(error).__name__).splitlines()[0])
+        raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {reason}") from None
+    return parsed
+
+
+def _text(path: Path) -> str:
+    """Return the text of a file, in the encoding that its XML declaration names."""
+    data = read_bytes(path, str(path), GRAPH_SIZE_MAX)
+    if declared := _ENCODING.match(data):
+        with suppress(LookupError, UnicodeError):
+            if (text := data.decode(declared[1].decode())).startswith("<"):
+                return text
+    return read_file(path, str(path), GRAPH_SIZE_MAX).lstrip()
+
+
+def _edge_defaults(text: str) -> dict[str, str]:
+    """Return the defaults of GraphML keys for edges; networkx omits those declared for `all`."""
+    keys = ElementTree.fromstring(text).iterfind("{*}key")  # noqa: S314 (as networkx parsed it)
+    return {
+        key.get("attr.name", ""): default
+        for key in keys
+        if key.get("for", "all") in ("edge", "all") and (default := key.findtext("{*}default"))
+    }
+
+
+def _label(graph: "nx.Graph[Any]", node: object) -> str:
+    attributes = graph.nodes[node]
+    return str(attributes.get("name", attributes.get("label", node)))
+
+
+def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict[Any, str]:
+    """Return the hospital of each node; each hospital is one node.
+
+    The second node named `london` is `london-2`. Hospitals that have only numbers take the nodes in
+    the order of the file.
+    """
+    names: dict[Any, str] = {}
+    counts: Counter[str] = Counter()
+    for node in graph:
+        label = _label(graph, node)
+        name = label if label in hospitals else hospital_name(label) or label
+        counts[name] += 1
+        names[node] = name if counts[name] == 1 else f"{name}-{counts[name]}"
+    are_numbered = all(re.fullmatch(r"hospital-\d+", each) for each in hospitals)
+    if are_numbered and counts.keys().isdisjoint(hospitals):
+        if len(names) != len(hospitals):
+            raise ScenarioError(
+                f"{path}: expected a node for each of {len(hospitals)} hospitals, "
+                f"found {len(names)}; write 'hospitals: {len(names)}'"
+            )
+        return dict(zip(names, hospitals, strict=True))
+    for node, name in names.items():
+        if name not in hospitals:
+            repeated = "; a repeated name gets a number, so add this one to 'hospitals'"
+            advice = suggestion(name, hospitals) if name in counts else repeated
+            raise ScenarioError(
+                f"{path}: node '{sanitise_input(str(node))}': unknown hospital "
+                f"'{sanitise_input(name)}'{advice}"
+            )
+    ordered = sorted(names.values())
+    for first, second in pairwise(ordered):
+        if first == second:
+            raise ScenarioError(f"{path}: two nodes are named '{first}'")
+    for hospital in hospitals:
+        if hospital not in ordered:
+            raise ScenarioError(
+                f"{path}: expected a node for each hospital, found none for '{hospital}'"
+            )
+    return names
+
+
+def _supported_attributes(attributes: Mapping[str, Any], place: str) -> dict[str, tuple[str, str]]:
+    """Return the value and unit of each supported attribute.
+
+    Raises:
+        ScenarioError: A name seems misspelled, or two names are synonyms.
+    """
+    supported: dict[str, tuple[str, str]] = {}
+    for key, value in attributes.items():
+        name, unit = units.split_unit(str(key))
+        attribute = _ATTRIBUTES.get(fold_text(name))
+        if attribute is None:
+            for near in get_close_matches(fold_text(name), _ATTRIBUTES.values(), n=1, cutoff=0.8):
+                raise ScenarioError(
+                    f"{place}: {sanitise_input(key)}: unknown key; did you mean '{near}'?"
+                )
+        elif key == attribute or attribute not in attributes:
+            if attribute in supported:
+                raise ScenarioError(
+                    f"{place}: {sanitise_input(key)}: a second {attribute}; keep one"
+                )
+            supported[attribute] = str(value), unit
+    return supported
+
+
+def _read_link(
+    attributes: Attributes, nodes: Sequence[Attributes], network: NetworkSection, place: str
+) -> LinkSection:
+    """Read an edge; without a bandwidth of its own it has the lowest of its two hosts."""
+    hosts = [node[key] for node in nodes for key in _HOST_BANDWIDTHS if node.get(key)]
+    supported, key = _supported_attributes(attributes, place), ""
+    try:
+        mean = jitter = loss = None
+        if (key := "latency") in supported:
+            mean = units.parse_delay(supported[key][0], supported[key][1] or "ms")
+        if (key := "jitter") in supported:
+            jitter = units.parse_delay(supported[key][0], supported[key][1] or "ms")
+        if (key := "loss") in supported:
+            loss = _read_loss("".join(supported[key]))
+        limits = ["".join(supported[key])] if (key := "bandwidth") in supported else hosts
+        bandwidth = min(map(_read_bandwidth, limits), default=None)
+    except ScenarioError as error:
+        raise ScenarioError(f"{place}: {key}: {error}") from None
+    if mean is None:
+        mean = _read_trip_us(attributes)
+    if mean is None and network.regions is None and network.latency == _DEFAULTS.latency:
+        mean = propagation_us(attributes, *nodes)
+    if bandwidth is None and network.bandwidth_bits_per_s is None:
+        bandwidth = speed_bits_per_s(attributes)
+    if jitter is not None and not mean:
+        raise ScenarioError(f"{place}: jitter: requires a latency above zero")
+    return LinkSection.model_construct(
+        latency=_read_latency(mean, jitter), loss_ppm=loss, bandwidth_bits_per_s=bandwidth
+    )
+
+
+def _read_trip_us(attributes: Attributes) -> int | None:
+    """Return the latency from an attribute such as `rtt`, whose name says how many trips it has."""
+    for key, value in sorted(attributes.items()):
+        name, unit = units.split_unit(key)
+        trip_count = count_trips([name])
+        # `rtt_min` is the least of several pings, and not in minutes.
+        if trip_count and split_words(name) <= _TRIP_WORDS and unit.lower() != "min":
+            with suppress(ScenarioError):  # a ping may have failed; `describe_unused` counts these
+                return units.parse_delay(str(value), unit or "ms") // trip_count
+    return None
+
+
+def _read_loss(text: str) -> int:
+    """Return a loss in millionths; a measured one may have more digits."""
+    with suppress(ValueError):
+        if 0 <= float(text) <= 1:
+            return round(float(text) * units.PPM)
+    return units.parse_fraction(text)
+
+
+def _read_latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:
+    if mean_us is None:
+        return None
+    if not jitter_us:
+        return Constant.model_construct(distribution="constant", value_us=mean_us)
+    return Lognormal.model_construct(
+        distribution="lognormal", mean_us=mean_us, deviation_us=jitter_us
+    )
+
+
+def _read_bandwidth(value: object) -> int:
+    bandwidth = units.parse_bandwidth(str(value))
+    if bandwidth == 0:
+        raise ScenarioError("expected more than zero")
+    return bandwidth
+
+
+FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
+    ("network", "graph"): GRAPH_SUFFIXES,
+    ("network", "graph", "*", 2, "file"): DELAYS_SUFFIXES,
+    ("network", "graph", "*", 2, "latency", "file"): DELAYS_SUFFIXES,
+    ("network", "latencies"): DELAYS_SUFFIXES,
+    ("network", "latency", "file"): DELAYS_SUFFIXES,
+    ("network", "before_gst", "latency", "file"): DELAYS_SUFFIXES,
+}
+"""The fields of a network that may contain the path of a file, each with its suffixes; ``*`` is any
+entry of a list.
+"""

@@ -1,0 +1,170 @@
+"""Which keys of a scenario its author has chosen, and which of them an override has dropped.
+
+A written key is chosen, whatever its value. A file that tclearn has stored spells out every
+default, so there only the other values are.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from copy import deepcopy
+from functools import cache
+from typing import Any, Final
+
+from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
+from tclearn.formatting.humanize import join_names
+
+from ..constraints.checks import Path
+from ..constraints.guide import with_guide_defaults
+from ..constraints.selection import with_selection_defaults
+from ..constraints.task_checks import with_task_defaults
+from ..errors import sanitise_input
+from ..overrides.kind_changes import KIND_KEYS, list_keys_of_kind
+from ..parsing.document import Assignment, Document, find
+from ..parsing.grammar import Grammar, default_at
+from ..parsing.yaml_loader import dotted
+from ..scenario import Scenario
+from ..schema.data_section import DATA_SETS, SPLIT_KEYS
+from ..schema.fields import AUTO
+from ..schema.timeouts import LEAST_LENGTHS
+
+_STORED_KEYS: Final[Mapping[Path, set[str]]] = {
+    (): {"secrets", "task", "ledger", "notices", "withdraw", "costs"},
+    ("protocol",): {"name", "quarantine_after", "quorum_sets", "round_timeout", "catch_up"},
+    ("network",): {"graph", "bandwidth", "retransmit", "duplication", "order", "reordering"},
+}
+"""Keys that tclearn stores together, and authors hardly do. One group suffices, because edits,
+overrides and axes may remove the others."""
+
+_OF_A_CHOICE: Final = {"alpha": "partition", "wards": "partition", "sha256": "source"}
+"""Keys that mean nothing once another key of their section has a new value."""
+
+
+def is_spelled_out(tree: Mapping[str, Any]) -> bool:
+    """Whether the values of a scenario come from a file that tclearn has stored."""
+    sections = ((find(tree, path), keys) for path, keys in _STORED_KEYS.items())
+    return any(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
+
+
+def list_leaves(value: object, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    """Yield the innermost values of nested mappings with their paths; a list is one value."""
+    if isinstance(value, dict) and value:
+        for key, below in value.items():
+            yield from list_leaves(below, (*path, key))
+    else:
+        yield path, value
+
+
+def list_assigned(document: Document) -> set[str]:
+    """Return the dotted keys that overrides and axes have set, and that are still there."""
+    leaves = (list_leaves(change.new, change.path) for change in document.assignments)
+    paths = (path for group in leaves for path, _ in group)
+    return {dotted(path) for path in paths if find(document.tree, path) is not None}
+
+
+def list_chosen(document: Document, grammar: Grammar) -> set[str]:
+    """Return the dotted keys that the author of a scenario has chosen."""
+    tree = document.tree
+    if is_spelled_out(tree):
+        defaults = _find_defaults(tree)
+        paths = list(_list_changed(tree, (), defaults, grammar))
+    else:
+        paths = [path for path, _ in list_leaves(tree)]
+    return {*map(dotted, paths), *list_assigned(document)}
+
+
+@cache
+def _plain_defaults() -> dict[str, Any]:
+    return Scenario.model_validate({"scenario": "plain"}).model_dump(mode="json")
+
+
+def _find_defaults(tree: Mapping[str, Any]) -> dict[str, Any]:
+    """The defaults of a scenario, some of which follow from its task, defences and semantics."""
+    causes = {key: tree[key] for key in ("task", "selection", "proof") if key in tree}
+    implied: Any = with_guide_defaults(with_selection_defaults(with_task_defaults(causes)))
+    defaults = deepcopy(_plain_defaults())
+    for name in implied.keys() - causes.keys():
+        defaults[name] |= implied[name]
+
+    # Earlier releases stored other defaults, and the first ones no semantics.
+    number = find(tree, ("data", "semantics"))
+    semantics = next((row for row in SEMANTICS.values() if row.number == number), CURRENT_SEMANTICS)
+    if not semantics.limits_steps:
+        defaults["validation"]["checks"] = ["global", "local"]
+    if not semantics.holds_written_timeouts or (number is None and is_spelled_out(tree)):
+        for section in (defaults, defaults["protocol"]):
+            section.update({key: LEAST_LENGTHS[key] for key in section.keys() & LEAST_LENGTHS})
+    return defaults
+
+
+def _list_changed(
+    value: object, path: Path, defaults: Mapping[str, Any], grammar: Grammar
+) -> Iterator[Path]:
+    """Yield the paths at or below `path` that differ from the defaults, each section first."""
+    default = find(defaults, path)
+    if default is None:
+        default = default_at(path, grammar)
+    if isinstance(value, dict):
+        if default is None:
+            yield path  # a section that is off by default
+        for key, below in value.items():
+            yield from _list_changed(below, (*path, key), defaults, grammar)
+    elif value != default and not (value == AUTO and path[-1] in LEAST_LENGTHS):
+        yield path
+
+
+def list_dropped(
+    document: Document, grammar: Grammar, defaults: Mapping[str, Any] | None = None
+) -> Iterator[tuple[str, str]]:
+    """Yield the author of each replacement that has lost chosen values, and the loss in words.
+
+    `defaults` has those that the grammar does not tell; if absent, those of the scenario.
+    """
+    of_study = document.tree.get("scenario")
+    if defaults is None and isinstance(of_study, dict):
+        defaults = {"scenario": _find_defaults(of_study)}
+    elif defaults is None:
+        defaults = _find_defaults(document.tree)
+    for change in document.assignments:
+        dropped = [
+            sanitise_input(dotted(path))
+            for path, value in _list_omitted(change.old, change.new, change.path, grammar)
+            if find(document.tree, path) is None
+            and any(_list_changed(value, path, defaults, grammar))
+        ]
+        if dropped:
+            yield change.author, f"{join_names(dropped)}; {_advise(change)}"
+
+
+def describe_dropped(losses: Iterable[tuple[str, str]]) -> Iterator[str]:
+    """Yield one sentence for each loss of `list_dropped`, with all its authors."""
+    authors_by_loss: dict[str, list[str]] = {}
+    for author, loss in dict.fromkeys(losses):
+        authors_by_loss.setdefault(loss, []).append(author)
+    for loss, authors in authors_by_loss.items():
+        yield f"{join_names(authors)} {'drop' if authors[1:] else 'drops'} {loss}"
+
+
+def _list_omitted(
+    old: object, new: object, path: Path, grammar: Grammar
+) -> Iterator[tuple[Path, object]]:
+    """Yield the values of a replaced section that its successor lacks, but could have."""
+    if not isinstance(old, dict) or not isinstance(new, dict):
+        return
+    changed = {key for key in new if new[key] != old.get(key)}
+    is_same_kind = changed.isdisjoint(KIND_KEYS)
+    possible = old.keys() if is_same_kind else list_keys_of_kind(new, path, grammar)
+    if "source" in changed and str(new["source"]) in DATA_SETS:  # it has no columns to declare
+        possible = {*SPLIT_KEYS, "prepare", "redraw", "semantics"}
+    for key, value in old.items():
+        if key in new:
+            yield from _list_omitted(value, new[key], (*path, key), grammar)
+        elif key in possible and _OF_A_CHOICE.get(key) not in changed:
+            yield (*path, key), value
+
+
+def _advise(change: Assignment) -> str:
+    """Say how to keep the other keys of a section."""
+    example, _ = next(list_leaves(change.new, change.path))
+    if change.remedy or example == change.path:
+        return change.remedy or "an empty section has only defaults"
+    key = sanitise_input(dotted(example))
+    return f"it replaces the whole section, while a dotted key such as {key} keeps the others"

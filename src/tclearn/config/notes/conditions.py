@@ -1,0 +1,266 @@
+"""When a key cannot act: the table of conditions, and what each fidelity of a study leaves out.
+
+Unlike a row of `features`, a row here refuses nothing. The notes of `setting_notes` and the page
+idle-settings.md follow from it. `tests/config/test_conditions.py` tries each row in runs.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from ..scenario import Scenario
+from ..schema.timeouts import LEAST_LENGTHS, may_grow
+from ..user_code.plugin_refs import is_plugin
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """A circumstance in which some keys have no effect."""
+
+    keys: str
+    """Dotted keys or sections, separated by spaces. After a list, one of its entries may follow."""
+    cause: str
+    """It follows the words "has no effect", or "is unchecked" for an expectation."""
+    remedy: str
+    """The line to write."""
+    applies: Callable[[Scenario], object]
+    """Whether the keys are idle in a scenario."""
+
+
+def _noises_updates(scenario: Scenario) -> bool:
+    return scenario.privacy is not None and scenario.privacy.level == "hospital"
+
+
+def _has_only_private_batches(scenario: Scenario) -> bool:
+    """Whether hospitals use DP-SGD, and there is no root set, which trains in plain batches."""
+    uses_dp_sgd = scenario.privacy is not None and not _noises_updates(scenario)
+    return uses_dp_sgd and not scenario.data.root_fraction_ppm
+
+
+def _ignores_tolerance(scenario: Scenario, check: str) -> bool:
+    """Whether a check is off, and its tolerance does not filter the history of another check."""
+    section = scenario.validation
+    return check not in section.checks and section.conformal is None and section.length is None
+
+
+def _lacks_history(scenario: Scenario) -> bool:
+    # The first model has no predecessor to lose against, and a candidate is not its own history.
+    conformal = scenario.validation.conformal
+    return conformal is not None and scenario.rounds < conformal.history + 2
+
+
+def _has_latency_on_every_edge(scenario: Scenario) -> bool:
+    graph = scenario.network.graph
+    return not isinstance(graph, str) and all(edge.link.latency for edge in graph)
+
+
+def _counts_as_auto(key: str) -> Condition:
+    """The row of a timeout that is written with its least length, under the rules of 0.6.0."""
+    name = key.removeprefix("protocol.")
+
+    def applies(scenario: Scenario) -> bool:
+        semantics = scenario.data.behaviour
+        section = scenario if name == key else scenario.protocol
+        is_written = f"{name}_us" in section.model_fields_set
+        return is_written and semantics.fits_timeouts and may_grow(section, f"{name}_us", semantics)
+
+    cause = f"as `{LEAST_LENGTHS[name]}` under `data.semantics: 5`, where that means `auto`"
+    return Condition(key, cause, "write `data: {semantics: 6}`", applies)
+
+
+CONDITIONS: Final = (
+    # Training
+    Condition(
+        "training.epochs",
+        "beside `training.steps`",
+        "remove `steps`, or change it instead, as in `training: {steps: 20}`",
+        lambda scenario: scenario.training.steps and not scenario.training.loop,
+    ),
+    Condition(
+        "training.momentum training.prox",
+        "with one step in a round",
+        "write `training: {steps: 2}` or more",
+        lambda scenario: scenario.training.steps == 1,
+    ),
+    Condition(
+        "training.batch_size",
+        "on the batches of DP-SGD, only on baselines and on the simulated time of `steps`",
+        "write a line such as `privacy: {sampling: 10 %}`",
+        _has_only_private_batches,
+    ),
+    Condition(
+        "privacy.sampling",
+        "at the level `hospital`",
+        "write a line such as `training: {batch_size: 32}`",
+        _noises_updates,
+    ),
+    # Votes
+    Condition(
+        "validation.epsilon_global",
+        "without the check `global`",
+        "add `global` to `validation.checks`",
+        lambda scenario: _ignores_tolerance(scenario, "global"),
+    ),
+    Condition(
+        "validation.epsilon_local",
+        "without the check `local`",
+        "add `local` to `validation.checks`",
+        lambda scenario: _ignores_tolerance(scenario, "local"),
+    ),
+    Condition(
+        "validation.checks.step",
+        "with `fedavg`",
+        "write `selection: {}`, which clips updates, or `training: {scheme: sequential}`",
+        lambda scenario: scenario.training.scheme == "fedavg",
+    ),
+    Condition(
+        "validation.checks.step",
+        "with hospital-level privacy",
+        "write `validation: {length: {}}` instead",
+        _noises_updates,
+    ),
+    Condition(
+        "validation.checks.step",
+        "with a `data.semantics` below 5",
+        "write `data: {semantics: 5}` or higher",
+        lambda scenario: not scenario.data.behaviour.limits_steps,
+    ),
+    Condition(
+        "validation.conformal",
+        "unless `rounds` exceeds its `history` by 2",
+        "raise `rounds`, or write a line such as `validation: {conformal: {history: 5}}`",
+        _lacks_history,
+    ),
+    # Data
+    Condition(
+        "data.merge",
+        "on a built-in data set",
+        "name your table under `data.source`",
+        lambda scenario: not scenario.data.files,
+    ),
+    Condition(
+        "data.test_fraction",
+        "beside `data.test`",
+        "remove one of the two",
+        lambda scenario: scenario.data.test,
+    ),
+    Condition(
+        "data.global_fraction",
+        "beside `data.global`",
+        "remove one of the two",
+        lambda scenario: scenario.data.global_rows,
+    ),
+    # Agreement and network
+    Condition(
+        "protocol.rule protocol.quorum protocol.quorum_sets",
+        "with an authority",
+        "write `protocol: {name: scp}`",
+        lambda scenario: scenario.protocol.name == "authority",
+    ),
+    Condition(
+        "protocol.round_timeout",
+        "with the protocol `majority` or `authority`",
+        "write a line such as `protocol: {vote_timeout: 2 s}`",
+        lambda scenario: scenario.protocol.name in ("majority", "authority"),
+    ),
+    Condition(
+        "protocol.arguments",
+        "on a built-in protocol",
+        "name your own, as in `protocol: {name: mine.py}`",
+        lambda scenario: not is_plugin(scenario.protocol.name),
+    ),
+    *(_counts_as_auto(key if key == "time_limit" else f"protocol.{key}") for key in LEAST_LENGTHS),
+    Condition(
+        "network.latency network.regions",
+        "if every edge has its own latency",
+        "write an edge as `[a, b]`",
+        _has_latency_on_every_edge,
+    ),
+    Condition(
+        "network.latency",
+        "beside `network.regions` or `network.latencies`",
+        "remove one of the two",
+        lambda scenario: scenario.network.regions or scenario.network.latencies,
+    ),
+    Condition(
+        "protection.rekey_every",
+        "without masks or sealed files",
+        "write `protection: {aggregation: masking}` or `protection: {transport: hybrid, trust: B}`",
+        lambda scenario: not scenario.makes_keys,
+    ),
+    # Expectations
+    Condition(
+        "expect.budget",
+        "without `privacy`",
+        "it needs a line such as `privacy: {epsilon: 8}`",
+        lambda scenario: scenario.privacy is None,
+    ),
+    Condition(
+        "expect.confidentiality",
+        "without masking",
+        "it needs `protection: {aggregation: masking}`",
+        lambda scenario: not scenario.hides_updates,
+    ),
+    Condition(
+        "expect.opening",
+        "without secure aggregation",
+        "it needs a line such as `protection: {aggregation: masking}`",
+        lambda scenario: not (scenario.hides_updates or scenario.encrypts_updates),
+    ),
+    Condition(
+        "expect.requests",
+        "without `notices` or `recall`",
+        "it needs a line such as `recall: {}`",
+        lambda scenario: not scenario.notices and scenario.recall is None,
+    ),
+)
+
+
+def _always(_: Scenario) -> bool:
+    return True
+
+
+IN_STUDIES: Final = (
+    Condition(
+        "expect",
+        "under a study's `scenario`",
+        "write the study's own `expect` beside `scenario`",
+        _always,
+    ),
+    Condition("screening", "in a study", "use `tclearn run`", _always),
+)
+"""What no study looks at."""
+
+LEFT_OUT: Final[Mapping[str, tuple[Condition, ...]]] = {
+    "protocol": (
+        Condition(
+            "task model training validation combination admission selection privacy withdraw "
+            "protocol.quarantine_after",
+            "at the fidelity `protocol`, which trains no model",
+            "write `fidelity: learning`, or `fidelity: full` to measure time and traffic",
+            _always,
+        ),
+        Condition(
+            "data",
+            "at the fidelity `protocol`, which takes only its sites and `semantics`",
+            "write `fidelity: learning` or `fidelity: full`",
+            lambda scenario: scenario.data.partition != "by-site",
+        ),
+        Condition(
+            "proof protection review recall ledger costs secrets protocol.read_only_after",
+            "at the fidelity `protocol`, which has no cryptography and no ledger",
+            "write `fidelity: full`",
+            _always,
+        ),
+    ),
+    "learning": (
+        Condition(
+            "protection.transport ledger.checkpoint_every ledger.witnesses",
+            "at the fidelity `learning`, which has no messages and no ledger",
+            "write `fidelity: full`",
+            _always,
+        ),
+    ),
+    "full": (),
+}
+"""What each fidelity of a study does not simulate."""

@@ -1,0 +1,59 @@
+"""The notes on a scenario's settings: those that cannot act, and those that were dropped."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from tclearn.formatting.humanize import join_names
+
+from ..parsing.document import Document
+from ..parsing.grammar import Grammar
+from ..scenario import Scenario
+from .choices import describe_dropped, list_chosen, list_dropped
+from .conditions import CONDITIONS, Condition
+
+
+def note_settings(document: Document, scenario: Scenario, grammar: Grammar) -> tuple[str, ...]:
+    """Return the notes on a document, from which `scenario` was loaded."""
+    idle = find_idle(scenario, list_chosen(document, grammar))
+    losses = list_dropped(document, grammar)
+    return (*document.notes, *describe_dropped(losses), *describe_idle(idle))
+
+
+def find_idle(
+    scenario: Scenario, chosen: Collection[str], conditions: Iterable[Condition] = CONDITIONS
+) -> dict[str, Condition]:
+    """Return the keys of the table that are chosen and cannot act, each with its first cause."""
+    demands = _list_demands(scenario, chosen)
+    idle: dict[str, Condition] = {}
+    for condition in conditions:
+        for key in condition.keys.split() if condition.applies(scenario) else ():
+            below = {demand for demand in demands if is_within(demand, key)}
+            if below:
+                idle[key] = condition
+                demands -= below
+    return idle
+
+
+def is_within(key: str, section: str) -> bool:
+    """Whether a dotted key is that section, or lies in it."""
+    return f"{key}.".startswith(f"{section}.")
+
+
+def _list_demands(scenario: Scenario, chosen: Collection[str]) -> set[str]:
+    """The chosen keys that ask for something, with each chosen check as a key of its own."""
+    demands = set(chosen)
+    if "validation.checks" in chosen:
+        demands |= {f"validation.checks.{name}" for name in scenario.validation.checks}
+    demands -= {f"expect.{name}" for name, status in scenario.expect if status == "any"}
+    demands -= {name for name, value in scenario if value is None}  # such as `proof: none`
+    return demands - {"data.semantics"}  # its rules apply at every fidelity
+
+
+def describe_idle(idle: Mapping[str, Condition]) -> Iterator[str]:
+    """Yield one sentence for each cause, with its keys and the line to write."""
+    for condition in dict.fromkeys(idle.values()):
+        keys = [key for key, cause in idle.items() if cause is condition]
+        verdict = "have no effect" if keys[1:] else "has no effect"
+        if is_within(keys[0], "expect"):
+            verdict = "is unchecked"
+        sentence = f"{join_names(keys)} {verdict} {condition.cause}; {condition.remedy}"
+        yield sentence.replace("`", "'")

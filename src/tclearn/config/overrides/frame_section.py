@@ -1,0 +1,99 @@
+"""The keys of a scenario's `data` that still apply when a data frame replaces its source."""
+
+from collections.abc import Collection, Iterator, Mapping
+from copy import deepcopy
+from typing import Any, Final
+
+from tclearn.formatting.humanize import join_names
+
+from ..errors import sanitise_input, suggestion
+from ..parsing.document import find
+from ..schema.data_section import DATA_SETS, DataSection
+
+FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")
+"""The keys that describe the former source alone, so that nothing is lost with them."""
+
+_OF_OTHER_DATA: Final = {
+    "image": ("mask", "image_size"),
+    "site": ("merge",),
+    "targets": ("event", "censored", "censoring_time", "findings"),
+}
+"""The keys that apply only beside another."""
+
+_BY_COLUMN: Final = (
+    *(("columns", rule) for rule in ("drop", "categories", "limits", "units", "dates")),
+    ("missing", "where"),
+    ("missing", "drop_rows"),
+)
+"""The lists and mappings that have an entry for each column."""
+
+
+def fit_to_frame(
+    written: Mapping[str, Any], columns: Collection[str], roles: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the keys of a valid section that apply to a frame, with the `roles` of its call."""
+    section = {key: deepcopy(written[key]) for key in written if key not in FILE_KEYS}
+    section.pop("time_series", None)
+    if written.get("source") in DATA_SETS and written["source"] != DataSection().source:
+        section.pop("prepare", None)  # it is made for generated features
+
+    # A rule for a column that the frame lacks would be refused.
+    for key in ("site", "patient", "image", "mask", "censoring_time"):
+        if section.get(key) not in columns:
+            section.pop(key, None)
+    if any(name not in columns for name in section.get("test", ())):
+        del section["test"]
+    for key, rule in _BY_COLUMN:
+        entries = find(section, (key, rule))
+        if isinstance(entries, dict):
+            section[key][rule] = {name: entries[name] for name in entries if name in columns}
+        elif entries:
+            features = set(columns) - set(roles.values()) if key == "columns" else columns
+            section[key][rule] = [name for name in entries if name in features]
+
+    _assign_roles(section, roles)
+    for needed, keys in _OF_OTHER_DATA.items():
+        for key in () if needed in section else keys:
+            section.pop(key, None)
+    return section
+
+
+def note_absent_columns(data: DataSection, columns: Collection[str]) -> Iterator[str]:
+    """Yield a sentence for each rule that names columns which a frame lacks."""
+    for key, rule in _BY_COLUMN:
+        if absent := [name for name in getattr(getattr(data, key), rule) if name not in columns]:
+            names = join_names([f"'{sanitise_input(name)}'" for name in absent])
+            hint = suggestion(absent[0], columns)
+            yield f"data.{key}.{rule} has no effect on {names}, which the frame lacks{hint}"
+
+
+def _assign_roles(section: dict[str, Any], roles: Mapping[str, str]) -> None:
+    """Let the columns that the call names replace those of the scenario."""
+    if "label" in roles:
+        section.pop("targets", None)
+    for role, column in roles.items():
+        if find(section, (role, "column")) != column:  # a label keeps its positive values
+            section[role] = column
+    if "site" in roles:
+        repartition(section, "by-site")
+    elif "site" not in section and section.get("partition") == "by-site":
+        del section["partition"]
+        section.pop("wards", None)
+
+
+def repartition(section: dict[str, Any], partition: object) -> None:
+    """Set the partition, and remove the keys that only another partition allows."""
+    section["partition"] = partition
+    if partition not in ("dirichlet", "quantity"):
+        section.pop("alpha", None)
+    if partition != "by-site":
+        section.pop("wards", None)
+
+
+def list_declared(data: DataSection) -> set[str]:
+    """The columns whose role or reading a section states, so that their types are not inspected."""
+    label = data.label if data.label is None or isinstance(data.label, str) else data.label.column
+    arrival = None if data.arrivals is None else data.arrivals.column
+    roles = (label, arrival, data.site, data.patient, data.image, data.mask, data.censoring_time)
+    ruled = (name for _, names in data.columns for name in names)
+    return {*filter(None, roles), *data.targets, *data.test, *data.global_rows, *ruled}

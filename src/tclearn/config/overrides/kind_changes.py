@@ -1,0 +1,42 @@
+"""Finds the keys that a change of kind leaves over: `model.kind=cnn` has no `hidden`."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from ..constraints.checks import Path as YamlPath
+from ..parsing.grammar import Grammar, list_schemas
+from ..parsing.yaml_loader import Tree
+
+KIND_KEYS: Final = ("kind", "attack", "distribution")
+"""The keys whose value decides which other keys a mapping may have."""
+_PLUGIN_KINDS: Final = ("module", "own")
+"""The kinds for which the path of a Python file is short."""
+
+
+def find_stale_keys(
+    before: Mapping[str, Tree], after: Mapping[str, Tree], path: YamlPath, grammar: Grammar
+) -> list[str]:
+    """The keys of a mapping that its former kind had, and its present one does not."""
+    old, new = list_keys_of_kind(before, path, grammar), list_keys_of_kind(after, path, grammar)
+    return [key for key in after if key in old - new] if new else []
+
+
+def list_keys_of_kind(mapping: Mapping[str, Tree], path: YamlPath, grammar: Grammar) -> set[str]:
+    """The keys that a mapping may have, given its kind."""
+    variants = [each["properties"] for each in list_schemas(path, grammar) if "properties" in each]
+    return {
+        key
+        for variant in variants
+        if all(
+            _allows(variant[each], mapping[each])
+            for each in KIND_KEYS
+            if each in variant and each in mapping
+        )
+        for key in variant
+    }
+
+
+def _allows(schema: Grammar, value: Tree) -> bool:
+    words = schema.get("enum", [schema.get("const")])
+    is_plugin = isinstance(value, str) and ".py" in value
+    return value in words or (is_plugin and any(each in words for each in _PLUGIN_KINDS))

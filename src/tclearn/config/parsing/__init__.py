@@ -1,0 +1,1 @@
+"""From a YAML text to a document with line numbers, and the messages for its mistakes."""

@@ -1,0 +1,99 @@
+"""Looks up keys, values and defaults in the grammar of a file, which is its JSON Schema."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, TypeAlias
+
+from ..constraints.checks import Path
+
+Grammar: TypeAlias = Mapping[str, Any]
+"""A JSON Schema."""
+
+
+_MAPPING: Final = frozenset({"properties", "additionalProperties"})
+"""The JSON Schema keywords that mark a mapping."""
+
+
+def list_schemas(path: Path, grammar: Grammar) -> list[Grammar]:
+    """Return the schema of the field at a YAML path, with all its alternatives."""
+    return follow(path, grammar)[1]
+
+
+def default_at(path: Path, grammar: Grammar) -> object:
+    """Return the default of the field at a YAML path, or None."""
+    schemas = list_schemas(path, grammar)
+    return next((schema["default"] for schema in schemas if "default" in schema), None)
+
+
+def list_keys(schemas: list[Grammar]) -> list[str]:
+    """Return the keys that any of some alternative schemas allows."""
+    return list(dict.fromkeys(key for each in schemas for key in each.get("properties", ())))
+
+
+def list_choices(path: Path, grammar: Grammar) -> list[str]:
+    """Return the fixed words that the field at a YAML path accepts."""
+    schemas = list_schemas(path, grammar)
+    words = (word for each in schemas for word in each.get("enum", [each.get("const")]))
+    return [word for word in words if isinstance(word, str)]
+
+
+def list_paths(grammar: Grammar) -> list[Path]:
+    """Return the path of every key that is not inside a list, the shortest first."""
+    paths: list[Path] = []
+    level: list[Path] = [()]
+    while level:
+        level = [(*path, key) for path in level for key in list_keys(list_schemas(path, grammar))]
+        paths += level
+    return paths
+
+
+def follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:
+    """Follow pydantic's location through the grammar.
+
+    Returns:
+        The YAML path, without the steps by which pydantic names the member of a union, and the
+        schemas of the value there.
+    """
+    path: list[str | int] = []
+    schemas = _alternatives(grammar, grammar)
+    for step in loc:
+        chosen = [
+            schema["discriminator"]["mapping"][step]
+            for schema in schemas
+            if step in schema.get("discriminator", {}).get("mapping", ())
+        ]
+        if not chosen:
+            if isinstance(step, str) and (
+                step.startswith("(") or not any(schema.keys() & _MAPPING for schema in schemas)
+            ):
+                continue  # the tag of a union: in brackets, or its members are not mappings
+            path.append(step)
+            chosen = [below for schema in schemas for below in _below(schema, step)]
+        schemas = [
+            alternative for schema in chosen for alternative in _alternatives(schema, grammar)
+        ]
+    return tuple(path), schemas
+
+
+def _alternatives(schema: Grammar | str, grammar: Grammar) -> list[Grammar]:
+    """Return a schema, or the target of a reference, with all its alternatives."""
+    if isinstance(schema, str):
+        schema = {"$ref": schema}
+    schemas = [schema]
+    if "$ref" in schema:
+        schemas += _alternatives(grammar["$defs"][schema["$ref"].rpartition("/")[2]], grammar)
+    for choice in (*schema.get("anyOf", ()), *schema.get("oneOf", ())):
+        schemas += _alternatives(choice, grammar)
+    return schemas
+
+
+def _below(schema: Grammar, step: str | int) -> Iterator[Grammar]:
+    """Return the schema of a key or an index, if there is one."""
+    if isinstance(step, str):
+        if step in schema.get("properties", ()):
+            yield schema["properties"][step]
+        elif isinstance(schema.get("additionalProperties"), dict):
+            yield schema["additionalProperties"]
+    elif step < len(schema.get("prefixItems", ())):
+        yield schema["prefixItems"][step]
+    elif isinstance(schema.get("items"), dict):
+        yield schema["items"]

@@ -1,0 +1,1 @@
+"""The sections of a scenario file, with their keys, types and defaults."""

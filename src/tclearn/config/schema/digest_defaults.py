@@ -1,0 +1,104 @@
+"""Keys that were added after a release: unused, they do not change the digest of a scenario."""
+
+from collections.abc import Mapping
+from typing import Final, TypeAlias
+
+from ..faults import AdaptiveAttack, Poison
+from ..networks.network import NetworkSection
+from ..scenario import Scenario
+from .data_section import ColumnsSection, DataSection, LabelSection, MissingSection, PrepareSection
+from .fields import Section
+from .learning_sections import CLASSIFICATION, TrainingSection, ValidationSection
+from .notices import Opinion
+from .reviews import ReviewSection
+from .sections import Expectations, LedgerSection, ProofSection, ProtectionSection, ProtocolSection
+
+LaterKeys: TypeAlias = Mapping[type[Section], Mapping[str, object]]
+"""By section, each key as a file spells it, with the value that means that it is unused."""
+
+
+def later_keys(table: LaterKeys) -> LaterKeys:
+    """Return the table; a key that its section does not have is a `LookupError`."""
+    for section, keys in table.items():
+        section_keys = {field.alias or name for name, field in section.model_fields.items()}
+        if unknown := keys.keys() - section_keys:
+            raise LookupError(f"{section.__name__} has no key '{min(unknown)}'")
+    return table
+
+
+_LATER: Final = later_keys(
+    {
+        Scenario: {
+            "recall": None,
+            "secrets": "seed",
+            "selection": None,
+            "task": CLASSIFICATION,
+            "withdraw": [],
+        },
+        DataSection: {
+            "arrivals": None,
+            "censored": [],
+            "censoring_time": None,
+            "decimal": None,
+            "encoding": None,
+            "event": [],
+            "expert_fraction": 0,
+            "findings": {"present": [], "absent": []},
+            "global": {},
+            "image": None,
+            "image_size": None,
+            "mask": None,
+            "random_salts": False,
+            "redraw": False,
+            "sheet": None,
+            "targets": [],
+            "test": {},
+            "time_series": False,
+        },
+        PrepareSection: {"normalise": None},
+        LabelSection: {"negative": []},
+        MissingSection: {"drop_rows": []},
+        ColumnsSection: {"dates": {}, "limits": [], "units": {}},
+        TrainingSection: {
+            "baselines": "all",
+            "class_weights": None,
+            "device": "cpu",
+            "fraction": 1_000_000,
+            "loop": None,
+            "optimizer": "sgd",
+            "server": None,
+            "steps": None,
+            "weight_decay": "0.0",
+        },
+        ValidationSection: {"batch_size": None},
+        NetworkSection: {
+            "latencies": None,
+            "relays_when_crashed": True,
+            "uplink": None,
+            "uplinks": {},
+        },
+        ProtocolSection: {"read_only_after": None},
+        ProofSection: {"adaptive": None, "guide": "none", "layers": []},
+        ProtectionSection: {"search": None},
+        LedgerSection: {"witnesses": None},
+        ReviewSection: {"images": "records"},
+        Poison: {"evades": None, "stolen_key": False},
+        AdaptiveAttack: {"goal": None},
+        Opinion: {"answers": None},
+        Expectations: {"budget": "held", "learning": None, "requests": "held"},
+    }
+)
+
+
+def drop_unused(value: object, fields: object) -> None:
+    """Remove the unused later keys from `fields`, the canonical form of `value`, at any depth."""
+    if isinstance(value, tuple) and isinstance(fields, list):
+        for entry, below in zip(value, fields, strict=False):
+            drop_unused(entry, below)
+    elif isinstance(value, Section) and isinstance(fields, dict):
+        for name, field in type(value).model_fields.items():
+            drop_unused(getattr(value, name), fields.get(field.alias or name))
+        for section in type(value).__mro__:
+            for key, unused in _LATER.get(section, {}).items():
+                if fields[key] == unused:
+                    del fields[key]

@@ -1,0 +1,282 @@
+"""The sections of a scenario file on learning: training, combination, privacy, validation."""
+
+import re
+from collections.abc import Mapping
+from typing import Annotated, Final, Literal, TypeAlias, get_args
+
+from pydantic import AfterValidator, Discriminator, Field, Tag, WithJsonSchema
+
+from ..errors import sanitise_input
+from ..user_code.plugin_refs import or_plugin, reference_validator
+from .data_section import Word
+from .fields import (
+    NAME_PATTERN,
+    FractionPpm,
+    Listed,
+    OpenFractionPpm,
+    Section,
+    TolerancePpm,
+    refusal,
+    yaml_default,
+)
+
+BuiltInRule: TypeAlias = Literal[
+    "mean",
+    "median",
+    "trimmed-mean",
+    "krum",
+    "multi-krum",
+    "geometric-median",
+    "bulyan",
+    "centred-clipping",
+    "clip",
+    "nearest-neighbour-mixing",
+    "trust-root",
+]
+"""The rules of `fl.aggregation.rules`; the last one needs `data.root_fraction`."""
+
+RuleName: TypeAlias = or_plugin(get_args(BuiltInRule), "a rule")  # type: ignore[valid-type]
+CheckName: TypeAlias = or_plugin(("global", "local", "step"), "a check")  # type: ignore[valid-type]
+
+
+def _known_device(device: str) -> str:
+    if not re.fullmatch(r"cpu|mps|cuda(:(0|[1-9][0-9]?))?", device):
+        raise refusal(f"expected cpu, cuda, cuda:N or mps, found '{sanitise_input(device)}'")
+    return device
+
+
+CLASSIFICATION: Final = "classification"
+
+TASK_SCORES: Final[Mapping[str, tuple[str, ...]]] = {
+    CLASSIFICATION: (
+        *("accuracy", "balanced-accuracy", "likelihood", "class-likelihood", "auroc", "return"),
+    ),
+    "survival": ("c-index",),
+    "segmentation": ("likelihood", "dice"),
+    "regression": ("fit", "r2"),
+    "multi-label": ("likelihood", "auroc"),
+}
+"""The scores of `fl.tasks`, which loading a scenario does not import; the first is the default."""
+
+TaskName: TypeAlias = or_plugin(TASK_SCORES, "a task")  # type: ignore[valid-type]
+
+_SCORES: Final = [*dict.fromkeys(each for scores in TASK_SCORES.values() for each in scores)]
+ScoreName: TypeAlias = Annotated[
+    str, WithJsonSchema({"anyOf": [{"enum": _SCORES}, {"type": "string", "pattern": NAME_PATTERN}]})
+]
+
+
+def _above_zero(fraction_ppm: int) -> int:
+    if not fraction_ppm:
+        raise refusal("expected more than 0 %: somebody has to train")
+    return fraction_ppm
+
+
+class ServerSection(Section):
+    """FedAdam: the aggregate of a round is the gradient of a step of Adam."""
+
+    learning_rate: Annotated[float, Field(gt=0, le=100)] = 0.03
+    """The learning rate of that step."""
+
+    beta1: Annotated[float, Field(ge=0, lt=1)] = 0.9
+    """The decay of the first moment."""
+
+    beta2: Annotated[float, Field(ge=0, lt=1)] = 0.99
+    """The decay of the second moment."""
+
+    tau: Annotated[float, Field(gt=0, le=100)] = 0.001
+    """Added to the root of the second moment; a larger one adapts less."""
+
+
+ClassWeights: TypeAlias = Annotated[
+    Annotated[Literal["balanced"], Tag("(one)")]
+    | Annotated[dict[Word, Annotated[float, Field(ge=1e-6, le=1e6)]], Tag("(several)")],
+    Discriminator(lambda value: "(several)" if isinstance(value, Mapping) else "(one)"),
+]
+
+
+class TrainingSection(Section):
+    """Local training."""
+
+    scheme: Literal["sequential", "fedavg"] = "sequential"
+    """Whether only the round's leader trains, or all train and their updates are aggregated."""
+
+    fraction_ppm: Annotated[FractionPpm, AfterValidator(_above_zero)] = Field(
+        default=yaml_default("100 %"), alias="fraction"
+    )
+    """The share of hospitals that is drawn to train in a `fedavg` round, rounded up. All vote."""
+
+    server: ServerSection | None = None
+    """FedAdam; needs `fedavg`, and `proof` or a section such as `selection`. Off if absent."""
+
+    pipeline: bool = False
+    """Whether to train on an accepted candidate before it is decided; the work is lost if the
+    coalition rejects it."""
+
+    epochs: Annotated[int, Field(ge=1, le=1000)] = 5
+    """Passes over a hospital's rows in one round."""
+
+    steps: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
+    """The number of steps of every hospital in one round; replaces `epochs`."""
+
+    batch_size: Annotated[int, Field(ge=1, le=1_000_000)] = 16
+    """Rows in one step."""
+
+    optimizer: Literal["sgd", "adam", "adamw"] = "sgd"
+    """The hospitals' optimiser; it starts anew in each round."""
+
+    learning_rate: Annotated[float, Field(gt=0, le=100)] = 0.1
+    """The learning rate of the optimiser; Adam usually needs 0.01 or less."""
+
+    weight_decay: Annotated[float, Field(ge=0, le=100)] = 0.0
+    """The weight decay, as in `torch.optim`."""
+
+    momentum: Annotated[float, Field(ge=0, lt=1)] = 0.0
+    """The momentum of SGD."""
+
+    prox: Annotated[float, Field(ge=0, le=1e6)] = 0.0
+    """The weight of the proximal term of FedProx."""
+
+    class_weights: ClassWeights | None = None
+    """The weights of the classes in the training loss: `balanced`, or by name, as in `{ill: 5}`;
+    other classes weigh 1."""
+
+    loop: Annotated[str, AfterValidator(reference_validator)] | None = None
+    """A Python file with your own `train(model, round)`, which replaces the built-in loop."""
+
+    device: Annotated[str, AfterValidator(_known_device)] = "cpu"
+    """Where hospitals train: `cpu`, `cuda`, `cuda:N` or `mps`. They always vote on the CPU."""
+
+    baselines: Literal["all", "none"] = "all"
+    """Whether to train without a coalition after the run, for comparison on T."""
+
+    @property
+    def is_sampled(self) -> bool:
+        """Whether only a fraction of the hospitals trains in a `fedavg` round."""
+        return self.fraction_ppm < 1_000_000
+
+    def sample_size(self, hospital_count: int) -> int:
+        """Return how many of so many hospitals `fraction` draws."""
+        return -(-hospital_count * self.fraction_ppm // 1_000_000)
+
+
+class CombinationSection(Section):
+    """The aggregation of a `fedavg` round in plaintext; all updates weigh the same."""
+
+    rules: Annotated[tuple[RuleName, ...], Listed, Field(min_length=1, max_length=8)] = (
+        "clip",
+        "nearest-neighbour-mixing",
+        "trimmed-mean",
+    )
+    """Optional `clip` and `nearest-neighbour-mixing`, then one aggregation rule."""
+
+    declared_faulty: Annotated[int, Field(ge=0, le=1000)] = 1
+    """The number f of Byzantine hospitals that the rules tolerate."""
+
+
+class AdmissionSection(Section):
+    """Per-update filtering before the aggregation of a `fedavg` round in plaintext."""
+
+    times_median: Annotated[float, Field(ge=1, le=1e6)] = 3.0
+    """An update is refused if both its norm and its norm per training step exceed this multiple of
+    the round's median."""
+
+    loss: Annotated[float, Field(ge=0, le=1e6)] = 0.05
+    """The tolerated rise of the class-balanced cross-entropy on G, in nats; without classes, that
+    of the task's loss."""
+
+    class_loss: Annotated[float, Field(ge=0, le=1e6)] = 0.5
+    """The tolerated rise of the cross-entropy of any one class of G, in nats."""
+
+
+class SelectionSection(Section):
+    """Clips the updates of a `fedavg` round, and leaves out those that do most harm on G."""
+
+    leave_out: Annotated[int, Field(ge=1, le=499)] | None = None
+    """The most updates that are left out in a round. By default it is the largest number
+    below a third of the hospitals that contribute."""
+
+
+SAMPLING_MIN_PPM: Final = 10_000
+"""The smallest sampling probability; an epoch has 1 / probability steps."""
+
+
+def _often_enough(sampling_ppm: int) -> int:
+    if sampling_ppm < SAMPLING_MIN_PPM:
+        raise refusal("expected at least 1 %: with fewer rows per step, training takes too long")
+    return sampling_ppm
+
+
+class PrivacySection(Section):
+    """Differential privacy of the training data."""
+
+    level: Literal["patient", "record", "hospital"] | None = None
+    """The protected unit: all rows of a patient, one row, or a whole hospital. By default `patient`
+    if the data identify patients (`data.patient`), otherwise `record`."""
+
+    epsilon: Annotated[float, Field(gt=0, le=100)]
+    """The privacy budget of each unit for the whole run."""
+
+    delta: Annotated[float, Field(gt=0, lt=1)] | None = None
+    """The delta of the guarantee; by default 0.1 / the training patients of the smallest
+    hospital, rounded up to tens."""
+
+    clip: Annotated[float, Field(gt=0, le=1e6)] = 1.0
+    """The largest norm of a unit's gradient, or of a hospital's update; noise scales with it."""
+
+    sampling_ppm: Annotated[OpenFractionPpm, AfterValidator(_often_enough)] = Field(
+        default=yaml_default("25 %"), alias="sampling"
+    )
+    """The probability that a patient or row is in a step, at least 1 %; replaces `batch_size`."""
+
+
+class ConformalSection(Section):
+    """Thresholds learned from history, with a known false-positive rate."""
+
+    history: Annotated[int, Field(ge=1, le=90)] = 20
+    """A loss of score is rejected if it exceeds those of this many earlier candidates. With fewer,
+    only `epsilon_*` apply."""
+
+    at_least_ppm: FractionPpm = Field(default=yaml_default("0.5 %"), alias="at_least")
+    """A loss of score that is always accepted."""
+
+
+class UsualLengthSection(Section):
+    """A limit on the distance between a candidate and the current model."""
+
+    times_median: Annotated[float, Field(ge=1, le=1e6)] = 2.0
+    """The limit, as a multiple of the median of recent distances."""
+
+    history: Annotated[int, Field(ge=1, le=90)] = 20
+    """The number of recent distances."""
+
+
+class ValidationSection(Section):
+    """The checks of a candidate."""
+
+    score: ScoreName = "accuracy"
+    """The score that hospitals vote on; by default the task's first. Classification: `accuracy`,
+    `balanced-accuracy`, `auroc`, `likelihood` (exp(-loss)), `class-likelihood` (that of the worst
+    class), `return` (of a policy). Survival: `c-index`. Segmentation: `likelihood`, `dice`.
+    Regression: `fit`, `r2`. Multi-label: `likelihood`, `auroc`."""
+
+    epsilon_global_ppm: TolerancePpm = Field(default=yaml_default("3 %"), alias="epsilon_global")
+    """The tolerated loss of score on G, compared with the best accepted model. `auto` follows the
+    sampling error, and is the default of every task but classification."""
+
+    epsilon_local_ppm: TolerancePpm = Field(default=yaml_default("20 %"), alias="epsilon_local")
+    """The same on L, compared with the last accepted model."""
+
+    batch_size: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
+    """Rows that are scored at once; by default all, and 8 for image files and segmentation. The
+    last digits of a score depend on it."""
+
+    conformal: ConformalSection | None = None
+    """Thresholds learned from history; off if absent."""
+
+    length: UsualLengthSection | None = None
+    """A limit on the distance from the current model; off if absent."""
+
+    checks: Annotated[tuple[CheckName, ...], Listed] = ("global", "local", "step")
+    """The checks to apply: the score on G, the score on L, the step limit if hospitals train in
+    turn, or your own. The model file and the claimed score are always checked."""

@@ -1,0 +1,233 @@
+"""The notices of a scenario file: governance requests and their rounds."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Annotated, Final, Literal, TypeAlias
+
+from pydantic import Field
+
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
+
+from ..constraints.checks import DEFAULT, Path, Problem, problems_in_quorum_sets, unknown_hospital
+from .fields import (
+    PATH_MAX,
+    FractionPpm,
+    HospitalRef,
+    Line,
+    Listed,
+    Round,
+    Section,
+    yaml_default,
+)
+from .quorum_sets import build_quorum_sets
+from .sections import ProtocolSection, QuorumSetSection
+
+NOTICES_MAX: Final = 10_000
+ANSWER_SUFFIXES: Final = (".csv", ".tsv", ".txt")
+"""The suffixes of answer files."""
+REASON_MAX: Final = 200
+"""The longest reason, in characters."""
+
+
+class NoticeSection(Section):
+    """The keys of every notice."""
+
+    hospital: HospitalRef
+    """The requesting hospital."""
+
+    from_round: Round
+    """The first round of the request; it is repeated until the coalition decides."""
+
+    reason: Annotated[Line, Field(max_length=REASON_MAX)] = ""
+    """A reason of at most 200 characters, recorded on the ledger."""
+
+    against: Annotated[tuple[HospitalRef, ...], Listed] = ()
+    """The hospitals that vote against it."""
+
+
+class MembershipChange(NoticeSection):
+    """A notice that changes the members or their quorum sets."""
+
+    quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
+    """With the rule `quorum-sets`, new quorum sets by member or under `default`; other members keep
+    theirs."""
+
+
+class Join(MembershipChange):
+    """A hospital becomes a member."""
+
+    kind: Literal["join"]
+    """The hospital asks to join; until then it only reads the ledger."""
+
+
+class Leave(MembershipChange):
+    """A member leaves."""
+
+    kind: Literal["leave"]
+    """The hospital leaves the coalition, and can still read the ledger."""
+
+
+class Rotate(NoticeSection):
+    """A member changes its key."""
+
+    kind: Literal["rotate"]
+    """The hospital changes its key, and signs the request with the old one."""
+
+
+class Replace(NoticeSection):
+    """A member that has lost its key gets a new one."""
+
+    kind: Literal["replace"]
+    """The hospital has lost its key. The others learn the new key outside the ledger and vote on
+    it."""
+
+
+class Trust(MembershipChange):
+    """A member changes its quorum set."""
+
+    kind: Literal["trust"]
+    """The hospital changes its quorum set; with the rule `quorum-sets` only."""
+
+
+class Return(NoticeSection):
+    """A quarantined member asks to be readmitted."""
+
+    kind: Literal["return"]
+    """The hospital asks to lead and contribute again after a quarantine."""
+
+
+class Withdraw(NoticeSection):
+    """Patients withdraw their consent."""
+
+    kind: Literal["withdraw"]
+    """The hospital drops random training rows. The top-level key `withdraw` removes whole
+    patients."""
+
+    fraction_ppm: FractionPpm = Field(default=yaml_default("20 %"), alias="fraction")
+    """The fraction of its remaining training rows to drop; at least one row."""
+
+
+class Unlearn(NoticeSection):
+    """A hospital asks to remove withdrawn patients from the model."""
+
+    kind: Literal["unlearn"]
+    """The hospital requests a rollback to the last model from before its withdrawn patients' data
+    arrived. The `reason` is not recorded."""
+
+
+class RollBack(NoticeSection):
+    """A hospital revalidates the accepted models, and requests a rollback of a bad one."""
+
+    kind: Literal["roll-back"]
+    """The hospital validates the accepted models again on G and L, and requests a rollback of the
+    first that fails and all later ones."""
+
+
+class Opinion(NoticeSection):
+    """An expert's rating of the current model."""
+
+    kind: Literal["opinion"]
+    """The hospital's experts rate the current model."""
+
+    rating_ppm: FractionPpm | None = Field(default=None, alias="rating")
+    """The rating; by default the model's score on the experts' own patients
+    (`data.expert_fraction`), or else on the hospital's L."""
+
+    answers: Annotated[Line, Field(max_length=PATH_MAX)] | None = None
+    """A CSV file with the columns `height` and `rating`. Each row becomes an opinion once the
+    model of that height is accepted."""
+
+
+Notice: TypeAlias = Annotated[
+    Join | Leave | Rotate | Replace | Trust | Return | Withdraw | Unlearn | RollBack | Opinion,
+    Field(discriminator="kind"),
+]
+QuorumSets: TypeAlias = Mapping[NodeId, QuorumSet]
+"""The quorum set of each member."""
+
+
+def founders_of(hospitals: Sequence[NodeId], notices: Iterable[Notice]) -> tuple[NodeId, ...]:
+    """The founding members: all hospitals except those whose first notice is to join."""
+    first: dict[NodeId, Notice] = {}
+    for notice in sorted(notices, key=lambda each: each.from_round):
+        if isinstance(notice, Join | Leave):
+            first.setdefault(notice.hospital, notice)
+    return tuple(each for each in hospitals if not isinstance(first.get(each), Join))
+
+
+def declared_after(change: MembershipChange, before: QuorumSets) -> QuorumSets:
+    """The quorum sets after a change that declares some; other members keep theirs."""
+    members = before.keys() | {change.hospital}
+    if isinstance(change, Leave):
+        members.remove(change.hospital)
+    unchanged = {each: before[each] for each in sorted(members) if each in before}
+    return unchanged | build_quorum_sets(change.quorum_sets, sorted(members))
+
+
+def problems_in_notices(
+    notices: Sequence[Notice], hospitals: Sequence[NodeId], rounds: int, protocol: ProtocolSection
+) -> Iterator[Problem]:
+    """Check that notices name existing hospitals and rounds, and fit the quorum rule."""
+    hospital_names = frozenset(hospitals)
+    if hospitals and not founders_of(hospitals, notices):
+        yield ("notices",), "every hospital joins later; at least one must be a founding member"
+    for index, notice in enumerate(notices):
+        path: Path = ("notices", index)
+        yield from unknown_hospital((*path, "hospital"), notice.hospital, hospital_names)
+        for place, name in enumerate(notice.against):
+            yield from unknown_hospital((*path, "against", place), name, hospital_names)
+        if notice.from_round > rounds:
+            problem = f"at most {rounds}, found {notice.from_round}"
+            yield (*path, "from_round"), f"expected a round of the run, {problem}"
+        if isinstance(notice, Join | Leave) and notice.hospital == protocol.authority:
+            yield (
+                (*path, "hospital"),
+                f"'{notice.hospital}' is the authority and must stay a member",
+            )
+        if isinstance(notice, Opinion) and notice.answers is not None:
+            yield from _breaks_in_answers((*path, "answers"), notice, notices)
+        if isinstance(notice, Replace):
+            yield from _breaks_in_loss(path, notice, notices, protocol)
+        if isinstance(notice, MembershipChange):
+            yield from _breaks_in_trust(path, notice, hospital_names, protocol)
+
+
+def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Problem]:
+    if not str(notice.answers).lower().endswith(ANSWER_SUFFIXES):
+        yield path, f"expected a file whose name ends in {', '.join(ANSWER_SUFFIXES)}"
+    if notice.rating_ppm is not None:
+        yield path, "give either a rating or an answer file"
+    if sum(isinstance(each, Opinion) and each.hospital == notice.hospital for each in notices) > 1:
+        yield path, f"'{notice.hospital}' has other opinions; put them all into this file"
+
+
+def _breaks_in_loss(
+    path: Path, notice: Replace, notices: Sequence[Notice], protocol: ProtocolSection
+) -> Iterator[Problem]:
+    """The lost key must be unambiguous: the first key of a member that never changed."""
+    name = notice.hospital
+    if name == protocol.authority:
+        yield (*path, "hospital"), f"'{name}' is the authority and must keep its key"
+    others = (each for each in notices if each is not notice and each.hospital == name)
+    if any(isinstance(each, MembershipChange | Rotate | Replace) for each in others):
+        yield (*path, "hospital"), f"'{name}' loses its key; remove its other changes of membership"
+
+
+def _breaks_in_trust(
+    path: Path, notice: MembershipChange, hospitals: Collection[str], protocol: ProtocolSection
+) -> Iterator[Problem]:
+    declares = protocol.rule == "quorum-sets"
+    if isinstance(notice, Trust) and not declares:
+        yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
+    elif declares and not notice.quorum_sets:
+        yield (*path, "quorum_sets"), "missing; give the quorum sets after the change"
+    elif (
+        declares
+        and not isinstance(notice, Leave)
+        and not {notice.hospital, DEFAULT} & notice.quorum_sets.keys()
+    ):
+        missing = f"missing '{notice.hospital}'; give its quorum set or a default"
+        yield (*path, "quorum_sets"), missing
+    elif notice.quorum_sets and not declares:
+        yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"
+    yield from problems_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, hospitals)

@@ -1,0 +1,46 @@
+"""The quorum set of each hospital, from the scenario's rule."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from fractions import Fraction
+
+from tclearn.consensus.protocols.authority import authority_quorum_sets
+from tclearn.consensus.quorums.sets import QuorumSet, majority_of, sort_quorum_set, two_thirds_of
+from tclearn.crypto.keys.identity import NodeId
+
+from ..constraints.checks import DEFAULT
+from .sections import ProtocolSection, QuorumSetSection
+
+
+def declared_quorum_sets(
+    protocol: ProtocolSection, hospitals: Sequence[NodeId]
+) -> dict[NodeId, QuorumSet]:
+    """The quorum set of each hospital."""
+    if protocol.authority is not None:
+        return dict(authority_quorum_sets(protocol.authority, hospitals))
+    match protocol.rule:
+        case "majority":
+            return dict.fromkeys(hospitals, majority_of(hospitals))
+        case "two-thirds":
+            return dict.fromkeys(hospitals, two_thirds_of(hospitals))
+        case "quorum-sets":
+            return build_quorum_sets(protocol.quorum_sets, hospitals)
+        case share_or_quorum:
+            needed = protocol.quorum or int(Fraction(share_or_quorum) * len(hospitals)) + 1
+            return dict.fromkeys(hospitals, QuorumSet(needed, tuple(sorted(hospitals))))
+
+
+def build_quorum_sets(
+    sections: Mapping[str, QuorumSetSection], hospitals: Iterable[NodeId]
+) -> dict[NodeId, QuorumSet]:
+    """The quorum set of each hospital: its own, or the one under ``default``.
+
+    A hospital with neither is omitted. The entries are sorted, as they are on a ledger.
+    """
+    declared = {owner: sort_quorum_set(_quorum_set(section)) for owner, section in sections.items()}
+    chosen = {each: each if each in declared else DEFAULT for each in hospitals}
+    return {each: declared[name] for each, name in chosen.items() if name in declared}
+
+
+def _quorum_set(section: QuorumSetSection) -> QuorumSet:
+    inner = tuple(_quorum_set(each) for each in section.inner_sets)
+    return QuorumSet(section.threshold, section.validators, inner)

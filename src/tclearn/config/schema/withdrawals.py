@@ -1,0 +1,87 @@
+"""The section `withdraw` of a scenario file. No message here quotes a patient's id."""
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Annotated, Final, TypeAlias
+
+from pydantic import BeforeValidator, Field, WithJsonSchema
+
+from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
+
+from ..errors import ScenarioError
+from .fields import HospitalRef, Listed, Round, Section, refusal
+from .units import format_fraction, parse_fraction
+
+LIST_SUFFIXES: Final = TABLE_SUFFIXES
+"""How the name of a file of ids ends."""
+WITHDRAWALS_MAX: Final = 1000
+
+_SETTING_WITH_IDS: Final = re.compile(r"(withdraw[^=]*)=.*", re.DOTALL)
+
+
+def _patients(value: object) -> str | tuple[str, ...]:
+    if isinstance(value, (list, tuple)) and all(type(each) in (str, int) for each in value):
+        return tuple(map(str, value))
+    if isinstance(value, str) and value.lower().endswith(LIST_SUFFIXES):
+        return value
+    if isinstance(value, str) and value.endswith("%"):
+        try:
+            return format_fraction(parse_fraction(value))
+        except ScenarioError as error:
+            raise refusal(str(error)) from None
+    raise refusal("expected a percentage such as '5 %', a .txt, .csv or .xlsx file, or ids in [ ]")
+
+
+class Withdrawal(Section):
+    """Patients who withdraw their consent at the same time."""
+
+    patients: Annotated[
+        str | tuple[str, ...],
+        BeforeValidator(_patients),
+        WithJsonSchema({"type": ["string", "array"]}),
+    ]
+    """A percentage of the current patients, drawn at random; a list of ids; or a file with one
+    id per line, or a table with the column `data.patient`. A run keeps ids only in the hospitals'
+    own folders."""
+
+    hospital: HospitalRef | None = None
+    """The hospital that receives the requests. Ids require it; a percentage without it is drawn
+    from the patients of all hospitals."""
+
+    from_round: Round = 2
+    """The first round without their rows in training, L, G and T."""
+
+    @property
+    def fraction_ppm(self) -> int | None:
+        """The fraction that is drawn; None if the patients are named."""
+        patients = self.patients
+        return (
+            parse_fraction(patients)
+            if isinstance(patients, str) and patients.endswith("%")
+            else None
+        )
+
+    @property
+    def file(self) -> Path | None:
+        """The file that names the patients, if one does."""
+        patients = self.patients
+        return Path(patients) if isinstance(patients, str) and not patients.endswith("%") else None
+
+
+Withdrawals: TypeAlias = Annotated[
+    tuple[Withdrawal, ...],
+    Listed,
+    Field(max_length=WITHDRAWALS_MAX),
+    BeforeValidator(lambda said: [said] if isinstance(said, Mapping) else said),
+]
+
+
+def without_ids(setting: str) -> str:
+    """A setting of the command line, without its value if that may list patients."""
+    match = _SETTING_WITH_IDS.fullmatch(setting)
+    return (
+        f"{match[1]}=..."
+        if match and re.search(r"patients\W*?(\[|- |\.\d+=)", setting)
+        else setting
+    )

@@ -1,0 +1,1 @@
+"""Plugins: the Python files that a scenario names, and the permission to run them."""

@@ -1,0 +1,103 @@
+"""Finds the checkpoints that a user's code names, without running it."""
+
+import ast
+import os
+from collections.abc import Iterable
+from itertools import product
+from pathlib import Path, PurePosixPath
+from typing import Final
+
+from ..parsing.document import is_folder
+from .plugin_refs import is_plugin
+from .plugin_siblings import holds_file
+from .plugins import read_content, read_siblings
+
+SUFFIXES: Final = (".pt", ".pth", ".pth.tar", ".ckpt", ".safetensors", ".bin", ".npy")
+"""None is a format of a scenario's data, which must stay where they are."""
+
+_STRINGS_MAX: Final = 3
+"""The most strings that name one folder together."""
+_CONFIGS: Final = ("config.json", "adapter_config.json")
+"""One of them marks a model folder, as `save_pretrained` writes it."""
+_IN_MODEL_FOLDER: Final = (
+    *(f"*{suffix}" for suffix in SUFFIXES),
+    *("*config*.json", "*.index.json", "modules.json", "modeling_*.py", "configuration_*.py"),
+    *("tokenizer.json", "added_tokens.json", "special_tokens_map.json"),
+    *("vocab.txt", "vocab.json", "merges.txt", "*.model"),
+)
+"""The files that `from_pretrained` reads. Others in the same folder may hold patients' records."""
+_PARTS: Final = ("", "[0-9]_*/")
+"""A model folder itself, and those of its parts, such as `1_Pooling` of sentence-transformers."""
+
+
+def find_checkpoints(file: Path, arguments: Iterable[object]) -> list[str]:
+    """Return the paths of the checkpoints in the folder of a user's file, from there."""
+    return [path for path in find_named(file, arguments) if holds_file(file.parent, path)]
+
+
+def find_named(file: Path, arguments: Iterable[object]) -> list[str]:
+    """As `find_checkpoints`, but also those that a link or `..` puts outside the folder.
+
+    A string of the code, of a sibling or among the constructor's `arguments` names a checkpoint.
+    Another one may name its folder, as in `HERE / "weights" / "body.pt"`. Strings name a
+    model folder in the same way.
+    """
+    if not is_plugin(file.name):
+        return []
+    sources = {file.name: read_content(file), **read_siblings(file)}
+    starts = {PurePosixPath(path).parent for path, code in sources.items() if b"__file__" in code}
+    if any(b".parent.parent" in code or b".parents[1]" in code for code in sources.values()):
+        starts |= {each.parent if each.name else each / ".." for each in starts}
+    texts = {each.lstrip("/") for each in _list_texts(sources.values(), arguments)}
+    names = [text for text in texts if text.lower().endswith(SUFFIXES)]
+    folders = _find_folders(file.parent, starts, texts)
+    paths = {folder / name for folder in starts | folders for name in names}
+    # A config.json beside the code is most often the user's own.
+    loads_pretrained = any(b"from_pretrained" in code for code in sources.values())
+    for folder in (folders | starts) if loads_pretrained else (folders - starts):
+        paths.update(folder / name for name in _list_model_folder(file.parent / folder))
+    return sorted(path for path in map(str, paths) if os.path.isfile(file.parent / path))  # noqa: PTH113 (a string may be too long for a path)
+
+
+def find_in_working_directory(file: Path, arguments: Iterable[object]) -> list[str]:
+    """Return the checkpoints to which one string leads from the working directory."""
+    if not is_plugin(file.name):
+        return []
+    texts = _list_texts([read_content(file), *read_siblings(file).values()], arguments)
+    relative = [path for path in map(Path, texts) if path.name and not path.anchor]
+    paths = {path for path in relative if path.name.lower().endswith(SUFFIXES)}
+    for folder in filter(is_folder, relative):
+        paths.update(folder / name for name in _list_model_folder(folder))
+    return sorted(path.as_posix() for path in filter(os.path.isfile, paths))
+
+
+def _list_texts(sources: Iterable[bytes], arguments: Iterable[object]) -> set[str]:
+    values = [*arguments, *(each for code in sources for each in _list_constants(code))]
+    return {each for each in values if isinstance(each, str) and each.isprintable()}
+
+
+def _find_folders(root: Path, starts: set[PurePosixPath], texts: set[str]) -> set[PurePosixPath]:
+    """The folders to which a few of these strings lead, one after the other."""
+    found: set[PurePosixPath] = set()
+    level = starts
+    for _ in range(_STRINGS_MAX):
+        joined = {folder / text for folder, text in product(level, texts)}
+        level = {each for each in joined - found if is_folder(root / each)}
+        found |= level
+    return found
+
+
+def _list_model_folder(folder: Path) -> list[str]:
+    """The paths of the model's files in a folder; none if it is no model folder."""
+    if not any(any(folder.glob(name)) for name in _CONFIGS):
+        return []
+    patterns = (part + name for part, name in product(_PARTS, _IN_MODEL_FOLDER))
+    return [each.relative_to(folder).as_posix() for name in patterns for each in folder.glob(name)]
+
+
+def _list_constants(source: bytes) -> list[object]:
+    try:
+        tree = ast.parse(source)
+    except (SyntaxError, ValueError, RecursionError):
+        return []  # a sibling that is never imported may be broken
+    return [each.value for each in ast.walk(tree) if isinstance(each, ast.Constant)]

@@ -1,0 +1,358 @@
+"""Loads a user's classes and functions from a Python file next to a scenario.
+
+A scenario may name such a file as its protocol, adversary, rule, attack or check. Each kind has a
+conventional name, so one file may contain several. A file runs only with the user's permission
+(`permission`), and in the version that was read first. It can import installed packages, and
+the files of its folder (`plugin_siblings`). Errors are reported with their line.
+"""
+
+import ast
+import builtins
+import re
+import sys
+import threading
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from difflib import get_close_matches
+from functools import lru_cache, partial
+from pathlib import Path
+from traceback import walk_tb
+from types import FrameType, ModuleType
+from typing import Any, Final, Never
+
+from tclearn import system
+from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.errors import raise_if_out_of_memory
+from tclearn.fl.errors import FLOAT32_ADVICE
+from tclearn.fl.training.process_settings import pin_torch
+
+from ..errors import ScenarioError, sanitise_input
+from ..parsing.document import read_bytes
+from .permission import code_is_allowed, code_read
+from .plugin_imports import NondeterminismError, repeatable_builtins
+from .plugin_refs import PluginReference, is_plugin, parse_reference
+from .plugin_siblings import SiblingImporter, Siblings, seek_siblings
+
+SOURCE_SIZE_MAX: Final = 2**20
+"""The most bytes of such a file."""
+
+FILES_MAX: Final = 64
+"""The most executed files that a process caches."""
+
+STEP_SECONDS_MAX: Final = 10
+"""The CPU time limit of one step of a protocol or adversary; thousands of times the usual."""
+
+LEARNING_SECONDS_MAX: Final = 1800
+"""The CPU time limit of one call of a rule, an attack or a check, and of executing a file."""
+
+
+_RUNNING: Final[set[tuple[int, str]]] = set()
+"""The files that a thread is executing; a script that starts a run with its own functions would
+otherwise recurse forever.
+"""
+
+_OTHER_FLOAT: Final = re.compile(r"BFloat16|Half(Tensor)?\b|\bb?float16")
+"""What torch calls the types of frozen layers that cannot take float32 rows."""
+_OUTSIDE_EMBEDDING: Final = "index out of range in self"
+"""What torch says of an id that its embedding does not have."""
+
+_DEFINITIONS: Final = (ast.ClassDef, ast.FunctionDef)
+
+
+class PluginError(ScenarioError):
+    """User code is missing, is not allowed to run, or has failed."""
+
+    case: str = ""
+    """The smallest case in which an exploration found the error."""
+
+    @property
+    def place(self) -> str:
+        """The file and the line."""
+        return str(self).partition(": ")[0]
+
+
+class _TimeLimitExceeded(BaseException):
+    """A call exceeded its time limit; an `except Exception` in user code does not catch this."""
+
+
+@dataclass(frozen=True, slots=True)
+class Plugin:
+    """A class or a function of a user's file."""
+
+    file: str
+    name: str
+    """Its name in the file."""
+    made: Any
+    """The class or function."""
+    line: int
+    """The line of its definition."""
+    siblings: tuple[str, ...] = ()
+    """The files that it imports, by their paths from its folder."""
+    repeatable: bool = True
+    """Whether its file was executed with randomness and clocks blocked."""
+
+    def __reduce__(self) -> tuple[Callable[[str], "Plugin"], tuple[str]]:
+        """A worker process executes the file itself; it needs the permission and the sources."""
+        return partial(load_plugin, repeatable=self.repeatable), (f"{self.file}:{self.name}",)
+
+    @property
+    def place(self) -> str:
+        """The file and the line in which it is defined."""
+        return f"{Path(self.file).name}:{self.line}"
+
+    def place_of(self, error: BaseException) -> str:
+        """The line of the user's files that raised an error, or else the line of the definition."""
+        file = Path(self.file)
+        names = {self.file: file.name} | {str(file.parent / each): each for each in self.siblings}
+        lines = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
+        if isinstance(error, SyntaxError) and error.filename and error.lineno:
+            lines.append((error.filename, error.lineno))
+        places = [f"{names[path]}:{line}" for path, line in lines if path in names]
+        return places[-1] if places else self.place
+
+    def __call__(self, *arguments: Any) -> Any:
+        """Call it.
+
+        Raises:
+            OwnCodeError: It raised an exception, or did not finish.
+        """
+        return self.calling(lambda: self.made(*arguments), f"in {self.name}", LEARNING_SECONDS_MAX)
+
+    def calling(self, call: Callable[[], Any], where: str, seconds: float) -> Any:
+        """Run user code with a time limit.
+
+        Args:
+            where: The context of the call, for messages.
+            seconds: The limit of CPU time.
+
+        Raises:
+            OwnCodeError: It raised an exception, or did not finish; the message names the line.
+        """
+        try:
+            return _call_with_time_limit(call, seconds)
+        except _TimeLimitExceeded as error:
+            sentence = f"did not finish within {seconds:g} s of CPU time"
+            raise PluginError(f"{self.place_of(error)}: {sentence}, {where}") from None
+        except KeyboardInterrupt as error:
+            error.add_note(f"{self.place_of(error)}: did not finish, {where}")
+            raise
+        except (Exception, SystemExit) as error:
+            raise_if_out_of_memory(error)
+            sentence = f"{self.place_of(error)}: {_describe_error(error)}, {where}"
+            if isinstance(error, FileNotFoundError) and str(Path(self.file).parent) in str(error):
+                sentence += (
+                    "; copy it there: a run keeps only code, and the checkpoints that it names"
+                )
+            if isinstance(error, IndexError) and str(error) == _OUTSIDE_EMBEDDING:
+                sentence += "; ids must fit their embedding, and need data.prepare.scale: false"
+            if isinstance(error, RuntimeError) and _OTHER_FLOAT.search(str(error)):
+                sentence += f"; {FLOAT32_ADVICE}"
+            raise PluginError(sentence) from error
+        finally:
+            pin_torch()  # the code may have chosen its own threads or algorithms
+
+    def fail(self, sentence: str, line: int | None = None) -> Never:
+        """Raise an error at a line of the file, by default that of the definition.
+
+        Raises:
+            OwnCodeError: Always.
+        """
+        place = self.place if line is None else f"{Path(self.file).name}:{line}"
+        raise PluginError(f"{place}: {sentence}")
+
+    def refuse(self, expected: str, actual: str) -> Never:
+        """Raise an error for an unexpected return value.
+
+        Raises:
+            OwnCodeError: Always.
+        """
+        self.fail(f"expected {expected} from {self.name}, found {actual}")
+
+
+def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = False) -> Plugin:
+    """Load a class or function from a user's file; each version of a file is executed once.
+
+    Args:
+        text: The path, optionally with ``:Name``.
+        agreed: The conventional names to try if `text` has none; the first that exists is used.
+        repeatable: Whether to block randomness and clocks; a model may draw its initial weights.
+        fresh: Whether to execute the file again, so that its variables are shared with nobody.
+
+    Raises:
+        OwnCodeError: The file is not allowed, fails to run, or does not define the name.
+    """
+    plugin_ref = parse_reference(text)
+    if plugin_ref is None:
+        raise PluginError(f"expected the path of a Python file, found '{sanitise_input(text)}'")
+    source = read_content(Path(plugin_ref.file))
+    if not code_is_allowed():
+        raise PluginError(describe_refusal(plugin_ref.file, source))
+    siblings = read_siblings(Path(plugin_ref.file))
+    execute = _run.__wrapped__ if fresh else _run
+    module, lines = execute(plugin_ref.file, source, tuple(siblings.items()), repeatable)
+    # pickle finds classes by this name, which a copy of the file may have taken since.
+    sys.modules[module.__name__] = module
+    names = vars(module)
+    for name in (plugin_ref.name,) if plugin_ref.name else agreed:
+        if name in names:
+            line = lines.get(name, 1)
+            return Plugin(plugin_ref.file, name, names[name], line, tuple(siblings), repeatable)
+    raise PluginError(_describe_missing(plugin_ref, agreed, lines))
+
+
+def read_string_literals(name: str) -> frozenset[str]:
+    """The string literals of a user's file, including its phases; the file is not executed.
+
+    Raises:
+        OwnCodeError: The file is not valid Python.
+    """
+    plugin_ref = parse_reference(name)
+    if plugin_ref is None:
+        return frozenset()
+    read = Plugin(plugin_ref.file, "", None, 1)
+    source = read_content(Path(plugin_ref.file))
+    tree = read.calling(
+        lambda: ast.parse(source, plugin_ref.file), "when it was read", STEP_SECONDS_MAX
+    )
+    constants = (each.value for each in ast.walk(tree) if isinstance(each, ast.Constant))
+    return frozenset(each for each in constants if isinstance(each, str))
+
+
+def describe_refusal(file: str, source: bytes) -> str:
+    """The message for a file that is not allowed to run, with the remedy."""
+    siblings = ", ".join(read_siblings(Path(file)))
+    also = f" and what it imports ({siblings})" if siblings else ""
+    return (
+        f"{Path(file).name} (SHA-256 {sha256(source).hex()}) is code, which would run with your "
+        f"permissions; read it{also}, and allow it with --allow-code"
+    )
+
+
+def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
+    """The content of a scenario's file; for user code, the version that was read first.
+
+    Raises:
+        ScenarioError: It cannot be read.
+    """
+    if not is_plugin(file.name):
+        return read_bytes(file, str(file), size_max)
+    read, key = code_read(), str(file)
+    if key not in read:
+        read[key] = read_bytes(file, key, SOURCE_SIZE_MAX)
+    return read[key]
+
+
+def read_siblings(file: Path) -> Siblings:
+    """The files of its folder that a user's file imports; none if it is no Python file.
+
+    Raises:
+        ScenarioError: One cannot be read, or there are too many.
+    """
+    return {path: each for path, each in read_sought(file).items() if each is not None}
+
+
+def read_sought(file: Path) -> Mapping[str, bytes | None]:
+    """Like `read_siblings`, with None at the paths where its imports look and find nothing."""
+    return seek_siblings(file, read_content) if is_plugin(file.name) else {}
+
+
+def content_digest(file: Path, size_max: int) -> Digest:
+    """The SHA-256 of a scenario's file; if it has siblings, a digest of all their SHA-256.
+
+    Raises:
+        ScenarioError: A file cannot be read.
+    """
+    own = sha256(read_content(file, size_max))
+    siblings = {path: sha256(content) for path, content in read_siblings(file).items()}
+    return digest("tclearn/own-files/v1", [own, siblings]) if siblings else own
+
+
+def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
+    """The content of users' files and their siblings by path, for worker processes."""
+    sources = {}
+    for plugin_ref in filter(None, map(parse_reference, names)):
+        file = Path(plugin_ref.file)
+        sources[plugin_ref.file] = read_content(file)
+        sources |= {str(file.parent / path): each for path, each in read_siblings(file).items()}
+    return sources
+
+
+def module_name(file: str, source: bytes) -> str:
+    """The name under which a user's file is executed."""
+    stem = Path(file).stem.replace(".", "_")
+    return f"tclearn_own_{stem}_{sha256(source).hex()[:8]}"
+
+
+@lru_cache(FILES_MAX)
+def _run(
+    file: str, source: bytes, siblings: tuple[tuple[str, bytes], ...], repeatable: bool
+) -> tuple[ModuleType, Mapping[str, int]]:
+    """Execute a file; return its module, and the line of each class and function."""
+    module = ModuleType(module_name(file, source))
+    module.__file__ = file
+    built_in = repeatable_builtins() if repeatable else vars(builtins)
+    if siblings:
+        built_in = SiblingImporter(module, Path(file), source, dict(siblings), built_in).built_in
+    module.__dict__["__builtins__"] = built_in
+    sys.modules[module.__name__] = module  # dataclasses and pickle look there
+
+    def run() -> dict[str, int]:
+        tree = ast.parse(source, file)
+        exec(compile(tree, file, "exec"), module.__dict__)  # noqa: S102 (a person allowed it)
+        return {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
+
+    ran = Plugin(file, Path(file).name, None, 1, tuple(path for path, _ in siblings))
+    running = threading.get_ident(), file
+    if running in _RUNNING:
+        ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
+    _RUNNING.add(running)
+    try:
+        return module, ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
+    finally:
+        _RUNNING.remove(running)
+
+
+def _describe_missing(
+    plugin_ref: PluginReference, agreed: tuple[str, ...], lines: Mapping[str, int]
+) -> str:
+    """The message for a missing name, with the line of a similar one or the names defined."""
+    sought = (plugin_ref.name,) if plugin_ref.name else agreed
+    near = [each for name in sought for each in get_close_matches(name, lines, n=1, cutoff=0.5)]
+    there = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
+    what = " or ".join(f"'{sanitise_input(each)}'" for each in sought)
+    place = f"{Path(plugin_ref.file).name}:{lines[near[0]] if near else 1}"
+    return f"{place}: expected a class or function {what}, found none; {there}"
+
+
+def _describe_error(error: BaseException) -> str:
+    """The message of an exception, on one line."""
+    message = error.msg if isinstance(error, SyntaxError) else str(error)
+    message = (
+        sanitise_input(message.partition("\n")[0])
+        if len(message) > 300
+        else message.partition("\n")[0]
+    )
+    if isinstance(error, NondeterminismError):
+        return message
+    return f"{type(error).__name__}: {message}" if message else type(error).__name__
+
+
+def _call_with_time_limit(call: Callable[[], Any], seconds: float) -> Any:
+    """Call a function with a CPU time limit; only the main thread can be interrupted."""
+    if threading.current_thread() is not threading.main_thread():
+        return call()
+    timer = _cpu_timer()
+    timer.set(seconds)
+    try:
+        return call()
+    finally:
+        timer.set(0)
+
+
+@lru_cache(1)
+def _cpu_timer() -> system.CpuTimer:
+    return system.CpuTimer(_end)
+
+
+def _end(_: int, __: FrameType | None) -> Never:
+    raise _TimeLimitExceeded
