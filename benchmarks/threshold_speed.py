@@ -20,8 +20,8 @@ import signal, sys, tclearn
 
 source, limit_s, *flags = sys.argv[1:]
 signal.signal(signal.SIGINT, signal.default_int_handler)
-signal.signal(signal.SIGALRM, lambda *_: signal.raise_signal(signal.SIGINT))
-signal.alarm(int(limit_s))
+signal.signal(signal.SIGPROF, lambda *_: signal.raise_signal(signal.SIGINT))
+signal.setitimer(signal.ITIMER_PROF, int(limit_s))
 try:
     rows = tclearn.threshold(source, workers=1, **dict.fromkeys(flags, True)).thresholds
 except KeyboardInterrupt:
@@ -75,7 +75,7 @@ def main() -> None:
                 flush=True,
             )
             if baseline is not None:
-                limit_s = str(round(options.patience * current.wall_s))
+                limit_s = str(round(options.patience * current.cpu_s))
                 print(compare(current, python(baseline, "-c", MEASURE, source, limit_s)))
 
 
