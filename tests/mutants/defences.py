@@ -229,7 +229,7 @@ _NEW_KEYS = (
     Defence(
         "a leader makes up the root of two others",
         "src/tclearn/simulation/coalition/hospital/validation.py",
-        "are_own_keys = matches_own_keys(slot.mine, candidate)",
+        "are_own_keys = matches_own_keys(slot.incarnation, candidate)",
         "are_own_keys = True",
         _EPOCHS + "a_leader_that_makes_up_keys_is_refused",
     ),
@@ -312,7 +312,7 @@ _SETS = (
         "src/tclearn/simulation/coalition/hospital/training_round.py",
         "return (Post(slot.config.instances_of(slot.leader), own.message(slot)),)",
         "from tclearn.ledger.secure_aggregation.messages import SeedMessage\n"
-        "        seed = slot.mine.masks.own_seed(slot.number)\n"
+        "        seed = slot.incarnation.masks.own_seed(slot.number)\n"
         "        early = SeedMessage(slot.number + 1, slot.node, seed)\n"
         "        leaders = slot.config.instances_of(slot.leader)\n"
         "        return Post(leaders, own.message(slot)), Post(leaders, early)",

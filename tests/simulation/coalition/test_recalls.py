@@ -140,7 +140,7 @@ SLANDER = RecallEvidence(RecallGround.BACKDOOR, 2, (0, 900_000), Trigger(0, ((1,
 )
 def test_invented_evidence_recalls_nothing(tmp_path, monkeypatch, evidence, trust):
     def request(desk, state):
-        if (desk._mine.node, state.height) != (H1, 2):
+        if (desk._incarnation.node, state.height) != (H1, 2):
             return None
         return RollBackNotice(H1, 1, state.models[1].model.tensors, "", recall=evidence)
 

@@ -119,7 +119,9 @@ def test_hospitals_refuse_the_end_of_a_leader_that_ignores_a_request(tmp_path):
 
 def test_hospitals_refuse_the_end_of_a_leader_that_does_not_wait_for_recalls(tmp_path, monkeypatch):
     waits = RequestQueue.is_worth_waiting
-    monkeypatch.setattr(RequestQueue, "is_worth_waiting", lambda q: q._mine.node != H3 and waits(q))
+    monkeypatch.setattr(
+        RequestQueue, "is_worth_waiting", lambda q: q._incarnation.node != H3 and waits(q)
+    )
     found = run(tmp_path, recall={"watch": ["harm"]})
     assert found.types[2:] == ["rejected", "end"]
 
@@ -137,7 +139,7 @@ def test_a_run_that_recalls_its_last_model_passes_its_audit(tmp_path, monkeypatc
     if is_ignored:  # by the last leader, whose end is then refused
         honest = RequestQueue.next_motion
         monkeypatch.setattr(
-            RequestQueue, "next_motion", lambda q: None if q._mine.node == H4 else honest(q)
+            RequestQueue, "next_motion", lambda q: None if q._incarnation.node == H4 else honest(q)
         )
     result = running.run(parse(json.dumps(tree), "case.yaml"), tmp_path / "run")
     assert result.facts.drill.recalls
@@ -175,8 +177,8 @@ def flood(monkeypatch, *, is_late):
     honest = NoticePool.ask
 
     def ask(pool):
-        mine, state = pool._mine, pool._mine.replica.state
-        if mine.node != H4:
+        incarnation, state = pool._incarnation, pool._incarnation.replica.state
+        if incarnation.node != H4:
             return honest(pool)
         turn = state.height + (0 if is_late else 2)
         opinion = OpinionNotice(H4, state.model.tensors, state.height, bytes(32))
@@ -185,7 +187,7 @@ def flood(monkeypatch, *, is_late):
         messages = pool._sign(kinds[turn % 3], [turn] if turn else [])
         for each in messages:
             pool.queue.keep(H4, each)
-        return tuple(Post(mine.config.peers, each) for each in messages)
+        return tuple(Post(incarnation.config.peers, each) for each in messages)
 
     monkeypatch.setattr(NoticePool, "ask", ask)
 

@@ -168,11 +168,11 @@ def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
 def test_a_proof_for_a_direction_of_the_poisoners_choice_is_left_out(tmp_path, monkeypatch):
     open_slot = Slot.__init__
 
-    def without_direction(slot, mine):
-        open_slot(slot, mine)
+    def without_direction(slot, incarnation):
+        open_slot(slot, incarnation)
         if slot.node == "hospital-2" and slot.rules.direction:
             slot.rules = replace(slot.rules, direction=bytes(len(slot.rules.direction)))
-            slot.prover = Prover(mine.data, slot.rules, mine.private.randomness)
+            slot.prover = Prover(incarnation.data, slot.rules, incarnation.private.randomness)
 
     monkeypatch.setattr(Slot, "__init__", without_direction)
     done = run(tmp_path, SEARCHING, faults=[POISON])

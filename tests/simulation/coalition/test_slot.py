@@ -61,10 +61,10 @@ def test_a_leader_that_proposes_a_notice_aggregates_no_updates(tmp_path, monkeyp
 def test_a_recovered_hospital_remembers_nothing_that_is_not_on_its_disk(tmp_path, monkeypatch):
     memories, make = [], Incarnation.__init__
 
-    def made(mine, config, *others):
-        make(mine, config, *others)
+    def made(incarnation, config, *others):
+        make(incarnation, config, *others)
         if config.instance == "hospital-2":
-            memories.append((mine.memory, replace(mine.memory)))
+            memories.append((incarnation.memory, replace(incarnation.memory)))
 
     monkeypatch.setattr(Incarnation, "__init__", made)
     check_harmless(

@@ -132,21 +132,23 @@ class Aggregation(ABC):
     ) -> tuple[Pending[TrainedUpdate], Cost]:
         """Begin to train the update of the slot `number`, from the model `base` in `file`."""
         slot = self._slot
-        mine = slot.mine
+        incarnation = slot.incarnation
         repeats_round = not slot.state.is_new and base == slot.state.model.tensors
         tests_group = bool(slot.state.search.groups)
         # Two sums then have the same base, and their difference would reveal an update that is in
         # only one. Training on a new random half of the records blurs that difference.
         drawn = self.hides and (repeats_round or tests_group)
         turn = Turn(slot.scenario, slot.state, number)
-        validator = mine.validator
-        if number != slot.number and mine.trainer.attacks(number):
+        validator = incarnation.validator
+        if number != slot.number and incarnation.trainer.attacks(number):
             # In a pipeline, an attacker aims at the threshold that its base is about to set.
             score = slot.plan.on_g(file).global_ppm
             validator = validator.with_candidate(file).with_accepted(file, score)
         threshold = validator.threshold
-        update = mine.trainer.begin(number, file, slot.rules, threshold, drawn=drawn, turn=turn)
-        sample_count = slot.plan.training.sample_count(mine.data.train_count)
+        update = incarnation.trainer.begin(
+            number, file, slot.rules, threshold, drawn=drawn, turn=turn
+        )
+        sample_count = slot.plan.training.sample_count(incarnation.data.train_count)
         return update, {Work.TRAIN: slot.costs.train_us(sample_count)}
 
     # For subclasses
@@ -165,7 +167,7 @@ class Aggregation(ABC):
 
     def _begin_proof(self, prove: Callable[[], _Proven]) -> Pending[_Proven]:
         """Begin a proof, in a thread if the run has any."""
-        workers = self._slot.mine.shared.workers
+        workers = self._slot.incarnation.shared.workers
         verifier = self._slot.verifier
         rule = self._rule
         place = self._place
@@ -186,11 +188,13 @@ class Aggregation(ABC):
         """Sign this hospital's update, and report it to the observer."""
         slot = self._slot
         place = self._place
-        slot.mine.signature_count += 1
+        slot.incarnation.signature_count += 1
         slot.observer.submitted(slot.config.instance, place.slot, entry, origin)
-        impersonated = slot.mine.trainer.is_impersonated(place.slot, slot.rules)
-        if slot.mine.own_updates is not None and not impersonated:
-            slot.mine.own_updates.add(entry.update)  # a thief does not write to the hospital's log
+        impersonated = slot.incarnation.trainer.is_impersonated(place.slot, slot.rules)
+        if slot.incarnation.own_updates is not None and not impersonated:
+            slot.incarnation.own_updates.add(
+                entry.update
+            )  # a thief does not write to the hospital's log
         return slot.signer.sign_update(place.slot, place.parent, place.base, entry)
 
     def _check_proof(self, message: UpdateMessage, *, committed: bool) -> ProofFile:
@@ -218,7 +222,7 @@ class Aggregation(ABC):
         slot = self._slot
         turn = Turn(slot.scenario, slot.state, slot.number)
         updates = {part.entry.author: part.update for part in parts}
-        shown = slot.mine.trainer.choose_shown(turn, updates)
+        shown = slot.incarnation.trainer.choose_shown(turn, updates)
         if hidden := updates.keys() - shown:
             slot.observer.hid(slot.number, len(hidden))
         return [part for part in parts if part.entry.author in shown]

@@ -27,7 +27,7 @@ class ClearAggregation(Aggregation):
         slot = self._slot
 
         def sign_plain() -> Contribution:
-            entry = slot.mine.trainer.make_entry(update)
+            entry = slot.incarnation.trainer.make_entry(update)
             return Contribution(update, entry, self._sign(entry, update.origin))
 
         def sign_proven(proven: ProvenUpdate) -> Contribution:
@@ -80,7 +80,11 @@ class ClearAggregation(Aggregation):
         """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
         slot = self._slot
         plan = slot.plan
-        if not slot.state.triggers or part.update is None or slot.mine.trainer.attacks(slot.number):
+        if (
+            not slot.state.triggers
+            or part.update is None
+            or slot.incarnation.trainer.attacks(slot.number)
+        ):
             return False
         if plan.guide is not None:
             return False  # a direction has no length; the vote checks the guided model
@@ -88,5 +92,5 @@ class ClearAggregation(Aggregation):
         has_backdoor = responds_to_triggers(plan, weights, slot.state.triggers)
         if has_backdoor:
             reason = "the update brings a recalled backdoor back"
-            slot.mine.note("refuse", **{"from": part.entry.author, "reason": reason})
+            slot.incarnation.note("refuse", **{"from": part.entry.author, "reason": reason})
         return has_backdoor

@@ -36,12 +36,12 @@ class EncryptedAggregation(Aggregation):
 
     def __init__(self, slot: Slot) -> None:
         super().__init__(slot)
-        keys = slot.mine.private.sum_keys
-        if keys is None or slot.mine.opened_sums is None:
+        keys = slot.incarnation.private.sum_keys
+        if keys is None or slot.incarnation.opened_sums is None:
             raise SimulationError("expected a hospital that opens encrypted sums")
-        self._opened = slot.mine.opened_sums
+        self._opened = slot.incarnation.opened_sums
         self._keys = keys
-        self._unreliable = slot.mine.memory.unreliable_holders
+        self._unreliable = slot.incarnation.memory.unreliable_holders
         self._sum: SumOpening | None = None
         self._requests: list[SumRequest] = []
 
@@ -90,7 +90,7 @@ class EncryptedAggregation(Aggregation):
         A leader that has received an invalid proof proposes that evidence instead. No other
         hospital has seen it, and the author would submit ciphertexts until this one leads again.
         """
-        evidence = self._slot.mine.evidence.next_motion(self._slot.state)
+        evidence = self._slot.incarnation.evidence.next_motion(self._slot.state)
         if evidence is not None:
             return self._slot.propose(*evidence)
         self._sum = SumOpening(self._rule, self._slot.number, self._keys, self._shown_of(parts))
@@ -102,7 +102,7 @@ class EncryptedAggregation(Aggregation):
         asked = self._opened.asked
         if asked is None or asked[0] != self._slot.number:
             return ()
-        parts, tried = read_sum(asked[1], self._slot.mine.replica.blobs)
+        parts, tried = read_sum(asked[1], self._slot.incarnation.replica.blobs)
         opening = SumOpening(self._rule, self._slot.number, self._keys, parts, tried)
         self._sum = opening
         self._requests = [self._request(opening, number) for number in range(len(tried))]
@@ -139,7 +139,7 @@ class EncryptedAggregation(Aggregation):
         if not opening.ask_others(self._unreliable):
             return ()
         state = self._opened
-        blobs = self._slot.mine.replica.blobs
+        blobs = self._slot.incarnation.replica.blobs
         if state.asked is not None and state.asked[0] != opening.slot:
             forget_sum(state.asked[1], blobs)
         state.ask(opening.slot, write_sum(opening.parts, opening.tried, blobs))

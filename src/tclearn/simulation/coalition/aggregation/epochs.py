@@ -42,7 +42,7 @@ class EpochExchange:
     def __init__(self, slot: Slot) -> None:
         """Start with this hospital's card."""
         state = slot.state
-        keystore = slot.mine.kept_keys
+        keystore = slot.incarnation.kept_keys
         if state.genesis.epochs is None or keystore is None:
             raise Violation(Code.BAD_EPOCH, "a coalition whose members make keys", "another")
         self._slot = slot
@@ -112,7 +112,7 @@ class EpochExchange:
 
     def _publish(self, card: KeyCard) -> Effects:
         message = KeyMessage(card, self._slot.signer.sign_card(card))
-        return (Post(self._slot.config.peers, message, self._slot.mine.signing),)
+        return (Post(self._slot.config.peers, message, self._slot.incarnation.signing),)
 
     def _propose(self, *, patient: bool) -> Effects:
         """As the leader, propose the members whose cards agree with each other.
@@ -128,7 +128,7 @@ class EpochExchange:
             if patient:
                 return ()
             members = find_agreeing_members(
-                self._slot.node, pairs, state.members.quorum_sets, self._slot.mine.suspicions
+                self._slot.node, pairs, state.members.quorum_sets, self._slot.incarnation.suspicions
             )
         if not greatest_quorum(members, state.members.quorum_sets):
             return ()  # the members of an epoch must contain a quorum
@@ -191,11 +191,11 @@ def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
     return frozenset(state.members.nodes) - state.convicted
 
 
-def matches_own_keys(mine: Incarnation, candidate: EpochCandidate) -> bool:
+def matches_own_keys(incarnation: Incarnation, candidate: EpochCandidate) -> bool:
     """Whether a leader's claim about new keys matches this hospital's own keys."""
-    keystore = mine.kept_keys
+    keystore = incarnation.kept_keys
     if keystore is None:
         return False
-    if mine.node not in candidate.members:
+    if incarnation.node not in candidate.members:
         return True  # the candidate claims nothing about this hospital
     return keystore.agreed(candidate) is not None

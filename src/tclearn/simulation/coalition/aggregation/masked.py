@@ -42,13 +42,13 @@ class MaskedAggregation(Aggregation):
     @property
     def has_keys(self) -> bool:
         """False if this hospital was absent when the keys were made."""
-        return self._slot.mine.masks is not None
+        return self._slot.incarnation.masks is not None
 
     def begin_contribution(self, update: TrainedUpdate) -> tuple[Pending[Contribution], Cost]:
         """Begin to mask and prove the update."""
 
         def sign(hidden: MaskedContribution) -> Contribution:
-            self._slot.mine.memory.hidden = hidden  # a dispute about the sum may ask for it
+            self._slot.incarnation.memory.hidden = hidden  # a dispute about the sum may ask for it
             return Contribution(
                 update=None,
                 entry=hidden.entry,
@@ -71,7 +71,7 @@ class MaskedAggregation(Aggregation):
         self, update: TrainedUpdate, place: UpdateContext
     ) -> tuple[Callable[[], MaskedContribution], Cost]:
         slot = self._slot
-        keys = slot.mine.masks
+        keys = slot.incarnation.masks
         if keys is None:
             raise SimulationError(f"expected {slot.node} to have the keys of the epoch")
         mask = slot.prover.prepare_masking(update, place, keys, epoch_of(slot.state).threshold)
@@ -105,17 +105,17 @@ class MaskedAggregation(Aggregation):
         """Remember the key holders whose missing updates leave the sum too small."""
         slot = self._slot
         is_too_small = len(authors) < count_summed_min(slot.scenario, slot.state)
-        if is_too_small and not slot.proposed and slot.mine.suspicions is not None:
-            slot.mine.suspicions.note_absence(self.authors - authors, slot.state)
+        if is_too_small and not slot.proposed and slot.incarnation.suspicions is not None:
+            slot.incarnation.suspicions.note_absence(self.authors - authors, slot.state)
 
     def _omit_suspects(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
         """Leave out the authors who blocked earlier sums, as far as this one stays large enough."""
         slot = self._slot
         spare_count = len(parts) - count_summed_min(slot.scenario, slot.state)
-        if slot.mine.suspicions is None or spare_count <= 0:
+        if slot.incarnation.suspicions is None or spare_count <= 0:
             return parts
         authors = {part.entry.author for part in parts}
-        suspects = slot.mine.suspicions.list_suspects(slot.state.round_count + 1)
+        suspects = slot.incarnation.suspicions.list_suspects(slot.state.round_count + 1)
         omitted = [suspect for suspect in suspects if suspect in authors][:spare_count]
         for author in omitted:
             slot.observer.omitted(slot.number, author)

@@ -59,10 +59,10 @@ class Unmasking:
             BlobError: A file is missing.
         """
         state = slot.state
-        memory = slot.mine.memory
+        memory = slot.incarnation.memory
         collection = state.collection
-        block = slot.mine.replica.collection
-        files = slot.mine.replica.collection_files()
+        block = slot.incarnation.replica.collection
+        files = slot.incarnation.replica.collection_files()
         if collection is None or block is None or files is None:
             raise Violation(Code.BAD_COLLECTION, "a collection to open", "none")
         if state.genesis.norm is None or state.epoch is None:
@@ -70,7 +70,7 @@ class Unmasking:
         # What has been revealed outlives a slot, so that the next leader can continue.
         if memory.unmasking is None or memory.unmasking.opening.summed.collection != collection:
             summed = CollectedSum(block, collection, files, state.genesis.norm, state.epoch)
-            opening = CollectionUnmasking(summed, slot.mine.masks)
+            opening = CollectionUnmasking(summed, slot.incarnation.masks)
             memory.unmasking = UnmaskingProgress(opening, Forwarding(opening))
         self._slot = slot
         self._collection = collection
@@ -140,7 +140,7 @@ class Unmasking:
         if not slot.leads or slot.proposed:
             return ()
         if total is None:
-            motion = slot.mine.evidence.next_motion(slot.state) if self._reported else None
+            motion = slot.incarnation.evidence.next_motion(slot.state) if self._reported else None
             return () if motion is None else slot.propose(*motion)
         updates = self._collection.candidate.updates
         built = build_model(slot.plan, slot.state, slot.model, Total(total, len(updates)))
@@ -227,7 +227,7 @@ class Unmasking:
             return ()
         dispute = self._opening.dispute
         answer = dispute.answer()
-        keys = self._slot.mine.masks
+        keys = self._slot.incarnation.masks
         if self._allies and self._hidden is not None and keys is not None:
             earlier = dispute.said_by(self._earlier_allies)
             rule = self._opening.summed.norm
@@ -235,7 +235,7 @@ class Unmasking:
         signature = self._slot.signer.sign_answer(self._slot.number, answer)
         message = AnswerMessage(self._slot.number, answer, signature)
         self._progress.forwarding.take(message, sent_in=self._slot.number)
-        return (Post(self._slot.config.peers, message, self._slot.mine.signing),)
+        return (Post(self._slot.config.peers, message, self._slot.incarnation.signing),)
 
     def _show_vectors(self) -> Effects:
         """Publish this hospital's masked update; nothing if it cannot be recomputed."""
@@ -244,7 +244,7 @@ class Unmasking:
         collection = self._collection
         hidden = self._hidden
         cost = NO_COST
-        if hidden is None and self._slot.mine.masks is not None:
+        if hidden is None and self._slot.incarnation.masks is not None:
             # It no longer holds the update, as after a crash, and must compute it again.
             place = UpdateContext(collection.slot, collection.parent, collection.candidate.base)
             hidden, cost = MaskedAggregation(self._slot).hide_again(place)
@@ -259,7 +259,7 @@ class Unmasking:
             subject = evidence_subject(evidence)
             if subject not in self._reported:
                 self._reported.add(subject)
-                self._slot.mine.evidence.keep(evidence, self._slot.state)
+                self._slot.incarnation.evidence.keep(evidence, self._slot.state)
 
     def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
         """Reveal values to all peers, and use them here too."""

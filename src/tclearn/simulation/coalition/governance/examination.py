@@ -43,9 +43,11 @@ class Harm:
 class Examination:
     """Tests the last of some models, on the data that the hospital has now."""
 
-    def __init__(self, mine: Incarnation, section: RecallSection, models: Models) -> None:
-        self._replica, self._section = mine.replica, section
-        self._plan, self._local_set = mine.data.plan, mine.data.local_set
+    def __init__(self, incarnation: Incarnation, section: RecallSection, models: Models) -> None:
+        self._replica = incarnation.replica
+        self._section = section
+        self._plan = incarnation.data.plan
+        self._local_set = incarnation.data.local_set
         *self._ancestors, self._tested = models
         self._recent = self._ancestors[-max(section.depth, section.every) :]
         self._weights: dict[int, Weights] = {}

@@ -15,8 +15,8 @@ from ..state.incarnation import Incarnation
 class Experts:
     """Rates models from an answer file, on the experts' own patients, or on L."""
 
-    def __init__(self, mine: Incarnation) -> None:
-        self._mine = mine
+    def __init__(self, incarnation: Incarnation) -> None:
+        self._incarnation = incarnation
         self._opinions: dict[int, OpinionNotice] = {}
         self._decided: set[tuple[Digest, int]] = set()
 
@@ -26,7 +26,8 @@ class Experts:
 
     def opinion(self, asked: Opinion, state: ChainState) -> OpinionNotice | None:
         """The opinion to put to the vote now, if there is one."""
-        node, text = self._mine.node, sha256(asked.reason.encode())
+        node = self._incarnation.node
+        text = sha256(asked.reason.encode())
         if asked.answers is not None:
             answer = next(self._open_answers(asked.answers, state), None)
             return None if answer is None else OpinionNotice(node, *answer, text)
@@ -40,17 +41,19 @@ class Experts:
         return self._opinions[asked.from_round]
 
     def _open_answers(self, file: str, state: ChainState) -> Iterator[tuple[Digest, int]]:
-        ratings = self._mine.private.answers[file]
+        ratings = self._incarnation.private.answers[file]
         rated = (each for each in state.models if each.height in ratings)
         answers = ((each.model.tensors, ratings[each.height]) for each in rated)
         return (each for each in answers if each not in self._decided)
 
     def _rate(self) -> int:
         """The score on the experts' own patients, or on L while these give none."""
-        mine, plan, cases = self._mine, self._mine.data.plan, self._mine.data.expert_set
+        incarnation = self._incarnation
+        plan = self._incarnation.data.plan
+        cases = self._incarnation.data.expert_set
         if cases is not None and len(cases):
-            weights = from_bytes(plan.model, mine.replica.model)
+            weights = from_bytes(plan.model, incarnation.replica.model)
             score = try_evaluate(plan.model, weights, cases, plan.thresholds.score)
             if score is not None:
                 return score
-        return mine.validator.local_score(mine.replica.model)
+        return incarnation.validator.local_score(incarnation.replica.model)

@@ -21,8 +21,8 @@ from .examination import Harm
 class KeyWatch:
     """Compares the ledger with the hospital's log of its own updates."""
 
-    def __init__(self, mine: Incarnation) -> None:
-        self._mine = mine
+    def __init__(self, incarnation: Incarnation) -> None:
+        self._incarnation = incarnation
         self._forged: set[int] = set()
         self._replacement_decided = False
         self._contributed: dict[NodeId, list[int]] = {}
@@ -30,7 +30,8 @@ class KeyWatch:
 
     def settle(self, core: Core) -> None:
         """Process a new block."""
-        node, own = self._mine.node, self._mine.own_updates
+        node = self._incarnation.node
+        own = self._incarnation.own_updates
         match core.body:
             case ModelCandidate(updates=entries):
                 for entry in entries:
@@ -40,23 +41,24 @@ class KeyWatch:
             case MembershipNotice(action=Action.REPLACE, node=owner, member=Member() as keys):
                 if core.type is RecordType.MEMBERSHIP:
                     self._under_replaced_key[owner] = self._contributed.pop(owner, [])
-                self._replacement_decided |= keys.voting_key == self._mine.signer.next_key
+                self._replacement_decided |= keys.voting_key == self._incarnation.signer.next_key
             case _:
                 pass
 
     def replacement(self) -> MembershipNotice | None:
         """The request for a new key, if the present one has leaked and there is a spare."""
-        mine, signer = self._mine, self._mine.signer
+        incarnation = self._incarnation
+        signer = self._incarnation.signer
         if not self._forged or self._replacement_decided or signer.next_key == signer.key:
             return None
         reason = f"leaked key: we did not make our update at height {min(self._forged)}"
-        keys = Member(mine.node, signer.next_key, mine.cosigner.key)
-        return membership(Action.REPLACE, mine.node, reason, keys)
+        keys = Member(incarnation.node, signer.next_key, incarnation.cosigner.key)
+        return membership(Action.REPLACE, incarnation.node, reason, keys)
 
     def harm(self, models: Models) -> Harm | None:
         """The first model in use with a forged update, once the key is replaced."""
         for good, bad in pairwise(models if self._forged else ()):
-            if bad.height in self._forged and self.may_disown(self._mine.node, bad.height):
+            if bad.height in self._forged and self.may_disown(self._incarnation.node, bad.height):
                 return Harm(good, RecallEvidence(RecallGround.LEAKED_KEY, bad.height))
         return None
 

@@ -56,22 +56,26 @@ _URGENCY: Final = {"replace": 0, "withdraw": 1}
 class NoticePool:
     """Makes the requests of one hospital, and judges those of the others."""
 
-    def __init__(self, mine: Incarnation, agenda: Agenda) -> None:
+    def __init__(self, incarnation: Incarnation, agenda: Agenda) -> None:
         """Continue after the last block of the hospital's ledger."""
-        node, scenario, replica = mine.node, mine.shared.scenario, mine.replica
+        node = incarnation.node
+        scenario = incarnation.shared.scenario
+        replica = incarnation.replica
         agenda.follow(replica)
         self.agenda = agenda
-        self.queue = RequestQueue(mine, agenda)
-        self.recalls = None if scenario.recall is None else RecallManager(mine, scenario.recall)
+        self.queue = RequestQueue(incarnation, agenda)
+        self.recalls = (
+            None if scenario.recall is None else RecallManager(incarnation, scenario.recall)
+        )
         """Its recalls, if hospitals examine accepted models."""
         self.request: Notice | None = None
         """The request that it made when it last asked, if it had one."""
         self.asked_height = -1
         """The height of its ledger when it last asked."""
         self._node = node
-        self._mine = mine
-        self._past = RollbackCheck(mine)
-        self._experts = Experts(mine)
+        self._incarnation = incarnation
+        self._past = RollbackCheck(incarnation)
+        self._experts = Experts(incarnation)
         losses = (each for each in scenario.notices if topic_of(each) == ("replace", node))
         self._lost_from = min((each.from_round for each in losses), default=None)
         self._opposed = {topic_of(each) for each in scenario.notices if node in each.against}
@@ -81,7 +85,7 @@ class NoticePool:
 
     def settle(self, block: Block) -> None:
         """Close the requests that a new block has decided, whichever way."""
-        self.agenda.follow(self._mine.replica)
+        self.agenda.follow(self._incarnation.replica)
         self.queue.settle(block.core)
         self._settle_own(block.core)
 
@@ -103,7 +107,8 @@ class NoticePool:
 
     def ask(self) -> Effects:
         """Sign and send this hospital's most urgent request, for the next slots."""
-        mine, state = self._mine, self._mine.replica.state
+        incarnation = self._incarnation
+        state = self._incarnation.replica.state
         examining = () if self.recalls is None else self.recalls.examine(state)
         first = state.height + (1 if self._may_be_awaited(state) else AHEAD)
         self.asked_height = state.height
@@ -112,18 +117,21 @@ class NoticePool:
             return examining
         messages = self._sign(self.request, range(first, state.height + slots_ahead(state) + 1))
         for message in messages:
-            self.queue.keep(mine.config.instance, message)
-        return (*examining, *(Post(mine.config.peers, each, mine.signing) for each in messages))
+            self.queue.keep(incarnation.config.instance, message)
+        return (
+            *examining,
+            *(Post(incarnation.config.peers, each, incarnation.signing) for each in messages),
+        )
 
     def _may_be_awaited(self, state: ChainState) -> bool:
         """Whether the leader of the slot that opens may be waiting for this hospital."""
-        lags = state.height != self.asked_height + 1 or not self._mine.decides
+        lags = state.height != self.asked_height + 1 or not self._incarnation.decides
         sends_no_update = self.agenda.lacks_consent(self._node, state.round_count)
         return lags or sends_no_update or is_training_over(state)
 
     def _requests(self, state: ChainState) -> Iterator[Notice | None]:
         """The most urgent comes first. Without a valid key, a hospital can ask only for one."""
-        if self.recalls is not None and self._mine.decides:
+        if self.recalls is not None and self._incarnation.decides:
             yield self.recalls.request(state)
         due = (each for each in self.agenda.due(state.round_count) if each.hospital == self._node)
         for each in sorted(due, key=lambda each: _URGENCY.get(each.kind, len(_URGENCY))):
@@ -132,7 +140,7 @@ class NoticePool:
 
     def _sign(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
         """Sign a notice for some slots, except those for which another one is signed."""
-        seals = ((turn, self._mine.signer.sign_notice(turn, notice)) for turn in turns)
+        seals = ((turn, self._incarnation.signer.sign_notice(turn, notice)) for turn in turns)
         return [NoticeMessage(turn, notice, seal) for turn, seal in seals if seal is not None]
 
     def validate_request(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
@@ -163,17 +171,19 @@ class NoticePool:
 
     def _make_notice(self, asked: planned.Notice, state: ChainState) -> Notice | None:
         """The notice for a request of the scenario; None if it is not possible yet."""
-        node, reason, signer = self._node, asked.reason, self._mine.signer
+        node = self._node
+        reason = asked.reason
+        signer = self._incarnation.signer
         match asked:
             case planned.Join():
-                keys = Member(node, signer.key, self._mine.cosigner.key)
+                keys = Member(node, signer.key, self._incarnation.cosigner.key)
                 notice = membership(Action.JOIN, node, reason, keys, _trust_after(asked, state))
-                return replace(notice, remaining=self._mine.data.train_count)
+                return replace(notice, remaining=self._incarnation.data.train_count)
             case planned.Rotate():
-                keys = Member(node, signer.next_key, self._mine.cosigner.key)
+                keys = Member(node, signer.next_key, self._incarnation.cosigner.key)
                 return membership(Action.ROTATE, node, reason, keys)
             case planned.Replace():
-                keys = Member(node, signer.key, self._mine.cosigner.key)
+                keys = Member(node, signer.key, self._incarnation.cosigner.key)
                 return membership(Action.REPLACE, node, reason, keys)
             case planned.Leave() | planned.Trust():
                 action = Action(asked.kind)
@@ -182,11 +192,11 @@ class NoticePool:
                 quarantined = node in state.quarantined
                 return membership(Action.RETURN, node, reason) if quarantined else None
             case planned.Withdraw(fraction_ppm=fraction):
-                count, subject = self._mine.data.preview_withdrawal(fraction)
+                count, subject = self._incarnation.data.preview_withdrawal(fraction)
                 notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)
                 return replace(notice, remaining=count)
             case planned.Unlearn():
-                return _request_unlearning(asked, self._mine)
+                return _request_unlearning(asked, self._incarnation)
             case planned.RollBack():
                 good = self._past.last_good(state)
                 if good is None:
@@ -200,16 +210,16 @@ def _trust_after(asked: planned.MembershipChange, state: ChainState) -> planned.
     return planned.declared_after(asked, state.members.quorum_sets) if asked.quorum_sets else None
 
 
-def _request_unlearning(asked: planned.Unlearn, mine: Incarnation) -> RollBackNotice | None:
+def _request_unlearning(asked: planned.Unlearn, incarnation: Incarnation) -> RollBackNotice | None:
     """Ask to go back to the last model without withdrawn patients; None if this one has none.
 
     The other hospitals cannot check that anybody has withdrawn. They take the request on trust; the
     chain only requires a model from just before one of the author's blocks.
     """
-    records = mine.private.data.records
-    if records is None or mine.node not in mine.replica.state.members.nodes:
+    records = incarnation.private.data.records
+    if records is None or incarnation.node not in incarnation.replica.state.members.nodes:
         return None
-    model = records.before_withdrawn(mine.replica.state, asked.from_round)
+    model = records.before_withdrawn(incarnation.replica.state, asked.from_round)
     if model is None:
         return None
-    return RollBackNotice(mine.node, model.height, model.model.tensors, UNLEARNING)
+    return RollBackNotice(incarnation.node, model.height, model.model.tensors, UNLEARNING)

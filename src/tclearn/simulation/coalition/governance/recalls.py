@@ -26,15 +26,15 @@ from .key_watch import KeyWatch
 class RecallManager:
     """The recalls of one hospital."""
 
-    def __init__(self, mine: Incarnation, section: RecallSection) -> None:
-        self._mine = mine
+    def __init__(self, incarnation: Incarnation, section: RecallSection) -> None:
+        self._incarnation = incarnation
         self._section = section
-        self._keys = KeyWatch(mine)
-        targets = mine.shared.reported
+        self._keys = KeyWatch(incarnation)
+        targets = incarnation.shared.reported
         self._reports = [
             (report.from_round, target_of(trigger_of(target, 0)))  # rounded as on the ledger
             for report, target in zip(section.reported, targets, strict=True)
-            if not report.to or mine.node in report.to
+            if not report.to or incarnation.node in report.to
         ]
         self._harm: Harm | None = None
         self._examined_round: int | None = None
@@ -48,7 +48,7 @@ class RecallManager:
             case RecordType.ROLL_BACK, _:
                 self._harm, self._alarmed = None, False
             case _, RollBackNotice(recall=RecallEvidence(ground=ground)) as notice:
-                if notice.author == self._mine.node:
+                if notice.author == self._incarnation.node:
                     self._harm, self._alarmed = None, False
                     self._refused.add((ground, notice.height))
             case _:
@@ -58,18 +58,20 @@ class RecallManager:
 
     def examine(self, state: ChainState) -> Effects:
         """Examine the current model if that is due, and after a restart; return the time for it."""
-        mine, count, slot = self._mine, state.round_count, state.height + 1
+        incarnation = self._incarnation
+        count = state.round_count
+        slot = state.height + 1
         due = count % self._section.every == 0 or count >= state.genesis.round_count
         # An open finding is renewed, because voters repeat it on their newest G.
         due = due or self._examined_round is None or self._harm is not None
-        if not due or count == self._examined_round or not mine.decides:
+        if not due or count == self._examined_round or not incarnation.decides:
             return ()
         self._examined_round, self._harm = count, None
-        if mine.trainer.attacks(slot) or len(state.models) == 1:
+        if incarnation.trainer.attacks(slot) or len(state.models) == 1:
             return ()
-        examination = Examination(mine, self._section, state.models)
+        examination = Examination(incarnation, self._section, state.models)
         self._harm = next(filter(self._is_new, self._find_harms(examination, state)), None)
-        needed_us = mine.shared.costs.validate_us(examination.sample_count)
+        needed_us = incarnation.shared.costs.validate_us(examination.sample_count)
         return (Compute({Work.VALIDATE: needed_us}, "examined", slot),)
 
     def _find_harms(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
@@ -85,7 +87,7 @@ class RecallManager:
         reported = [target for since, target in self._reports if since <= state.round_count + 1]
         if "backdoor" not in self._section.watch:
             return reported
-        return reported + implausible_triggers(self._mine.data.plan.global_set)
+        return reported + implausible_triggers(self._incarnation.data.plan.global_set)
 
     def _is_new(self, harm: Harm | None) -> bool:
         return harm is not None and (harm.evidence.ground, harm.good.height) not in self._refused
@@ -101,18 +103,19 @@ class RecallManager:
         self._alarm(harm.evidence.ground, state)
         good, reason = harm.good, self._reason(harm.evidence)
         return RollBackNotice(
-            self._mine.node, good.height, good.model.tensors, reason, recall=harm.evidence
+            self._incarnation.node, good.height, good.model.tensors, reason, recall=harm.evidence
         )
 
     def _alarm(self, ground: RecallGround, state: ChainState) -> None:
         if not self._alarmed:
-            self._mine.note("alarm", ground=ground.value, height=state.height)
+            self._incarnation.note("alarm", ground=ground.value, height=state.height)
         self._alarmed = True
 
     def _reason(self, evidence: RecallEvidence) -> str:
         if evidence.trigger is None:
             return f"the model {_REASONS[evidence.ground]}"
-        shared, target = self._mine.shared, target_of(evidence.trigger)
+        shared = self._incarnation.shared
+        target = target_of(evidence.trigger)
         values = ", ".join(f"{shared.feature_names[at]} = {each:g}" for at, each in target.trigger)
         reason = f"the model answers {shared.class_names[target.label]} when {values}"
         return reason.encode()[:REASON_MAX].decode(errors="ignore")
@@ -130,12 +133,12 @@ class RecallManager:
         if evidence is None or notice.reason == UNLEARNING:  # that reason selects other rules
             return None
         models = tuple(each for each in state.models if each.height <= evidence.tested)
-        examination = Examination(self._mine, self._section, models)
+        examination = Examination(self._incarnation, self._section, models)
         on_trust = TRUSTED if notice.author in self._section.trust else None
         match evidence.ground:
             case RecallGround.BACKDOOR:
                 trigger = evidence.trigger
-                if trigger is None or not is_valid_trigger(self._mine.data.plan, trigger):
+                if trigger is None or not is_valid_trigger(self._incarnation.data.plan, trigger):
                     return None
                 if not _is_same(examination.backdoor(target_of(trigger)), notice):
                     return None

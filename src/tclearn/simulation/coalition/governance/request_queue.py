@@ -36,40 +36,42 @@ _Requests = dict[tuple[NodeId, About], NoticeMessage]
 class RequestQueue:
     """The undecided requests that one hospital knows of, its own among them."""
 
-    def __init__(self, mine: Incarnation, agenda: Agenda) -> None:
+    def __init__(self, incarnation: Incarnation, agenda: Agenda) -> None:
         """Start with the requests from before the last barrier."""
-        scenario = mine.shared.scenario
+        scenario = incarnation.shared.scenario
         self.wait_us = request_wait_us(scenario)
         """The longest wait of a leader for a request."""
-        self._mine = mine
+        self._incarnation = incarnation
         self._agenda = agenda
         self._by_slot: dict[int, _Requests] = {}
         """The messages for the slots to come."""
         self._heard: _Requests = {}
         """The newest message of each request, late or not; the oldest request comes first."""
         self._rollback_height: int | None = None
-        for block in mine.replica.notices:
+        for block in incarnation.replica.notices:
             self.settle(block.core)
         if scenario.ledger.barrier_every is not None:
             self._restore()
 
     @property
     def _state(self) -> ChainState:
-        return self._mine.replica.state
+        return self._incarnation.replica.state
 
     def store(self) -> None:
         """Write the requests to disk, before a barrier clears the memory."""
         messages = list(self._heard.values())
         for requests in self._by_slot.values():
             messages += requests.values()
-        with KeptRequests(self._mine.replica.store.guard(REQUESTS_FILE)) as file:
+        with KeptRequests(self._incarnation.replica.store.guard(REQUESTS_FILE)) as file:
             file.replace([KeptRequest(each.turn, each.notice, each.seal) for each in messages])
 
     def _restore(self) -> None:
-        with KeptRequests(self._mine.replica.store.guard(REQUESTS_FILE)) as file:
+        with KeptRequests(self._incarnation.replica.store.guard(REQUESTS_FILE)) as file:
             requests = file.requests
         for each in requests:
-            self.keep(self._mine.config.instance, NoticeMessage(each.turn, each.notice, each.seal))
+            self.keep(
+                self._incarnation.config.instance, NoticeMessage(each.turn, each.notice, each.seal)
+            )
 
     def settle(self, core: Core) -> None:
         """Forget what a new block has decided, after the agenda has followed it."""
@@ -127,7 +129,8 @@ class RequestQueue:
 
     def _is_signed(self, message: NoticeMessage) -> bool:
         """Whether its author signed it with the key that it has in the open slot."""
-        verifier, members = self._mine.shared.verifier, self._state.members
+        verifier = self._incarnation.shared.verifier
+        members = self._state.members
         try:
             verifier.check_notice(message.notice, message.turn, (message.seal,), members)
         except SignatureError:
@@ -190,7 +193,7 @@ class RequestQueue:
         """Whether a request may still come; a run without requests saves the wait."""
         state = self._state
         due = self._agenda.due(state.round_count)
-        may_recall = self._mine.shared.scenario.recall is not None
+        may_recall = self._incarnation.shared.scenario.recall is not None
         return may_recall or any(is_possible(each, state.members.nodes) for each in due)
 
     def delays_end(self, proposed_us: int) -> bool:

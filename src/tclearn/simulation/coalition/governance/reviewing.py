@@ -40,10 +40,10 @@ REVIEWED_MAX: Final = 40
 class DataReview:
     """One hospital's part in the review of data."""
 
-    def __init__(self, mine: Incarnation, agenda: Agenda, keep: Handler) -> None:
+    def __init__(self, incarnation: Incarnation, agenda: Agenda, keep: Handler) -> None:
         """Take `keep`, the handler of notices, for this hospital's own reviews."""
-        self._node = mine.node
-        self._mine = mine
+        self._node = incarnation.node
+        self._incarnation = incarnation
         self._agenda = agenda
         self._keep = keep
         self._turn = 0
@@ -56,8 +56,11 @@ class DataReview:
         return (*self._review_waiting(), *self._show())
 
     def _show(self) -> Effects:
-        mine, state = self._mine, self._mine.replica.state
-        reviews, nodes, section = state.reviews, state.members.nodes, mine.shared.scenario.review
+        incarnation = self._incarnation
+        state = self._incarnation.replica.state
+        reviews = state.reviews
+        nodes = state.members.nodes
+        section = incarnation.shared.scenario.review
         ends = state.round_count >= state.genesis.round_count
         if reviews is None or section is None or ends or self._turn > state.height:
             return ()
@@ -65,16 +68,16 @@ class DataReview:
         if self._node not in due or self._agenda.lacks_consent(self._node, state.round_count):
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
-        samples, data = mine.data.under_review(state.height + 1)
-        are_images = mine.shared.has_images
+        samples, data = incarnation.data.under_review(state.height + 1)
+        are_images = incarnation.shared.has_images
         if are_images and section.images == "records":
-            drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
+            drawn = incarnation.config.instances_of(*reviews.reviewers_of(self._node, nodes))
             images = samples.features[:].astype("<f4").tobytes()
             return (Post(drawn, ReviewRequest(self._turn, self._node, images, data)),)
-        global_set = mine.data.plan.global_set
+        global_set = incarnation.data.plan.global_set
         sums = image_sums(samples) if are_images else table_sums(samples, global_set)
         self._sums[self._node] = sums
-        others = mine.config.instances_of(*(each for each in nodes if each != self._node))
+        others = incarnation.config.instances_of(*(each for each in nodes if each != self._node))
         return (Post(others, ReviewSums(self._turn, self._node, sums, data)),)
 
     @handles(ReviewRequest)
@@ -85,22 +88,26 @@ class DataReview:
 
     def _score_images(self, request: ReviewRequest) -> int:
         """Return the quality of a random sample of the images, in ppm; 0 without any."""
-        plan, images = self._mine.data.plan, request.images
+        plan = self._incarnation.data.plan
+        images = request.images
         width = plan.model.input_count
         if not images or len(images) % (4 * width):
             return 0
         rows = np.frombuffer(images, "<f4").reshape(-1, width)
-        rng = stream(plan.seed, self._mine.config.instance, "review", request.owner, request.turn)
+        rng = stream(
+            plan.seed, self._incarnation.config.instance, "review", request.owner, request.turn
+        )
         chosen = rng.permutation(len(rows))[:REVIEWED_MAX]
         return int(image_quality(rows[chosen].astype(np.float32)) * MILLION)
 
     @handles(ReviewSums)
     def _receive_sums(self, sender: str, request: ReviewSums) -> Effects:
         """The first reviews wait for the sums of all members, against which drift is measured."""
-        owner, members = request.owner, self._mine.replica.state.members.nodes
+        owner = request.owner
+        members = self._incarnation.replica.state.members.nodes
         if hospital_of(sender) != owner or owner not in members:
             return ()
-        if not is_well_formed(request.sums, self._mine.data.plan.model.input_count):
+        if not is_well_formed(request.sums, self._incarnation.data.plan.model.input_count):
             return self._publish(request, 0) if self._is_drawn(owner) else ()
         self._sums[owner], self._waiting[owner] = request.sums, request
         waits = self._awaits_all and members.keys() - self._sums.keys() - {self._node}
@@ -111,36 +118,38 @@ class DataReview:
         self._awaits_all = self._awaits_all and not waiting
         effects: list[Effect] = []
         for owner in filter(self._may_be_drawn, sorted(waiting)):
-            members = self._mine.replica.state.members.nodes.keys() - {owner}
+            members = self._incarnation.replica.state.members.nodes.keys() - {owner}
             others = [sums for node, sums in self._sums.items() if node in members]
-            flaws = find_defects(waiting[owner].sums, others, self._mine.data.plan.global_set)
+            flaws = find_defects(
+                waiting[owner].sums, others, self._incarnation.data.plan.global_set
+            )
             parts = {name: int(share * MILLION) for name, share in asdict(flaws).items()}
-            self._mine.note("review", owner=owner, **parts)
+            self._incarnation.note("review", owner=owner, **parts)
             effects += self._publish(waiting[owner], int(flaws.score * MILLION))
         return effects
 
     def _may_be_drawn(self, owner: NodeId) -> bool:
         """If the next round ends the period, a new draw may apply by the time of the vote."""
-        state = self._mine.replica.state
+        state = self._incarnation.replica.state
         if state.reviews is None or (state.round_count + 1) % state.reviews.rule.every:
             return self._is_drawn(owner)
         return state.reviews.rule.may_review(self._node, owner)
 
     def _is_drawn(self, owner: NodeId) -> bool:
-        state = self._mine.replica.state
+        state = self._incarnation.replica.state
         reviews, members = state.reviews, state.members.nodes
         return reviews is not None and self._node in reviews.reviewers_of(owner, members)
 
     def _publish(self, request: ReviewRequest | ReviewSums, score: int) -> Effects:
         """Sign a score and broadcast it, once for an owner and a slot."""
-        mine = self._mine
+        incarnation = self._incarnation
         notice = QualityNotice(request.owner, request.data, ((self._node, score),))
-        seal = mine.signer.sign_notice(request.turn, notice)
+        seal = incarnation.signer.sign_notice(request.turn, notice)
         if seal is None:
             return ()
         review = NoticeMessage(request.turn, notice, seal)
-        self._keep(mine.config.instance, review)
-        return (Post(mine.config.peers, review, mine.signing),)
+        self._keep(incarnation.config.instance, review)
+        return (Post(incarnation.config.peers, review, incarnation.signing),)
 
 
 def is_score_due(reviewer: NodeId, owner: NodeId, state: ChainState) -> bool:

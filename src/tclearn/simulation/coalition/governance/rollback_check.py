@@ -12,8 +12,8 @@ from ..state.incarnation import Incarnation
 class RollbackCheck:
     """Finds the first model in use that this hospital would not have accepted."""
 
-    def __init__(self, mine: Incarnation) -> None:
-        self._mine = mine
+    def __init__(self, incarnation: Incarnation) -> None:
+        self._incarnation = incarnation
         self._is_loss: dict[tuple[int, int], bool] = {}
 
     def last_good(self, state: ChainState) -> AcceptedModel | None:
@@ -32,16 +32,18 @@ class RollbackCheck:
     def _is_worse(self, before: AcceptedModel, after: AcceptedModel) -> bool:
         name = before.height, after.height
         if name not in self._is_loss:
-            file_of = self._mine.replica.file_of
+            file_of = self._incarnation.replica.file_of
             files = file_of(before.model), file_of(after.model)
-            self._is_loss[name] = self._mine.validator.is_loss(*files, self._best_score(before))
+            self._is_loss[name] = self._incarnation.validator.is_loss(
+                *files, self._best_score(before)
+            )
         return self._is_loss[name]
 
     def _best_score(self, model: AcceptedModel) -> int | None:
         """The score on G that the successor of a model is held to; None after the first model."""
         if not model.height:
             return None
-        if self._mine.data.is_committed:  # the recorded score was measured on another G
-            file = self._mine.replica.file_of(model.model)
-            return self._mine.data.plan.on_g(file).global_ppm
+        if self._incarnation.data.is_committed:  # the recorded score was measured on another G
+            file = self._incarnation.replica.file_of(model.model)
+            return self._incarnation.data.plan.on_g(file).global_ppm
         return model.best_score

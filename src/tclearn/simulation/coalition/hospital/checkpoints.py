@@ -21,28 +21,30 @@ HEADS: Final = "heads"
 class CosigningExchange:
     """Asks the witnesses to cosign this hospital's checkpoints, and cosigns those of others."""
 
-    def __init__(self, mine: Incarnation) -> None:
-        self._mine = mine
-        self._cosigner = mine.cosigner
+    def __init__(self, incarnation: Incarnation) -> None:
+        self._incarnation = incarnation
+        self._cosigner = incarnation.cosigner
 
     def publish(self) -> Effects:
         """Sign a checkpoint if one is due; `ask` follows when it is signed."""
-        mine = self._mine
-        state = mine.replica.state
-        is_due = state.ended or state.height % mine.shared.scenario.ledger.checkpoint_every == 0
-        if not is_due or mine.node not in state.logs:
+        incarnation = self._incarnation
+        state = incarnation.replica.state
+        is_due = (
+            state.ended or state.height % incarnation.shared.scenario.ledger.checkpoint_every == 0
+        )
+        if not is_due or incarnation.node not in state.logs:
             return ()
         witnesses = None if state.genesis.witness_count_max is None else state.witnesses
-        self._cosigner.sign_head(mine.replica.log, mine.shared.now(), witnesses)
-        return (Compute(mine.signing, HEADS, None),)
+        self._cosigner.sign_head(incarnation.replica.log, incarnation.shared.now(), witnesses)
+        return (Compute(incarnation.signing, HEADS, None),)
 
     def ask(self, peers: Sequence[str] | None = None) -> Effects:
         """Send the checkpoint to the witnesses that have not cosigned it."""
         if peers is None:
-            peers = self._mine.config.peers
+            peers = self._incarnation.config.peers
         posts = []
         for peer in peers:
-            head = self._cosigner.head_for(NodeId(hospital_of(peer)), self._mine.replica.log)
+            head = self._cosigner.head_for(NodeId(hospital_of(peer)), self._incarnation.replica.log)
             if head is not None:
                 posts.append(Post((peer,), head))
         return tuple(posts)
@@ -50,16 +52,16 @@ class CosigningExchange:
     @handles(HeadMessage, CosignatureMessage)
     def _receive(self, _: str, message: HeadMessage | CosignatureMessage) -> Effects:
         """Answer as a witness, or process a witness's answer."""
-        mine = self._mine
-        state = mine.replica.state
-        if mine.node not in state.members.nodes and mine.node not in state.logs:
+        incarnation = self._incarnation
+        state = incarnation.replica.state
+        if incarnation.node not in state.members.nodes and incarnation.node not in state.logs:
             return ()  # the ledger has no key of this hospital for checkpoints
         author = message.owner if isinstance(message, HeadMessage) else message.witness
-        instances = mine.config.instances_of(author)
+        instances = incarnation.config.instances_of(author)
         try:
             if isinstance(message, HeadMessage):
-                answer = self._cosigner.witness(message, mine.shared.now())
-                return (Post(instances, answer, mine.signing),)
+                answer = self._cosigner.witness(message, incarnation.shared.now())
+                return (Post(instances, answer, incarnation.signing),)
             # A witness that last saw another size of the log needs a proof from that size.
             must_ask_again = self._cosigner.receive(message)
             return self.ask(instances) if must_ask_again else ()

@@ -107,7 +107,7 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
         _check_updates_in_draft(slot, candidate, draft)
     elif isinstance(candidate, EvidenceNotice):
-        check_exhibit(draft.file, candidate, slot.mine.shared.genesis, state.memberships)
+        check_exhibit(draft.file, candidate, slot.incarnation.shared.genesis, state.memberships)
     elif isinstance(candidate, Notice):
         slot.verifier.check_notice(candidate, proposal.slot, draft.attestations, state.members)
     _check_cards(slot, draft)
@@ -143,7 +143,7 @@ def _check_updates_in_draft(
     # The signatures come first: only a signed proof can be held against its author.
     _check_attestations(slot, candidate, draft.attestations)
     files = (draft.total, *draft.proofs, *draft.pledges)
-    collected = slot.mine.replica.collection_files()
+    collected = slot.incarnation.replica.collection_files()
     try:
         check_proofs(draft.core, files, slot.state, slot.verifier, collected)
     except Violation:

@@ -36,7 +36,7 @@ class OpenSlot:
     def take_part(self) -> Effects:
         """Propose a pending motion as the leader; otherwise learn, or end the ledger."""
         slot = self.slot
-        state = slot.mine.replica.state
+        state = slot.incarnation.replica.state
         if slot.has_proposed(slot.node):
             return ()  # before a crash; a second proposal would be evidence against it
         # Evidence and notices go before learning, but do not interrupt the opening of a masked sum.
@@ -75,8 +75,8 @@ class OpenSlot:
     def _lead(self) -> Effects:
         """Use a free slot for evidence, a request, a step of learning or the end, in this order."""
         slot = self.slot
-        state = slot.mine.replica.state
-        motion = slot.mine.evidence.next_motion(state)
+        state = slot.incarnation.replica.state
+        motion = slot.incarnation.evidence.next_motion(state)
         if motion is not None:
             return slot.propose(*motion)
         self._takes_requests = not state.needs_keys  # a key exchange cannot be called off

@@ -41,15 +41,15 @@ class Reachability:
     TIMER = "probe"
 
     def __init__(
-        self, mine: Incarnation, served: Callable[[], int], resume: Callable[[], Effects]
+        self, incarnation: Incarnation, served: Callable[[], int], resume: Callable[[], Effects]
     ) -> None:
         """Take `served`, the height of the model to use, and `resume`, which does deferred work."""
         self.read_only = False
         """Whether the last probe found no quorum."""
-        self._mine = mine
+        self._incarnation = incarnation
         self._served = served
         self._resume = resume
-        self._interval_us = mine.shared.scenario.protocol.read_only_after_us
+        self._interval_us = incarnation.shared.scenario.protocol.read_only_after_us
         self._probed = False
         self._answered: set[NodeId] = set()
 
@@ -62,24 +62,26 @@ class Reachability:
         """Evaluate the last probe, and send the next."""
         if self._probed and not self._has_quorum() and not self.read_only:
             self.read_only = True
-            self._mine.note("read-only", reachable=len(self._answered), serves=self._served())
+            self._incarnation.note(
+                "read-only", reachable=len(self._answered), serves=self._served()
+            )
         return self._probe()
 
     def close(self) -> None:
         """Leave read-only operation, if the hospital is in it."""
         if self.read_only:
-            self._mine.note("read-write", height=self._mine.replica.state.height)
+            self._incarnation.note("read-write", height=self._incarnation.replica.state.height)
         self.read_only = False
 
     def _probe(self) -> Effects:
         self._probed = True
-        self._answered = {self._mine.node}
-        return (Post(self._mine.config.peers, Ping()), *self._wait())
+        self._answered = {self._incarnation.node}
+        return (Post(self._incarnation.config.peers, Ping()), *self._wait())
 
     def _wait(self) -> Effects:
         if self._interval_us is None:
             return ()
-        open_slot = self._mine.replica.state.height + 1  # the timer ends with its decision
+        open_slot = self._incarnation.replica.state.height + 1  # the timer ends with its decision
         return (Wait(self._interval_us, self.TIMER, open_slot),)
 
     @handles(Ping)
@@ -93,5 +95,5 @@ class Reachability:
         return self._resume()
 
     def _has_quorum(self) -> bool:
-        quorum_sets = self._mine.replica.state.members.quorum_sets
-        return self._mine.node in greatest_quorum(self._answered, quorum_sets)
+        quorum_sets = self._incarnation.replica.state.members.quorum_sets
+        return self._incarnation.node in greatest_quorum(self._answered, quorum_sets)

@@ -48,9 +48,9 @@ class CatchUp:
     """Serves blocks to peers, and checks and appends theirs."""
 
     def __init__(
-        self, mine: Incarnation, append: Callable[[Block, Sequence[bytes]], Effects]
+        self, incarnation: Incarnation, append: Callable[[Block, Sequence[bytes]], Effects]
     ) -> None:
-        self._mine = mine
+        self._incarnation = incarnation
         self._append = append
         self._polling = False
         self._poll_count = 0
@@ -59,30 +59,30 @@ class CatchUp:
         self, request: SyncRequest, statements: tuple[StatementMessage, ...]
     ) -> MissedAnswer | None:
         """The blocks that a peer lacks, and statements of the open slot; None if a file is lost."""
-        mine = self._mine
-        replica = mine.replica
+        incarnation = self._incarnation
+        replica = incarnation.replica
         state = replica.state
         wants_blocks = request.everything and request.open_slot <= state.height
         peer_height = max(0, request.open_slot - 1)
         try:
             blocks = tuple(replica.blocks_after(peer_height, BLOCKS_MAX)) if wants_blocks else ()
         except BlobError as error:
-            mine.note("refuse", **{"from": request.node, "reason": str(error)})
+            incarnation.note("refuse", **{"from": request.node, "reason": str(error)})
             return None
         # Anybody may read blocks. Their files, and the drafts, may be for members only.
-        secret = mine.shared.scenario.seals_files
+        secret = incarnation.shared.scenario.seals_files
         if secret and request.node not in state.members.nodes:
             without_files = tuple((payload, ()) for payload, _ in blocks)
-            return MissedAnswer(mine.node, state.height, without_files, ())
+            return MissedAnswer(incarnation.node, state.height, without_files, ())
         # A new member got its earlier blocks without files, so it lacks the current model.
         is_new_member = request.node not in state.trust_at(request.open_slot - 1).nodes
         model = replica.model if secret and is_new_member else b""
-        return MissedAnswer(mine.node, state.height, blocks, statements, model)
+        return MissedAnswer(incarnation.node, state.height, blocks, statements, model)
 
     @handles(MissedAnswer)
     def _adopt(self, _: str, answer: MissedAnswer) -> Iterator[Effect]:
         """Append blocks up to the first invalid one, then process the statements."""
-        replica = self._mine.replica
+        replica = self._incarnation.replica
         height_before = replica.state.height
         if answer.model:
             replica.blobs.put(answer.model)
@@ -93,15 +93,15 @@ class CatchUp:
             yield Refused(answer.node, str(error))
         moved = replica.state.height > height_before
         if moved:
-            self._mine.note("catch-up", height=replica.state.height, by=answer.node)
+            self._incarnation.note("catch-up", height=replica.state.height, by=answer.node)
         yield Synced(answer.height + 1, moved=moved)
         yield from map(NestedMessage, answer.statements)
 
     def _valid_blocks(self, answer: MissedAnswer) -> Iterator[tuple[Block, tuple[bytes, ...]]]:
         """Yield new blocks with their files; the caller appends each before it takes the next."""
-        node = self._mine.node
-        replica = self._mine.replica
-        shared = self._mine.shared
+        node = self._incarnation.node
+        replica = self._incarnation.replica
+        shared = self._incarnation.shared
         if len(answer.blocks) > BLOCKS_MAX:
             raise Violation(Code.TOO_MANY, f"at most {BLOCKS_MAX} blocks", str(len(answer.blocks)))
         for payload, files in answer.blocks:
@@ -128,22 +128,22 @@ class CatchUp:
         if self._polling:
             return ()
         self._polling = True
-        scenario = self._mine.shared.scenario
+        scenario = self._incarnation.shared.scenario
         # Every request is answered with all new blocks, which would congest an uplink.
         wait_us = scenario.protocol.catch_up_us if scenario.network.has_uplinks else READ_EVERY_US
         return (Wait(wait_us, READ, None),)
 
     def poll(self) -> Effects:
         """Ask the members in turn for new blocks, until this hospital votes again."""
-        mine = self._mine
-        state = mine.replica.state
+        incarnation = self._incarnation
+        state = incarnation.replica.state
         self._polling = False
-        if mine.decides:
+        if incarnation.decides:
             return ()
-        members = mine.config.instances_of(*state.members.nodes)
+        members = incarnation.config.instances_of(*state.members.nodes)
         self._poll_count += 1
         asked = members[self._poll_count % len(members)]
-        request = SyncRequest(mine.node, state.height + 1, everything=True)
+        request = SyncRequest(incarnation.node, state.height + 1, everything=True)
         return (Post((asked,), request), *self.poll_later())
 
 

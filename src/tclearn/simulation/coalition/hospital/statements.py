@@ -85,7 +85,7 @@ class StatementExchange:
             if isinstance(statement, Proposal) or self._is_unknown(statement):
                 yield from self._compare(signed)
         if message.draft is not None:
-            slot.mine.evidence.compare_updates(message, slot.state.head)
+            slot.incarnation.evidence.compare_updates(message, slot.state.head)
 
     def _receive_supporting(self, message: StatementMessage) -> Iterator[Effect]:
         """Check the statements that a message relays, and give them to the node."""
@@ -114,7 +114,7 @@ class StatementExchange:
             yield from self._compare(message.signed)
             raise
         if slot.keep_draft(draft, proposal):
-            slot.mine.keep_proposal(message.signed, draft)
+            slot.incarnation.keep_proposal(message.signed, draft)
         if was_lost:  # our own proposal from before a crash has its draft again
             yield Recall((proposal,))
 
@@ -155,7 +155,7 @@ class StatementExchange:
         if self._proposal is None:
             self._proposal = proposal
         elif self._proposal.statement != proposal.statement:
-            self._slot.mine.evidence.convict(self._proposal, proposal)
+            self._slot.incarnation.evidence.convict(self._proposal, proposal)
 
     def _is_unknown(self, statement: Statement) -> bool:
         """Whether it is a verdict on a candidate that this hospital does not have."""

@@ -56,7 +56,7 @@ class TrainingRound:
         self.aggregation = make_aggregation(slot)
         self._slot = slot
         self._agenda = agenda
-        self._memory = slot.mine.memory
+        self._memory = slot.incarnation.memory
         self._averages = slot.scenario.training.scheme == "fedavg"
         self._own: Pending[Contribution] | None = None
         """This hospital's update, while it is being proven."""
@@ -109,7 +109,9 @@ class TrainingRound:
         ahead = self._memory.training
         if ahead is None or ahead.slot != slot.number or ahead.base != slot.state.model.tensors:
             return None
-        consent_was_withdrawn = ahead.update.result().sample_count > slot.mine.data.train_count
+        consent_was_withdrawn = (
+            ahead.update.result().sample_count > slot.incarnation.data.train_count
+        )
         return None if consent_was_withdrawn else ahead
 
     def postpone(self) -> Effects:
@@ -197,7 +199,9 @@ class TrainingRound:
         update = training.update.result()
         self._memory.training = None
         # The budget is charged before the next check, because abstaining also reveals something.
-        is_within_budget = slot.mine.trainer.charge(slot.mine.budget, slot.number, update)
+        is_within_budget = slot.incarnation.trainer.charge(
+            slot.incarnation.budget, slot.number, update
+        )
         if not is_within_budget:
             return self._abstain(BUDGET_SPENT)
         if not slot.prover.can_prove(update):
@@ -210,7 +214,7 @@ class TrainingRound:
     def _abstain(self, reason: str) -> Effects:
         """Send no update; a leader still collects those of the others."""
         slot = self._slot
-        slot.mine.note("abstain", slot=slot.number, reason=reason)
+        slot.incarnation.note("abstain", slot=slot.number, reason=reason)
         slot.observer.abstained(slot.config.instance, slot.number, reason)
         return self._wait() if slot.leads and self._averages else ()
 
@@ -229,7 +233,7 @@ class TrainingRound:
         check_update(self._slot, message)
         contribution = self.aggregation.check(message)
         # Two signed updates for one slot are evidence against their author.
-        self._slot.mine.evidence.compare_updates(message, self._slot.state.head)
+        self._slot.incarnation.evidence.compare_updates(message, self._slot.state.head)
         self._keep(contribution)
         return self._aggregate_if_complete()
 

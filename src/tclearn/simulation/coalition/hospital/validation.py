@@ -58,11 +58,11 @@ def validate_draft(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, 
             reason = _check_collection(slot, candidate)
             return _known(_verdict(slot.number, name, reason))
         case EpochCandidate():
-            are_own_keys = matches_own_keys(slot.mine, candidate)
+            are_own_keys = matches_own_keys(slot.incarnation, candidate)
             reason = REASON_SOUND if are_own_keys else KEYS_REASON
             return _known(_verdict(slot.number, name, reason))
         # Nothing can be recorded after the end, so evidence and requests must come first.
-        case EndCandidate() if _has_pending_evidence(slot.mine.evidence, slot.state):
+        case EndCandidate() if _has_pending_evidence(slot.incarnation.evidence, slot.state):
             return _known(_verdict(slot.number, name, PENDING_REASON))
         case EndCandidate() if notices.queue.delays_end(draft.core.time_us):
             return _known(_verdict(slot.number, name, notices.postponing_reason))
@@ -73,7 +73,9 @@ def validate_draft(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, 
             return _known(verdict, slot.costs.verify_us)
         case notice:  # evidence, or a quarantine
             signature_count = EXHIBIT_SIGNATURES if isinstance(notice, EvidenceNotice) else 0
-            verdict = slot.mine.evidence.validate_notice(slot.number, name, draft, slot.state)
+            verdict = slot.incarnation.evidence.validate_notice(
+                slot.number, name, draft, slot.state
+            )
             return _known(verdict, slot.costs.verify_us * signature_count)
 
 
@@ -106,9 +108,11 @@ def _validate_model(
         ordered = tuple(sorted(scores.items()))
         return Validated(slot.number, name, validation.accept, validation.reason.value, ordered)
 
-    mine = slot.mine
-    begun = mine.validator.begin_validation(draft.file, claim_of(candidate), mine.shared.workers)
-    scoring_us = slot.costs.validate_us(mine.data.validate_count)
+    incarnation = slot.incarnation
+    begun = incarnation.validator.begin_validation(
+        draft.file, claim_of(candidate), incarnation.shared.workers
+    )
+    scoring_us = slot.costs.validate_us(incarnation.data.validate_count)
     return rebuilding_us + scoring_us, begun.then(state_verdict)
 
 

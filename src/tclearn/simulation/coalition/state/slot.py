@@ -42,30 +42,33 @@ SIGNED_MAX = 100_000
 class Slot:
     """The chain before the slot, the hospital's tools, and the drafts and statements so far."""
 
-    def __init__(self, mine: Incarnation) -> None:
+    def __init__(self, incarnation: Incarnation) -> None:
         """Open the slot after the last block, with the statements signed before a crash."""
-        shared, state = mine.shared, mine.replica.state
+        shared = incarnation.shared
+        state = incarnation.replica.state
         self.number = state.height + 1
         self.state = state
         """The chain before the slot."""
-        self.model = mine.replica.model
+        self.model = incarnation.replica.model
         """The file of the current model."""
         self.leader = state.leader
-        self.node = mine.node
+        self.node = incarnation.node
         self.leads = self.leader == self.node
 
-        self.mine = mine
+        self.incarnation = incarnation
         """Files, keys and memory, which outlive the slot."""
-        self.config = mine.config
-        self.plan = mine.data.plan
+        self.config = incarnation.config
+        self.plan = incarnation.data.plan
         """The plan, with the G of this round."""
         self.rules = self.plan.round_rules(
             self.model, state.search.stage, state.bound_step, state.rekeyed
         )
-        interposer = mine.config.interposer
+        interposer = incarnation.config.interposer
         widens = interposer is not None and interposer.widens_randomness(self.number)
-        self.prover = Prover(mine.data, self.rules, mine.private.randomness, widens=widens)
-        self.signer = mine.signer
+        self.prover = Prover(
+            incarnation.data, self.rules, incarnation.private.randomness, widens=widens
+        )
+        self.signer = incarnation.signer
         self.scenario = shared.scenario
         self.costs = shared.costs
         self.verifier = shared.verifier
@@ -88,7 +91,9 @@ class Slot:
         """Drafts by the value that accepts them; a correct leader makes one."""
         self.candidates: dict[Digest, Draft] = {}
         """The first draft of each candidate, by its digest."""
-        self.signed = {(each.node, each.statement): each for each in mine.signer.said(self.number)}
+        self.signed = {
+            (each.node, each.statement): each for each in incarnation.signer.said(self.number)
+        }
         """Statements in the order of their arrival."""
         self.proposed = False
         """Whether this hospital has used its turn as the leader."""
@@ -128,8 +133,8 @@ class Slot:
 
     def accuse_of_update(self, message: UpdateMessage) -> None:
         """Keep a signed update with a false row count or a false proof as evidence."""
-        self.mine.note("accuse", node=message.entry.author)
-        self.mine.evidence.accuse_of_update(message, self.state.head)
+        self.incarnation.note("accuse", node=message.entry.author)
+        self.incarnation.evidence.accuse_of_update(message, self.state.head)
 
     def keep(self, signed: Signed[Statement]) -> bool:
         """Keep a statement; False if there is no room."""
@@ -184,7 +189,7 @@ class Slot:
         ):
             return None  # too many liars have decided what the chain forbids
         seal = build_seal(self.signed.values(), value, core, draft, context.members.digests)
-        restart = self.mine.shared.restarts.build_restart(core.slot, state.members)
+        restart = self.incarnation.shared.restarts.build_restart(core.slot, state.members)
         block = Block(core, replace(seal, restart=restart))
         if find_seal_violation(block, value, context, state.leader) is not None:
             return None

@@ -82,7 +82,8 @@ class SabotagedUnmasking(Unmasking):
 
     def _answer_each(self) -> Iterator[Post]:
         """Lie to each hospital about the masks of others, who hear the truth and reveal no seed."""
-        slot, keys = self._slot, self._slot.mine.masks
+        slot = self._slot
+        keys = self._slot.incarnation.masks
         honest = self._saboteur.find_honest(self._authors)
         if self._hidden is None or keys is None or not honest:
             return
@@ -97,7 +98,7 @@ class SabotagedUnmasking(Unmasking):
             for other in others:
                 answer = replace_claim(answer, "others", other, claim)
             message = AnswerMessage(slot.number, answer, slot.signer.sign_false_answer(answer))
-            yield Post(slot.config.instances_of(node), message, slot.mine.signing)
+            yield Post(slot.config.instances_of(node), message, slot.incarnation.signing)
 
     def _show_vectors(self) -> Effects:
         if not self._colludes:

@@ -86,7 +86,7 @@ class SabotagedMasking(MaskedAggregation):
             saboteur.note_act()
             update = replace(update, integers=np.full_like(update.integers, _OVERLONG))
         mask, cost = super()._prepare_masking(update, place)
-        keys = slot.mine.masks
+        keys = slot.incarnation.masks
         if saboteur.tactics & {"false-shares", "partial-seeds"} and keys is not None:
             saboteur.note_act()
             threshold = epoch_of(slot.state).threshold
