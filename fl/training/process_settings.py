@@ -27,16 +27,17 @@ _RACE_FILTER: Final = ("ignore", _RACE_WARNING, UserWarning, None, 0)
 
 
 @dataclass(slots=True)
-class _Loan:
-    """What the running calls owe their callers. Calls nest, and those of threads overlap."""
+class _SavedSettings:
+    """The caller's torch and BLAS settings, saved while calls into tclearn are running."""
 
     call_count: int = 0
+    """The number of running calls: they can nest, and those of threads can overlap."""
     has_saved_torch: bool = False
     undo: ExitStack = field(default_factory=ExitStack)
     """Restores the settings; the last call to end closes it."""
 
 
-_LOAN: Final = _Loan()
+_SAVED_SETTINGS: Final = _SavedSettings()
 _LOCK: Final = threading.RLock()
 
 
@@ -44,8 +45,8 @@ _LOCK: Final = threading.RLock()
 def borrowed_settings() -> Iterator[None]:
     """Compute with the settings of the command, and restore the caller's afterwards."""
     with _LOCK:
-        _LOAN.call_count += 1
-        is_first = _LOAN.call_count == 1
+        _SAVED_SETTINGS.call_count += 1
+        is_first = _SAVED_SETTINGS.call_count == 1
     try:
         pin_torch()
         if is_first:
@@ -54,10 +55,10 @@ def borrowed_settings() -> Iterator[None]:
             yield
     finally:
         with _LOCK:
-            _LOAN.call_count -= 1
-            if not _LOAN.call_count:
-                _LOAN.has_saved_torch = False
-                _LOAN.undo.close()
+            _SAVED_SETTINGS.call_count -= 1
+            if not _SAVED_SETTINGS.call_count:
+                _SAVED_SETTINGS.has_saved_torch = False
+                _SAVED_SETTINGS.undo.close()
 
 
 def pin_torch() -> None:
@@ -67,9 +68,9 @@ def pin_torch() -> None:
     import torch
 
     with _LOCK:
-        if _LOAN.call_count and not _LOAN.has_saved_torch:
-            _LOAN.has_saved_torch = True
-            _save_torch(_LOAN.undo)
+        if _SAVED_SETTINGS.call_count and not _SAVED_SETTINGS.has_saved_torch:
+            _SAVED_SETTINGS.has_saved_torch = True
+            _save_torch(_SAVED_SETTINGS.undo)
     if torch.get_num_threads() != 1:  # asking is much cheaper than setting
         torch.set_num_threads(1)
     if torch.get_deterministic_debug_mode() != _DETERMINISTIC:
@@ -119,7 +120,7 @@ def _limit_blas() -> None:
 
     import_module("numpy")  # only a library that is loaded can be limited
     blas = ThreadpoolController().select(user_api="blas")
-    _LOAN.undo.enter_context(blas.limit(limits=1))
+    _SAVED_SETTINGS.undo.enter_context(blas.limit(limits=1))
 
 
 @contextmanager

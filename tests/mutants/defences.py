@@ -264,7 +264,7 @@ _NEW_KEYS = (
     Defence(
         "who has left gets later models with the blocks that it reads",
         "src/tclearn/simulation/coalition/hospital/state_sync.py",
-        "if secret and request.node not in state.members.nodes:",
+        "if are_files_secret and request.node not in state.members.nodes:",
         "if False:",
         _OBSERVERS + "who_has_left_or_not_joined_yet_is_sent_no_models",
     ),
@@ -310,12 +310,12 @@ _SETS = (
     Defence(
         "seeds are shown before the ledger says whose updates count",
         "src/tclearn/simulation/coalition/hospital/training_round.py",
-        "return (Post(slot.config.instances_of(slot.leader), own.message(slot)),)",
+        "return (Post(slot.config.instances_of(slot.leader), contribution.message(slot)),)",
         "from tclearn.ledger.secure_aggregation.messages import SeedMessage\n"
         "        seed = slot.incarnation.masks.own_seed(slot.number)\n"
         "        early = SeedMessage(slot.number + 1, slot.node, seed)\n"
         "        leaders = slot.config.instances_of(slot.leader)\n"
-        "        return Post(leaders, own.message(slot)), Post(leaders, early)",
+        "        return Post(leaders, contribution.message(slot)), Post(leaders, early)",
         _ROUNDS + "no_seed_is_shown_before_its_owner_has_the_collection_on_its_ledger",
     ),
     Defence(
@@ -502,7 +502,7 @@ _TWICE = (
     Defence(
         "two updates are signed for one slot, and nobody compares them",
         "src/tclearn/simulation/coalition/state/evidence_pool.py",
-        "elif first[0] != fields and entry.author != self._node:",
+        "elif first_fields != fields and entry.author != self._node:",
         "elif False:",
         _ROUNDS + "who_signs_two_updates_for_one_slot_is_named[hidden]",
     ),
@@ -672,7 +672,7 @@ _JOINT_KEY = (
     Defence(
         "a false part of a decryption in the name of an honest holder",
         "src/tclearn/simulation/coalition/aggregation/encrypted.py",
-        "self._slot.verifier.check_part(part, request, opening.sum.name, state.members)",
+        "self._slot.verifier.check_part(share, request, opening.sum.name, state.members)",
         "pass",
         _ENCRYPTING + "nobody_is_suspected_for_a_part_that_another_made_up",
     ),
@@ -693,14 +693,14 @@ _JOINT_KEY = (
     Defence(
         "a false part of a decryption loses the round",
         "src/tclearn/simulation/coalition/aggregation/encrypted.py",
-        "again = self._ask_others(opening)",
-        "again: Effects = ()",
+        "retry_effects = self._ask_others(opening)",
+        "retry_effects: Effects = ()",
         _ENCRYPTING + "a_holder_that_gives_false_parts_is_suspected_and_costs_no_round",
     ),
     Defence(
         "the crash of a leader loses an encrypted sum",
         "src/tclearn/simulation/coalition/aggregation/encrypted.py",
-        "if asked is None or asked[0] != self._slot.number:",
+        "if last_request is None or last_request[0] != self._slot.number:",
         "if True:",
         _ENCRYPTING + "a_crash_while_a_sum_is_opened_loses_nothing[its leader is answered]",
     ),

@@ -259,7 +259,7 @@ def test_nobody_shows_the_data_of_another_for_review(tmp_path: Path) -> None:
     def forged(host: Host, sender: str, message: Any) -> list[Any]:
         if isinstance(message, ReviewRequest):
             another = next(each for each in NODES if each not in (sender, host.node))
-            host._take(another, replace(message, data=sha256(b"forged")))
+            host._route(another, replace(message, data=sha256(b"forged")))
         return [message]
 
     found = run(
@@ -310,9 +310,9 @@ def test_the_update_of_an_excluded_author_is_refused(tmp_path: Path) -> None:
         if isinstance(message, UpdateMessage) and message.slot == state.height + 1 and not sent:
             author = message.entry.author
             sent.append((host.instance, author))
-            slot = host.payload._open.slot
+            slot = host.payload._open_slot.slot
             slot.state = replace(state, excluded=frozenset({author}))
-            host._take(sender, message)
+            host._route(sender, message)
             slot.state = state
         return [message]
 

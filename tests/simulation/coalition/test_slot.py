@@ -71,5 +71,5 @@ def test_a_recovered_hospital_remembers_nothing_that_is_not_on_its_disk(tmp_path
         run(tmp_path, MASKED, faults=[crash("hospital-2", 1_500_000, 1_600_000)], rounds=3)
     )
     (before_crash, new), (_, after_crash) = memories
-    assert before_crash.hidden is not None
+    assert before_crash.masked_update is not None
     assert after_crash == new

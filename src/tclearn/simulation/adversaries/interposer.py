@@ -39,7 +39,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Interposer:
-    """The deviations of one instance from its node."""
+    """The ways in which a Byzantine instance deviates from what its honest node does."""
 
     seed: int
     """The seed of the run."""
@@ -67,7 +67,7 @@ class Interposer:
     """Tells an observer that a fault has changed a message."""
 
     def is_silent(self, slot: int) -> bool:
-        """Whether it sends nothing in a slot."""
+        """Whether the instance sends nothing in a slot."""
         return self.silent_from is not None and self.round_of(slot) >= self.silent_from
 
     def distort_verdict(self, validated: Validated, leader: NodeId) -> Validated:
@@ -87,16 +87,18 @@ class Interposer:
             return None
         if not self.rewriters:
             return statement
-        far = receiver in self.far_peers
-        delivery = Delivery(statement, receiver, far, tuple(values), self.seed)
-        sent: Statement | None = statement
+        is_far = receiver in self.far_peers
+        delivery = Delivery(statement, receiver, is_far, tuple(values), self.seed)
+        version: Statement | None = statement
         for fault in self.rewriters:
-            if sent is not None and fault.active(self.round_of(sent.slot)):
-                given = sent
-                sent = fault.rewrite(given, delivery)
-                if self.acted is not None and (sent != given or self._claims_in(fault, given)):
+            if version is not None and fault.active(self.round_of(version.slot)):
+                original = version
+                version = fault.rewrite(original, delivery)
+                if self.acted is None:
+                    continue
+                if version != original or self._claims_in(fault, original):
                     self.acted(fault)
-        return sent
+        return version
 
     def _claims_in(self, fault: Fault, statement: Statement) -> bool:
         """Whether the node itself has already put a fault's false quorum set into a statement."""
@@ -108,11 +110,14 @@ class Interposer:
     ) -> list[Statement | None]:
         """Return `outgoing` for each receiver, computed once per half where that suffices."""
         if not all(fault.by_halves for fault in self.rewriters):
-            return [self.outgoing(each, statement, values) for each in receivers]
-        halves = [each in self.far_peers for each in receivers]
-        one_of = dict(zip(halves, receivers, strict=True))
-        sent = {half: self.outgoing(each, statement, values) for half, each in one_of.items()}
-        return [sent[half] for half in halves]
+            return [self.outgoing(receiver, statement, values) for receiver in receivers]
+        halves = [receiver in self.far_peers for receiver in receivers]
+        representatives = dict(zip(halves, receivers, strict=True))
+        versions = {
+            half: self.outgoing(receiver, statement, values)
+            for half, receiver in representatives.items()
+        }
+        return [versions[half] for half in halves]
 
     def claims(self, receiver: str) -> QuorumSet | None:
         """Return the false quorum set announced to a receiver before the first slot, if any."""
@@ -125,25 +130,27 @@ class Interposer:
 
     def victim(self, slot: int) -> NodeId | None:
         """Return the hospital that it frames if it leads this slot."""
-        return next((each.victim for each in self.frames if each.active(self.round_of(slot))), None)
+        victims = (fault.victim for fault in self.frames if fault.active(self.round_of(slot)))
+        return next(victims, None)
 
     def adds_wrongly(self, slot: int) -> bool:
         """Whether it signs a false masked sum or decryption share in this slot."""
-        fault = next((each for each in self.miscounts if each.active(self.round_of(slot))), None)
+        active_faults = (fault for fault in self.miscounts if fault.active(self.round_of(slot)))
+        fault = next(active_faults, None)
         if fault is not None and self.acted is not None:
             self.acted(fault)
         return fault is not None
 
     def widens_randomness(self, slot: int) -> bool:
         """Whether it commits to its update of this slot with too long randomness."""
-        return any(each.active(self.round_of(slot)) for each in self.widenings)
+        return any(fault.active(self.round_of(slot)) for fault in self.widenings)
 
 
-def _bias(own: Sequence[Fault]) -> bool | None:
+def _bias(faults: Sequence[Fault]) -> bool | None:
     """The verdict that a hospital gives on every candidate; None if it validates honestly."""
-    if any(isinstance(fault, Poison) and fault.accepts for fault in own):
+    if any(isinstance(fault, Poison) and fault.accepts for fault in faults):
         return True
-    return next((fault.verdict == "accept" for fault in own if isinstance(fault, Bias)), None)
+    return next((fault.verdict == "accept" for fault in faults if isinstance(fault, Bias)), None)
 
 
 def build_interposer(
@@ -151,25 +158,36 @@ def build_interposer(
 ) -> Interposer | None:
     """Return the interposer of an instance, if it needs one. A twin has its hospital's faults."""
     hospital = hospital_of(instance)
-    own = [fault for fault in faults if hospital in fault.subjects]
-    if not own:
+    own_faults = [fault for fault in faults if hospital in fault.subjects]
+    if not own_faults:
         return None
+
+    # An equivocator tells the two halves of its peers different things.
     peers = sorted(peer for peer in instances if hospital_of(peer) != hospital)
-    idle = Interposer(seed=seed, far_peers=frozenset(peers[(len(peers) + 1) // 2 :]))
+    honest_interposer = Interposer(seed=seed, far_peers=frozenset(peers[(len(peers) + 1) // 2 :]))
+
     # A split may add a second false quorum set; only the first is announced.
-    slices = next((fault for fault in own if isinstance(fault, Slices)), None)
-    rewriters = [f for f in own if f.stage is not None and (f is slices or f.kind != "slices")]
+    slices = next((fault for fault in own_faults if isinstance(fault, Slices)), None)
+    rewriters = [
+        fault
+        for fault in own_faults
+        if fault.stage is not None and (fault is slices or fault.kind != "slices")
+    ]
+    silences = [fault for fault in own_faults if isinstance(fault, Silence)]
+    collusions = [fault for fault in own_faults if isinstance(fault, Collude)]
     interposer = replace(
-        idle,
+        honest_interposer,
         rewriters=tuple(sorted(rewriters, key=lambda fault: fault.stage or 0)),
-        silent_from=min((f.from_round for f in own if isinstance(f, Silence)), default=None),
+        silent_from=min((fault.from_round for fault in silences), default=None),
         slices=slices,
-        bias=_bias(own),
-        allies=frozenset(ally for f in own if isinstance(f, Collude) for ally in f.hospitals),
-        hides_updates=any(isinstance(fault, Hide) for fault in own),
-        frames=tuple(fault for fault in own if isinstance(fault, Frame)),
-        miscounts=tuple(fault for fault in own if isinstance(fault, Miscount)),
-        sabotage=next((fault for fault in own if isinstance(fault, Sabotage)), None),
-        widenings=tuple(fault for fault in own if isinstance(fault, LongRandomness)),
+        bias=_bias(own_faults),
+        allies=frozenset(ally for fault in collusions for ally in fault.hospitals),
+        hides_updates=any(isinstance(fault, Hide) for fault in own_faults),
+        frames=tuple(fault for fault in own_faults if isinstance(fault, Frame)),
+        miscounts=tuple(fault for fault in own_faults if isinstance(fault, Miscount)),
+        sabotage=next((fault for fault in own_faults if isinstance(fault, Sabotage)), None),
+        widenings=tuple(fault for fault in own_faults if isinstance(fault, LongRandomness)),
     )
-    return None if interposer == idle else interposer
+
+    # Some faults, such as a crash, need no interposer.
+    return None if interposer == honest_interposer else interposer

@@ -38,8 +38,8 @@ from ..engine.payload import (
     Effect,
     Effects,
     Finished,
+    HostMessage,
     MemoryPayload,
-    Message,
     NestedMessage,
     Refused,
     SlotOpened,
@@ -245,7 +245,7 @@ class TrialPayload(MemoryPayload):
 
     # Messages
 
-    def handle(self, sender: str, message: Message) -> Effects:
+    def handle(self, sender: str, message: HostMessage) -> Effects:
         """Pass statements to the node, or adopt missed decisions."""
         if type(message) is not StatementEnvelope:
             return self._adopt(sender, message) if isinstance(message, SyncResponse) else ()
@@ -279,7 +279,7 @@ class TrialPayload(MemoryPayload):
                     self._proposed[event.sender, event.statement] = None
         self._heard.clear()
 
-    def describe(self, message: Message) -> Mapping[str, TraceField]:
+    def describe(self, message: HostMessage) -> Mapping[str, TraceField]:
         """The fields of the trace line for a delivery."""
         if isinstance(message, StatementEnvelope):
             kinds = ", ".join(f"{each.sender} {kind_of(each.statement)}" for each in message.events)

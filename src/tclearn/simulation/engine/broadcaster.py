@@ -11,7 +11,7 @@ from tclearn.crypto.keys.identity import NodeId
 from ..adversaries import Interposer
 from .adversary_plugin import AdversaryPlugin
 from .context import RunContext
-from .payload import NO_COST, Message, Payload
+from .payload import NO_COST, HostMessage, Payload
 from .processor import Processor
 from .trace import TraceField
 
@@ -30,7 +30,7 @@ class Broadcaster:
         "_processor",
         "_receivers",
         "_supporting",
-        "holder",
+        "adversary",
         "peers",
     )
 
@@ -52,8 +52,8 @@ class Broadcaster:
         self._interposer = interposer
         self._supporting: dict[Statement, Supporting] = {}
         self._receivers: dict[Statement, frozenset[NodeId]] = {}
-        """Of the statements that are not for all."""
-        self.holder: AdversaryPlugin | None = None
+        """The receivers of each statement that is not sent to all peers."""
+        self.adversary: AdversaryPlugin | None = None
         """The adversary that sends instead of the node, if it has corrupted the hospital."""
 
     def forget(self) -> None:
@@ -74,16 +74,19 @@ class Broadcaster:
         again: bool = False,
     ) -> None:
         """Send a recorded statement to some hospitals or to every peer, once it is signed."""
+        # A retransmission needs the same receivers and supporting statements.
         peers = self.peers
         if to is not None:
-            peers = tuple(each for each in peers if hospital_of(each) in to)
+            peers = tuple(peer for peer in peers if hospital_of(peer) in to)
             self._receivers[statement] = to.union(self._receivers.get(statement, ()))
         elif self._receivers:
             self._receivers.pop(statement, None)
         if supporting:
             self._supporting[statement] = supporting
-        if self.holder is not None:
-            self.holder.speaks(self._instance, statement, self._payload.values())
+
+        # The node always follows the protocol, so Byzantine behaviour is added here.
+        if self.adversary is not None:
+            self.adversary.speaks(self._instance, statement, self._payload.values())
         elif self._interposer is not None:
             self._lie(self._interposer, statement, supporting, peers, again=again)
         elif (message := self._payload.wrap(statement, supporting, again=again)) is not None:
@@ -96,23 +99,24 @@ class Broadcaster:
 
     def repeat(self, statement: Statement) -> None:
         """Retransmit a statement with its supporting statements."""
-        if self.holder is None:
-            supporting, to = self._supporting.get(statement, ()), self._receivers.get(statement)
-            self.say(statement, supporting, to, again=True)
+        if self.adversary is None:
+            supporting = self._supporting.get(statement, ())
+            receivers = self._receivers.get(statement)
+            self.say(statement, supporting, receivers, again=True)
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send an adversary's statement, to some peers or to all."""
-        wanted = None if receivers is None else set(receivers)
-        to = self.peers if wanted is None else tuple(x for x in self.peers if x in wanted)
+        addressees = set(self.peers if receivers is None else receivers)
+        peers = tuple(peer for peer in self.peers if peer in addressees)
         message = self._payload.lie(statement, self._supporting.get(statement, ()), again=False)
-        if message is not None and to and not self._processor.down:
-            self._processor.after(self._payload.signing, self.post, to, message)
+        if message is not None and peers and not self._processor.down:
+            self._processor.after(self._payload.signing, self.post, peers, message)
 
-    def post(self, receivers: tuple[str, ...], message: Message) -> None:
+    def post(self, receivers: tuple[str, ...], message: HostMessage) -> None:
         """Send a message to some peers at once."""
         outsiders = self._payload.outsiders
         if outsiders and message.slot is not None:
-            receivers = tuple(each for each in receivers if each not in outsiders)
+            receivers = tuple(peer for peer in receivers if peer not in outsiders)
             if not receivers:
                 return
         network = self._context.network
@@ -133,31 +137,34 @@ class Broadcaster:
         message = self._payload.wrap(statement, supporting, again=again)
         if message is None:
             return
-        outgoing = interposer.outgoing_to(peers, statement, self._payload.values())
-        signed: dict[Statement, Message | None] = {statement: message}
-        sent: list[tuple[tuple[str, ...], Message]] = []
-        for version, neighbours in groupby(zip(peers, outgoing, strict=True), itemgetter(1)):
+
+        # Each version is signed once. Only neighbours are grouped, to keep the order of sending.
+        versions = interposer.outgoing_to(peers, statement, self._payload.values())
+        messages: dict[Statement, HostMessage | None] = {statement: message}
+        deliveries: list[tuple[tuple[str, ...], HostMessage]] = []
+        for version, neighbours in groupby(zip(peers, versions, strict=True), itemgetter(1)):
             if version is None:
                 continue
-            if version not in signed:
-                signed[version] = self._payload.lie(version, supporting, again=again)
-            if (wrapped := signed[version]) is not None:
-                sent.append((tuple(map(itemgetter(0), neighbours)), wrapped))
+            if version not in messages:
+                messages[version] = self._payload.lie(version, supporting, again=again)
+            if (version_message := messages[version]) is not None:
+                deliveries.append((tuple(map(itemgetter(0), neighbours)), version_message))
+
         if self._context.hear is not None:
             self._trace_send(statement, message)
         cost = NO_COST if again else self._payload.signing
-        self._processor.after(cost, self._send_each, sent)
+        self._processor.after(cost, self._send_each, deliveries)
 
-    def _send_each(self, sent: Sequence[tuple[tuple[str, ...], Message]]) -> None:
-        for receivers, message in sent:
+    def _send_each(self, deliveries: Sequence[tuple[tuple[str, ...], HostMessage]]) -> None:
+        for receivers, message in deliveries:
             self.post(receivers, message)
 
-    def _trace_send(self, statement: Statement, message: Message) -> None:
+    def _trace_send(self, statement: Statement, message: HostMessage) -> None:
         if self._context.hear is not None:
-            words: dict[str, TraceField] = {
+            fields: dict[str, TraceField] = {
                 "kind": kind_of(statement),
                 "by": hospital_of(self._instance),
                 "slot": statement.slot,
                 "bytes": message.size_bytes,
             }
-            self._context.hear(self._context.clock.now_us, "send", self._instance, words)
+            self._context.hear(self._context.clock.now_us, "send", self._instance, fields)

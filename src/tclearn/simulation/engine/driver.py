@@ -37,10 +37,10 @@ class NodeDriver:
     """Drives the node of one host."""
 
     __slots__ = (
+        "_adversary",
         "_broadcaster",
         "_config",
         "_context",
-        "_holder",
         "_leader",
         "_make_node",
         "_node",
@@ -82,7 +82,7 @@ class NodeDriver:
         self._processor = processor
         self._broadcaster = broadcaster
         self._resume = resume
-        self._holder: AdversaryPlugin | None = None
+        self._adversary: AdversaryPlugin | None = None
         self.renew()
 
     def renew(self) -> None:
@@ -92,22 +92,23 @@ class NodeDriver:
         """Gives the node an input."""
         self.fresh = True
         """Whether the node has seen no slot yet."""
-        self.hold(self._holder)
+        self.hold(self._adversary)
 
-    def hold(self, by: "AdversaryPlugin | None") -> None:
+    def hold(self, adversary: "AdversaryPlugin | None") -> None:
         """Let an adversary see the node's inputs and send instead of it; None releases it."""
-        self._holder = self._broadcaster.holder = by
+        self._adversary = adversary
+        self._broadcaster.adversary = adversary
         step = self._node.step
-        if by is None:
+        if adversary is None:
             self.step = step
             return
         instance = self._config.instance
 
-        def heard(event: Input) -> tuple[Output, ...]:
-            by.heard(instance, event)
+        def observed_step(event: Input) -> tuple[Output, ...]:
+            adversary.heard(instance, event)
             return step(event)
 
-        self.step = heard
+        self.step = observed_step
 
     def begin(self, opening: SlotOpened) -> None:
         """Open a slot, and give the node the statements that it signed there before a crash."""
@@ -115,13 +116,13 @@ class NodeDriver:
         self.feed(
             Begin(opening.slot, opening.leader, opening.absent, opening.previous, opening.excluded)
         )
-        recorded = tuple(self._payload.said())
-        if recorded:
-            self.feed(Recall(recorded))
+        own_statements = tuple(self._payload.said())
+        if own_statements:
+            self.feed(Recall(own_statements))
         if self.fresh:
             self.fresh = False
-            for claimed in self._config.claimed:
-                self.feed(Learn(claimed))
+            for quorum_set in self._config.claimed:
+                self.feed(Learn(quorum_set))
 
     def feed(self, event: Input) -> None:
         """Give the node an input, and carry out its outputs."""
@@ -136,8 +137,8 @@ class NodeDriver:
                 case Record(statement=statement):
                     self._payload.record(statement)
                     if self._context.hear is not None:
-                        kind, slot = kind_of(statement), statement.slot
-                        self.note(kind, slot=slot, **statement_fields(statement))
+                        fields = statement_fields(statement)
+                        self.note(kind_of(statement), slot=statement.slot, **fields)
                 case Broadcast(statement=statement, supporting=supporting, to=to):
                     self._broadcaster.say(statement, supporting, to)
                 case SetTimer(slot=slot, timer=timer, delay_us=delay_us):
@@ -154,10 +155,10 @@ class NodeDriver:
                 case Reject(sender=sender, reason=reason):
                     self.note("refuse", **{"from": sender, "reason": reason})
 
-    def note(self, event: str, **words: TraceField) -> None:
+    def note(self, event: str, **fields: TraceField) -> None:
         """Write a line of the trace, if the run is traced."""
         if self._context.hear is not None:
-            self._context.hear(self._context.clock.now_us, event, self._config.instance, words)
+            self._context.hear(self._context.clock.now_us, event, self._config.instance, fields)
 
     def _decide(self, value: Digest) -> None:
         self._context.externalized(self._config.instance, self.slot, value)
@@ -176,8 +177,8 @@ class NodeDriver:
     def _on_validated(self, slot: int, await_verdict: AwaitVerdict) -> None:
         if slot != self.slot:
             return  # the others have decided without this verdict
-        answer = await_verdict()
+        verdict = await_verdict()
         if self._config.interposer is not None:
-            answer = self._config.interposer.distort_verdict(answer, self._leader)
-        self.feed(answer)
-        self._resume(self._payload.validated(answer))
+            verdict = self._config.interposer.distort_verdict(verdict, self._leader)
+        self.feed(verdict)
+        self._resume(self._payload.validated(verdict))

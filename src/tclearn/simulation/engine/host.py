@@ -22,7 +22,7 @@ from .payload import (
     Compute,
     Effects,
     Finished,
-    Message,
+    HostMessage,
     NestedMessage,
     Payload,
     Post,
@@ -65,11 +65,13 @@ class Host:
         self._broadcaster = Broadcaster(
             config.instance, config.peers, context, payload, self.processor, config.interposer
         )
-        parts = (self.timers, self.processor, self._broadcaster)
-        self._driver = NodeDriver(config, context, payload, make_node, *parts, self._resume)
-        self._sync = Synchroniser(self.node, payload, self._inbox, *parts, context)
-        direct = not payload.verifies and context.hear is None
-        context.network.connect(config.instance, self._deliver if direct else self.receive)
+        components = (self.timers, self.processor, self._broadcaster)
+        self._driver = NodeDriver(config, context, payload, make_node, *components, self._resume)
+        self._sync = Synchroniser(self.node, payload, self._inbox, *components, context)
+
+        # If nothing is verified or traced, `receive` would only cost time.
+        is_direct = not payload.verifies and context.hear is None
+        context.network.connect(config.instance, self._deliver if is_direct else self.receive)
 
     # From outside
 
@@ -95,8 +97,8 @@ class Host:
     def _schedule(self) -> None:
         """Schedule the remaining crashes and recoveries."""
         clock = self._context.clock
-        for time_us, runs in self._config.turns(clock.now_us):
-            clock.call(time_us - clock.now_us, self.recover if runs else self.crash)
+        for time_us, is_up in self._config.turns(clock.now_us):
+            clock.call(time_us - clock.now_us, self.recover if is_up else self.crash)
 
     def start(self) -> None:
         """Open the first slot."""
@@ -107,26 +109,28 @@ class Host:
     def restore(self, slot: int, due: Iterable[Due], *, decided: bool) -> None:
         """Restore the slot and the timers; the caller restores the node and the payload."""
         driver = self._driver
-        driver.slot, driver.open, driver.decided = slot, not decided, None
+        driver.slot = slot
+        driver.open = not decided
+        driver.decided = None
         self.timers.restore(due, slot)
 
-    def hold(self, by: AdversaryPlugin | None) -> int:
+    def hold(self, adversary: AdversaryPlugin | None) -> int:
         """Let an adversary control the host, or none; return the first slot that this affects."""
-        self._driver.hold(by)
-        return self._driver.slot + (not self._driver.open)
+        self._driver.hold(adversary)
+        return self._driver.slot if self._driver.open else self._driver.slot + 1
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send an adversary's statement."""
         self._broadcaster.dictate(statement, receivers)
 
-    def receive(self, sender: str, message: Message) -> None:
+    def receive(self, sender: str, message: HostMessage) -> None:
         """Trace the arrival of a message, and deliver it after the time for verifying it."""
         if self.processor.down:
             self.event_count += 1
             return
         hear = self._context.hear
-        if hear is not None and (words := self.payload.describe(message)) is not None:
-            hear(self._context.clock.now_us, "deliver", self.instance, {"from": sender, **words})
+        if hear is not None and (fields := self.payload.describe(message)) is not None:
+            hear(self._context.clock.now_us, "deliver", self.instance, {"from": sender, **fields})
         self.processor.after(self.payload.effort(message), self._deliver, sender, message)
 
     def crash(self) -> None:
@@ -141,7 +145,8 @@ class Host:
         self.processor.crash()
         self.timers.forget()
         self._inbox.clear()
-        self._driver.open, self._driver.decided = False, None
+        self._driver.open = False
+        self._driver.decided = None
         self.payload.stop()
 
     def recover(self) -> None:
@@ -175,7 +180,7 @@ class Host:
                 self._sync.ask_later(driver.slot)
                 return
             driver.decided = None
-            self._carry(effects)
+            self._carry_out(effects)
             self._open_next_slot()
 
     def _open_next_slot(self) -> None:
@@ -189,43 +194,50 @@ class Host:
         driver.open = isinstance(opening, SlotOpened)
         if isinstance(opening, Finished):
             # A node that has seen nothing of the last slot cannot help in it.
-            driver.slot -= opening.helps and not driver.fresh
-            self._carry(opening.effects)
+            if opening.helps and not driver.fresh:
+                driver.slot -= 1
+            self._carry_out(opening.effects)
             return
+
+        # A node is made for fixed members and quorum sets, so a change needs a new one.
         if opening.members_changed:
             driver.renew()
         driver.begin(opening)
         if opening.repeats and driver.decided is None:
             self._sync.repeat_from_now(opening.slot)
-        self._carry(opening.effects)
+        self._carry_out(opening.effects)
+
+        # Faster peers may have sent messages of this slot before it opened here.
         for sender, message in self._inbox.take(opening.slot):
-            self._take(sender, message)
+            self._route(sender, message)
 
     # Messages
 
-    def _deliver(self, sender: str, message: Message) -> None:
+    def _deliver(self, sender: str, message: HostMessage) -> None:
         """Handle a message; the network calls this directly if nothing is verified or traced."""
         self.event_count += 1
         driver = self._driver
         if message.slot == driver.slot and driver.open:  # nearly all messages
             for effect in self._handle(sender, message):
                 if type(effect) is not Receive:
-                    self._carry((effect,))
+                    self._carry_out((effect,))
                 elif outputs := driver.step(effect):
                     driver.carry_out(outputs)
         elif not self.processor.down:
-            self._take(sender, message)
+            self._route(sender, message)
         if driver.decided is not None:
             self._settle()
 
-    def _take(self, sender: str, message: Message) -> None:
-        slot, driver = message.slot, self._driver
+    def _route(self, sender: str, message: HostMessage) -> None:
+        """Pass a message to the payload, or to the synchroniser if one side may be behind."""
+        slot = message.slot
+        driver = self._driver
         if slot == driver.slot:
-            self._carry(self._handle(sender, message))
+            self._carry_out(self._handle(sender, message))
             if message.waiting and not driver.open:
                 self._sync.send_decision(sender, slot, driver.slot)
         elif slot is None and not isinstance(message, SyncRequest):
-            self._carry(self._handle(sender, message))
+            self._carry_out(self._handle(sender, message))
         elif not self._sync.take(sender, message, driver.slot, is_open=driver.open):
             reason = f"more than {WAITING_MAX} messages of this sender wait"
             driver.note("refuse", **{"from": sender, "reason": reason})
@@ -233,10 +245,10 @@ class Host:
     # Effects of the payload
 
     def _resume(self, effects: Effects) -> None:
-        self._carry(effects)
+        self._carry_out(effects)
         self._settle()
 
-    def _carry(self, effects: Effects) -> None:
+    def _carry_out(self, effects: Effects) -> None:
         for effect in effects:
             match effect:
                 case Post(receivers=receivers, message=message, cost=cost):
@@ -249,7 +261,7 @@ class Host:
                 case Synced(slot=slot, moved=moved):
                     self._on_synced(slot, moved=moved)
                 case NestedMessage(message=message):
-                    self._take("", message)
+                    self._route("", message)
                 case Refused(node=node, reason=reason):
                     self._driver.note("refuse", **{"from": node, "reason": reason})
                 case _:

@@ -41,7 +41,7 @@ Cost = Mapping[Work, int]
 NO_COST: Cost = {}
 
 
-class Message(Protocol):
+class HostMessage(Protocol):
     """A message between hosts."""
 
     @property
@@ -119,7 +119,7 @@ class Post:
 
     receivers: tuple[str, ...]
     """The receiving instances; passing the same tuple each time is faster."""
-    message: Message
+    message: HostMessage
     cost: Cost = field(default_factory=dict)
     """The computing time spent before sending."""
 
@@ -160,7 +160,7 @@ class Synced:
 class NestedMessage:
     """Handle a message that arrived inside another one."""
 
-    message: Message
+    message: HostMessage
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,12 +227,12 @@ class Payload(Protocol):
 
     def wrap(
         self, statement: Statement, supporting: Sequence[tuple[NodeId, Statement]], *, again: bool
-    ) -> Message | None:
+    ) -> HostMessage | None:
         """The message for a recorded statement; None for a proposal without its candidate."""
 
     def lie(
         self, statement: Statement, supporting: Sequence[tuple[NodeId, Statement]], *, again: bool
-    ) -> Message | None:
+    ) -> HostMessage | None:
         """The message that carries a Byzantine statement instead of the node's."""
 
     def values(self) -> Sequence[Digest]:
@@ -250,7 +250,7 @@ class Payload(Protocol):
     def decided(self, value: Digest) -> Effects | None:
         """Record the decision of the open slot; None while its certificate is incomplete."""
 
-    def serve(self, request: SyncRequest) -> tuple[Cost, Message | None]:
+    def serve(self, request: SyncRequest) -> tuple[Cost, HostMessage | None]:
         """Answer a lagging peer."""
 
 

@@ -9,7 +9,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .broadcaster import Broadcaster
 from .context import RunContext
-from .payload import Message, Payload, SyncRequest
+from .payload import HostMessage, Payload, SyncRequest
 from .processor import Processor
 from .timers import Timers
 
@@ -28,10 +28,10 @@ class Inbox:
     def __init__(self) -> None:
         self.latest = 0
         """The highest slot in any message: peers may have decided all slots before it."""
-        self._waiting: dict[int, list[tuple[str, Message]]] = {}
+        self._waiting: dict[int, list[tuple[str, HostMessage]]] = {}
         self._counts: Counter[str] = Counter()
 
-    def keep(self, slot: int, sender: str, message: Message) -> bool:
+    def keep(self, slot: int, sender: str, message: HostMessage) -> bool:
         """Keep a message of a later slot; False if there is no room."""
         self.latest = max(self.latest, slot)
         if self._counts[sender] >= WAITING_MAX:
@@ -40,7 +40,7 @@ class Inbox:
         self._counts[sender] += 1
         return True
 
-    def take(self, slot: int) -> list[tuple[str, Message]]:
+    def take(self, slot: int) -> list[tuple[str, HostMessage]]:
         """Remove and return the messages of a slot in order of arrival, and drop older ones."""
         if not self._waiting:
             return []
@@ -128,7 +128,7 @@ class Synchroniser:
                 self._broadcaster.post(some, SyncRequest(self._node, slot, everything))
         self._asked += 1
 
-    def take(self, sender: str, message: Message, own_slot: int, *, is_open: bool) -> bool:
+    def take(self, sender: str, message: HostMessage, own_slot: int, *, is_open: bool) -> bool:
         """Handle a request, or a message of another slot; return False if the buffer is full."""
         if isinstance(message, SyncRequest):
             self.serve(sender, message, own_slot)

@@ -34,8 +34,8 @@ from tclearn.simulation.engine.payload import (
     Cost,
     Effects,
     Finished,
+    HostMessage,
     MemoryPayload,
-    Message,
     SlotOpened,
     SyncRequest,
 )
@@ -123,11 +123,11 @@ class AssignedValues(MemoryPayload):
             return self._opening
         return Finished(self.slot + 1, helps=True)
 
-    def describe(self, message: Message) -> Mapping[str, TraceField] | None:
+    def describe(self, message: HostMessage) -> Mapping[str, TraceField] | None:
         """Return None: an exploration writes no trace."""
         return None
 
-    def handle(self, sender: str, message: Message) -> Effects:
+    def handle(self, sender: str, message: HostMessage) -> Effects:
         """Pass the delivered inputs on to the node."""
         return message.events if isinstance(message, Inputs) else ()
 

@@ -42,7 +42,7 @@ class Contribution:
     entry: UpdateEntry
     """Its entry for the ledger."""
     signature: bytes
-    """The author's, over the entry."""
+    """The author's signature of the entry."""
     proof: bytes = b""
     """The proof file; empty where nothing is proven."""
     payload: bytes = b""
@@ -60,7 +60,7 @@ class Contribution:
         return delta_to_bytes(self.update.delta)
 
     def message(self, slot: Slot) -> UpdateMessage:
-        """The message that carries it."""
+        """The message that carries this contribution to the leader."""
         return UpdateMessage(
             slot=slot.number,
             base=slot.state.model.tensors,
@@ -137,7 +137,7 @@ class Aggregation(ABC):
         tests_group = bool(slot.state.search.groups)
         # Two sums then have the same base, and their difference would reveal an update that is in
         # only one. Training on a new random half of the records blurs that difference.
-        drawn = self.hides and (repeats_round or tests_group)
+        draws_half = self.hides and (repeats_round or tests_group)
         turn = Turn(slot.scenario, slot.state, number)
         validator = incarnation.validator
         if number != slot.number and incarnation.trainer.attacks(number):
@@ -146,7 +146,7 @@ class Aggregation(ABC):
             validator = validator.with_candidate(file).with_accepted(file, score)
         threshold = validator.threshold
         update = incarnation.trainer.begin(
-            number, file, slot.rules, threshold, drawn=drawn, turn=turn
+            number, file, slot.rules, threshold, drawn=draws_half, turn=turn
         )
         sample_count = slot.plan.training.sample_count(incarnation.data.train_count)
         return update, {Work.TRAIN: slot.costs.train_us(sample_count)}
@@ -173,14 +173,14 @@ class Aggregation(ABC):
         place = self._place
 
         def prove_and_verify() -> _Proven:
-            proven = prove()
+            update = prove()
             # All hospitals share the verifier's cache, so this spares the leader its wait. An
             # invalid proof is not cached, and the leader finds the fault itself.
             with suppress(Violation):
                 verifier.check_proof(
-                    rule, proven.entry, place.slot, place.parent, place.base, proven.proof
+                    rule, update.entry, place.slot, place.parent, place.base, update.proof
                 )
-            return proven
+            return update
 
         return workers.begin_in_thread(prove if workers.threads is None else prove_and_verify)
 
@@ -190,11 +190,10 @@ class Aggregation(ABC):
         place = self._place
         slot.incarnation.signature_count += 1
         slot.observer.submitted(slot.config.instance, place.slot, entry, origin)
-        impersonated = slot.incarnation.trainer.is_impersonated(place.slot, slot.rules)
-        if slot.incarnation.own_updates is not None and not impersonated:
-            slot.incarnation.own_updates.add(
-                entry.update
-            )  # a thief does not write to the hospital's log
+        is_impersonated = slot.incarnation.trainer.is_impersonated(place.slot, slot.rules)
+        if slot.incarnation.own_updates is not None and not is_impersonated:
+            # A thief does not write to the hospital's log.
+            slot.incarnation.own_updates.add(entry.update)
         return slot.signer.sign_update(place.slot, place.parent, place.base, entry)
 
     def _check_proof(self, message: UpdateMessage, *, committed: bool) -> ProofFile:
@@ -222,10 +221,10 @@ class Aggregation(ABC):
         slot = self._slot
         turn = Turn(slot.scenario, slot.state, slot.number)
         updates = {part.entry.author: part.update for part in parts}
-        shown = slot.incarnation.trainer.choose_shown(turn, updates)
-        if hidden := updates.keys() - shown:
-            slot.observer.hid(slot.number, len(hidden))
-        return [part for part in parts if part.entry.author in shown]
+        shown_authors = slot.incarnation.trainer.choose_shown(turn, updates)
+        if hidden_authors := updates.keys() - shown_authors:
+            slot.observer.hid(slot.number, len(hidden_authors))
+        return [part for part in parts if part.entry.author in shown_authors]
 
     def _record_of(
         self,

@@ -30,14 +30,17 @@ class ClearAggregation(Aggregation):
             entry = slot.incarnation.trainer.make_entry(update)
             return Contribution(update, entry, self._sign(entry, update.origin))
 
-        def sign_proven(proven: ProvenUpdate) -> Contribution:
-            signature = self._sign(proven.entry, update.origin)
-            return Contribution(update, proven.entry, signature, proven.proof, proven.payload)
+        def sign_proven(proven_update: ProvenUpdate) -> Contribution:
+            signature = self._sign(proven_update.entry, update.origin)
+            return Contribution(
+                update, proven_update.entry, signature, proven_update.proof, proven_update.payload
+            )
 
         if slot.rules.norm is None:
             return Pending(sign_plain), NO_COST
-        proving = self._begin_proof(slot.prover.prepare_proof(update, self._place, keys=None))
-        return proving.then(sign_proven), {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
+        pending_proof = self._begin_proof(slot.prover.prepare_proof(update, self._place, keys=None))
+        cost = {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
+        return pending_proof.then(sign_proven), cost
 
     def check(self, message: UpdateMessage) -> Contribution:
         """Check that the update matches the signed digest or the proven commitment."""
@@ -56,22 +59,24 @@ class ClearAggregation(Aggregation):
         slot = self._slot
         parts = [part for part in parts if not self._plants_backdoor(part)]
         updates = [part.update for part in parts if part.update is not None]
-        built = build_model(slot.plan, slot.state, slot.model, updates)
-        if not built.file:
+        model = build_model(slot.plan, slot.state, slot.model, updates)
+        if not model.file:
             return ()
-        kept = [part for part in parts if part.entry.author in built.kept]
-        total = self._total_of(kept)
-        record = self._record_of(
-            make_candidate(slot.plan, built.file), kept, total, built.guided_step
-        )
+
+        # The total must cover only the updates that the filter and the ranking have kept.
+        kept_parts = [part for part in parts if part.entry.author in model.kept]
+        total = self._total_of(kept_parts)
+        candidate = make_candidate(slot.plan, model.file)
+        record = self._record_of(candidate, kept_parts, total, model.guided_step)
         if slot.plan.combination is not None:
             # Validators repeat the filter, the ranking and the rule, so they need every update.
-            files = [sha256(part.file) for part in parts]
-            record = list_submitted(record, [part.entry for part in parts], files, built.costs)
-        return self._propose_model(record, built.file, parts, total)
+            file_digests = [sha256(part.file) for part in parts]
+            entries = [part.entry for part in parts]
+            record = list_submitted(record, entries, file_digests, model.costs)
+        return self._propose_model(record, model.file, parts, total)
 
     def _total_of(self, parts: Sequence[Contribution]) -> bytes:
-        """The file that opens the sum of their commitments; empty without proofs."""
+        """The file that opens the sum of the contributions' commitments; empty without proofs."""
         if self._slot.plan.norm is None:
             return b""
         return add_payloads(self._rule, [part.payload for part in parts])
@@ -80,11 +85,8 @@ class ClearAggregation(Aggregation):
         """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
         slot = self._slot
         plan = slot.plan
-        if (
-            not slot.state.triggers
-            or part.update is None
-            or slot.incarnation.trainer.attacks(slot.number)
-        ):
+        trainer = slot.incarnation.trainer
+        if not slot.state.triggers or part.update is None or trainer.attacks(slot.number):
             return False
         if plan.guide is not None:
             return False  # a direction has no length; the vote checks the guided model

@@ -39,9 +39,9 @@ class EncryptedAggregation(Aggregation):
         keys = slot.incarnation.private.sum_keys
         if keys is None or slot.incarnation.opened_sums is None:
             raise SimulationError("expected a hospital that opens encrypted sums")
-        self._opened = slot.incarnation.opened_sums
+        self._decryption_log = slot.incarnation.opened_sums
         self._keys = keys
-        self._unreliable = slot.incarnation.memory.unreliable_holders
+        self._unreliable_holders = slot.incarnation.memory.unreliable_holders
         self._sum: SumOpening | None = None
         self._requests: list[SumRequest] = []
 
@@ -50,21 +50,21 @@ class EncryptedAggregation(Aggregation):
         slot = self._slot
         place = self._place
 
-        def sign(proven: ProvenUpdate) -> Contribution:
+        def sign(proven_update: ProvenUpdate) -> Contribution:
             return Contribution(
                 update=None,
-                entry=proven.entry,
-                signature=self._sign(proven.entry, update.origin),
-                proof=proven.proof,
-                payload=proven.payload,
+                entry=proven_update.entry,
+                signature=self._sign(proven_update.entry, update.origin),
+                proof=proven_update.proof,
+                payload=proven_update.payload,
                 # Ciphertexts are random, so the entry cannot name them; they are signed apart.
                 payload_signature=slot.signer.sign_payload(
-                    place.slot, place.base, proven.entry, proven.payload
+                    place.slot, place.base, proven_update.entry, proven_update.payload
                 ),
             )
 
-        proving = self._begin_proof(slot.prover.prepare_proof(update, place, self._keys))
-        return proving.then(sign), {
+        pending_proof = self._begin_proof(slot.prover.prepare_proof(update, place, self._keys))
+        return pending_proof.then(sign), {
             Work.PROVE: slot.costs.prove_us(update.delta.numel()),
             Work.ENCRYPT: slot.costs.encrypt_us(count_ciphertexts(self._rule)),
         }
@@ -99,13 +99,13 @@ class EncryptedAggregation(Aggregation):
 
     def resume(self) -> Effects:
         """Ask again for the sum that this hospital asked for before a crash, if it did."""
-        asked = self._opened.asked
-        if asked is None or asked[0] != self._slot.number:
+        last_request = self._decryption_log.asked
+        if last_request is None or last_request[0] != self._slot.number:
             return ()
-        parts, tried = read_sum(asked[1], self._slot.incarnation.replica.blobs)
-        opening = SumOpening(self._rule, self._slot.number, self._keys, parts, tried)
+        parts, attempts = read_sum(last_request[1], self._slot.incarnation.replica.blobs)
+        opening = SumOpening(self._rule, self._slot.number, self._keys, parts, attempts)
         self._sum = opening
-        self._requests = [self._request(opening, number) for number in range(len(tried))]
+        self._requests = [self._request(opening, number) for number in range(len(attempts))]
         return self._ask(opening)
 
     def due(self, key: str) -> Effects:
@@ -113,7 +113,7 @@ class EncryptedAggregation(Aggregation):
         opening = self._sum
         if opening is None or key != f"{UNOPENED}/{len(opening.tried)}" or not opening.missing:
             return ()
-        self._unreliable.update(opening.missing)
+        self._unreliable_holders.update(opening.missing)
         return self._ask_others(opening) or self._post(opening)
 
     @handles(SumRequest)
@@ -124,8 +124,8 @@ class EncryptedAggregation(Aggregation):
         if request.author != slot.leader:
             raise Violation(Code.BAD_PAYLOAD, f"an encrypted sum of {slot.leader}", request.author)
         lies = interposer is not None and interposer.adds_wrongly(slot.number)
-        part = self._compute_share(request, lies=lies)
-        return (Post(slot.config.instances_of(slot.leader), part, self._decryption_cost(request)),)
+        share = self._compute_share(request, lies=lies)
+        return (Post(slot.config.instances_of(slot.leader), share, self._decryption_cost(request)),)
 
     def _decryption_cost(self, request: SumRequest) -> Cost:
         """The time for adding encrypted updates and computing a decryption share."""
@@ -136,87 +136,92 @@ class EncryptedAggregation(Aggregation):
 
     def _ask_others(self, opening: SumOpening) -> Effects:
         """Ask the next holders, if there are any; the request is written to disk first."""
-        if not opening.ask_others(self._unreliable):
+        if not opening.ask_others(self._unreliable_holders):
             return ()
-        state = self._opened
+        log = self._decryption_log
         blobs = self._slot.incarnation.replica.blobs
-        if state.asked is not None and state.asked[0] != opening.slot:
-            forget_sum(state.asked[1], blobs)
-        state.ask(opening.slot, write_sum(opening.parts, opening.tried, blobs))
+        if log.asked is not None and log.asked[0] != opening.slot:
+            forget_sum(log.asked[1], blobs)
+        log.ask(opening.slot, write_sum(opening.parts, opening.tried, blobs))
         self._requests.append(self._request(opening, len(opening.tried) - 1))
         return self._ask(opening)
 
     def _request(self, opening: SumOpening, attempt: int) -> SumRequest:
         """The signed request of an attempt."""
-        who = opening.tried[attempt]
-        asked = SumRequest(opening.slot, self._slot.node, attempt, who, opening.terms, b"")
-        return replace(asked, signature=self._slot.signer.sign_request(asked, opening.sum.name))
+        responders = opening.tried[attempt]
+        request = SumRequest(opening.slot, self._slot.node, attempt, responders, opening.terms, b"")
+        return replace(request, signature=self._slot.signer.sign_request(request, opening.sum.name))
 
     def _ask(self, opening: SumOpening) -> Effects:
         """Ask the holders of the last attempt; this hospital adds its own share at once."""
         request = self._requests[-1]
-        taken: Effects = ()
+        share_effects: Effects = ()
         cost = NO_COST
         if self._slot.node in request.responders:
             try:
-                part = self._compute_share(request)
+                share = self._compute_share(request)
             except Violation as error:  # no other honest holder would open it either
                 self._sum = None
                 return (Refused(self._slot.node, str(error)),)
-            taken = self._take(part.author, part)
+            share_effects = self._receive_share(share.author, share)
             cost = self._decryption_cost(request)
-        return (*self._post(opening, cost), *taken)
+        return (*self._post(opening, cost), *share_effects)
 
     def _post(self, opening: SumOpening, cost: Cost = NO_COST) -> Effects:
         """Ask the holders whose share is missing; a recovered one sends the same share again."""
-        missing = opening.missing
+        missing_holders = opening.missing
         request = self._requests[-1]
-        if not missing:
+        if not missing_holders:
             return ()
-        asked = self._slot.config.instances_of(*missing)
+        receivers = self._slot.config.instances_of(*missing_holders)
         patience_us = self._slot.timeout_us // 4
         key = f"{UNOPENED}/{len(opening.tried)}"
-        return Post(asked, request, cost), Wait(patience_us, key, opening.slot)
+        return Post(receivers, request, cost), Wait(patience_us, key, opening.slot)
 
     @handles(PartialMessage)
-    def _take(self, _: str, part: PartialMessage) -> Effects:
+    def _receive_share(self, _: str, share: PartialMessage) -> Effects:
         """Add a share; propose the result, or ask others if it does not open the commitments.
 
         Raises:
-            SignatureError: It is not signed by its author.
-            Violation: It is none.
+            SignatureError: The share is not signed by its author.
+            Violation: The share is malformed, or its author was not asked.
         """
         opening = self._sum
-        if opening is None or part.attempt >= len(self._requests):
+        if opening is None or share.attempt >= len(self._requests):
             return ()
         state = self._slot.state
-        request = self._requests[part.attempt]
-        self._slot.verifier.check_part(part, request, opening.sum.name, state.members)
+        request = self._requests[share.attempt]
+        self._slot.verifier.check_part(share, request, opening.sum.name, state.members)
+
+        # A false share shows only in the total, so other holders may still open the sum.
         try:
-            total = opening.take(part.attempt, part.author, part.partial)
+            total = opening.take(share.attempt, share.author, share.partial)
         except Violation as error:
             if error.code != Code.BAD_TOTAL:
                 raise
-            again = self._ask_others(opening)
-            if not again:
+            retry_effects = self._ask_others(opening)
+            if not retry_effects:
                 self._suspect(opening)
-            return (Refused(self._slot.node, str(error)), *again)
+            return (Refused(self._slot.node, str(error)), *retry_effects)
         if total is None:
-            return ()
+            return ()  # this share completes no attempt
+
+        # The correct total helps to tell who spoiled the earlier attempts.
         self._sum = None
         self._suspect(opening)
-        if part.attempt:  # next time, begin with the holders that have succeeded
-            self._unreliable.update(self._keys.holders)
-            self._unreliable.difference_update(request.responders)
+        if share.attempt:  # next time, begin with the holders that have succeeded
+            self._unreliable_holders.update(self._keys.holders)
+            self._unreliable_holders.difference_update(request.responders)
+
         slot = self._slot
-        built = build_model(slot.plan, slot.state, slot.model, Total(total, len(opening.parts)))
-        model = make_candidate(slot.plan, built.file)
-        record = self._record_of(model, opening.parts, total, built.guided_step)
-        return self._propose_model(record, built.file, opening.parts, total)
+        model = build_model(slot.plan, slot.state, slot.model, Total(total, len(opening.parts)))
+        candidate = make_candidate(slot.plan, model.file)
+        record = self._record_of(candidate, opening.parts, total, model.guided_step)
+        return self._propose_model(record, model.file, opening.parts, total)
 
     def _suspect(self, opening: SumOpening) -> None:
         """Ask suspected holders last from now on, and report them to the observer."""
-        self._unreliable.update(opening.spoilers)
+        self._unreliable_holders.update(opening.spoilers)
         if opening.spoilers and not opening.may_be_false:
             self._slot.observer.suspected(self._slot.config.instance, opening.spoilers)
 
@@ -227,8 +232,8 @@ class EncryptedAggregation(Aggregation):
         slot.
 
         Raises:
-            SignatureError: Somebody did not sign what stands there under its name.
-            Violation: It does not open this sum.
+            SignatureError: The signature of the request or of one of its updates is invalid.
+            Violation: This hospital must not decrypt the sum.
         """
         state = self._slot.state
         encrypted_sum = add_ciphertexts(self._rule, request.terms)
@@ -240,7 +245,7 @@ class EncryptedAggregation(Aggregation):
         if lies:
             partial = bytes(len(partial))
         try:
-            self._opened.open(request.slot, encrypted_sum.name)
+            self._decryption_log.open(request.slot, encrypted_sum.name)
         except ConflictError:
             raise Violation(Code.BAD_PAYLOAD, "one sum to open in a slot", "another") from None
         signature = self._slot.signer.sign_part(request, encrypted_sum.name, partial)

@@ -42,7 +42,7 @@ class EpochExchange:
     def __init__(self, slot: Slot) -> None:
         """Start with this hospital's card."""
         state = slot.state
-        keystore = slot.incarnation.kept_keys
+        keystore = slot.incarnation.keystore
         if state.genesis.epochs is None or keystore is None:
             raise Violation(Code.BAD_EPOCH, "a coalition whose members make keys", "another")
         self._slot = slot
@@ -193,7 +193,7 @@ def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
 
 def matches_own_keys(incarnation: Incarnation, candidate: EpochCandidate) -> bool:
     """Whether a leader's claim about new keys matches this hospital's own keys."""
-    keystore = incarnation.kept_keys
+    keystore = incarnation.keystore
     if keystore is None:
         return False
     if incarnation.node not in candidate.members:

@@ -22,7 +22,7 @@ from .base import Contribution
 
 
 @dataclass(frozen=True, slots=True)
-class _Part:
+class _StoredUpdate:
     """An encrypted update."""
 
     author: NodeId
@@ -36,7 +36,7 @@ class _Part:
 
 
 @dataclass(frozen=True, slots=True)
-class _Attempt:
+class _StoredAttempt:
     """The holders that were asked."""
 
     number: int
@@ -44,12 +44,12 @@ class _Attempt:
 
 
 @dataclass(frozen=True, slots=True)
-class _Kept:
-    parts: tuple[_Part, ...]
-    attempts: tuple[_Attempt, ...]
+class _StoredSum:
+    parts: tuple[_StoredUpdate, ...]
+    attempts: tuple[_StoredAttempt, ...]
 
 
-_KEPT = codec(_Kept)
+_STORED_SUM = codec(_StoredSum)
 
 
 def write_sum(
@@ -57,7 +57,7 @@ def write_sum(
 ) -> bytes:
     """Store the files of a sum, and encode the rest with the sets of holders `tried`."""
     stored_parts = tuple(
-        _Part(
+        _StoredUpdate(
             author=part.entry.author,
             update=part.entry.update,
             sample_count=part.entry.sample_count,
@@ -69,13 +69,13 @@ def write_sum(
         )
         for part in parts
     )
-    attempts = tuple(_Attempt(number, each) for number, each in enumerate(tried))
-    return encode(_KEPT.write(_Kept(stored_parts, attempts)))
+    attempts = tuple(_StoredAttempt(number, each) for number, each in enumerate(tried))
+    return encode(_STORED_SUM.write(_StoredSum(stored_parts, attempts)))
 
 
 def forget_sum(content: bytes, blobs: Blobs) -> None:
     """Remove the encrypted updates of a sum that is not needed any more: no record names them."""
-    for each in _KEPT.read(decode(content)).parts:
+    for each in _STORED_SUM.read(decode(content)).parts:
         blobs.forget(each.payload)
 
 
@@ -89,7 +89,7 @@ def read_sum(
         EncodingError: When the content is damaged.
         Violation: As well.
     """
-    stored = _KEPT.read(decode(content))
+    stored = _STORED_SUM.read(decode(content))
     if not stored.attempts:
         raise Violation(Code.BAD_SCHEMA, "somebody who was asked", "nobody")
     parts = [

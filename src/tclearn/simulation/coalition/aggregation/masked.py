@@ -47,15 +47,15 @@ class MaskedAggregation(Aggregation):
     def begin_contribution(self, update: TrainedUpdate) -> tuple[Pending[Contribution], Cost]:
         """Begin to mask and prove the update."""
 
-        def sign(hidden: MaskedContribution) -> Contribution:
-            self._slot.incarnation.memory.hidden = hidden  # a dispute about the sum may ask for it
+        def sign(masked_update: MaskedContribution) -> Contribution:
+            self._slot.incarnation.memory.masked_update = masked_update  # a dispute may ask for it
             return Contribution(
                 update=None,
-                entry=hidden.entry,
-                signature=self._sign(hidden.entry, update.origin),
-                proof=hidden.proof,
-                payload=hidden.payload,
-                pledge=hidden.pledge,
+                entry=masked_update.entry,
+                signature=self._sign(masked_update.entry, update.origin),
+                proof=masked_update.proof,
+                payload=masked_update.payload,
+                pledge=masked_update.pledge,
             )
 
         mask, cost = self._prepare_masking(update, self._place)
@@ -116,10 +116,10 @@ class MaskedAggregation(Aggregation):
             return parts
         authors = {part.entry.author for part in parts}
         suspects = slot.incarnation.suspicions.list_suspects(slot.state.round_count + 1)
-        omitted = [suspect for suspect in suspects if suspect in authors][:spare_count]
-        for author in omitted:
+        omitted_authors = [suspect for suspect in suspects if suspect in authors][:spare_count]
+        for author in omitted_authors:
             slot.observer.omitted(slot.number, author)
-        return [part for part in parts if part.entry.author not in omitted]
+        return [part for part in parts if part.entry.author not in omitted_authors]
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the collection with its masked sum, unless too few updates arrived."""
@@ -128,19 +128,21 @@ class MaskedAggregation(Aggregation):
         authors_min = slot.state.search.authors_min(epoch_of(slot.state).threshold)
         if len(parts) < authors_min:
             return ()  # a sum of so few would say too much about each update
+
+        # The sum stays masked until the ledger has fixed whose updates are in it.
         parts = self._shown_of(self._omit_suspects(parts))
         entries = tuple(part.entry for part in parts)
         payloads = [part.payload for part in parts]
         direction = direction_digest(slot.rules.direction)
-        candidate, masked = build_collection(entries, payloads, slot.state, direction)
+        candidate, masked_sum = build_collection(entries, payloads, slot.state, direction)
         if interposer is not None and interposer.adds_wrongly(slot.number):
             # One flipped bit, so that the sum no longer opens the commitments.
-            masked = bytes([masked[0] ^ 1]) + masked[1:]
-            candidate = replace(candidate, masked=sha256(masked))
+            masked_sum = bytes([masked_sum[0] ^ 1]) + masked_sum[1:]
+            candidate = replace(candidate, masked=sha256(masked_sum))
         return slot.propose(
             candidate,
             attestations=attestations_of(parts),
             proofs=tuple(part.proof for part in parts),
-            total=masked,
+            total=masked_sum,
             pledges=tuple(part.pledge for part in parts),
         )

@@ -77,7 +77,11 @@ class Unmasking:
         self._progress = memory.unmasking
         self._opening = memory.unmasking.opening
         counted = collection.candidate.updates  # of two twins, only one counts
-        self._hidden = memory.hidden if memory.hidden and memory.hidden.entry in counted else None
+        self._hidden = (
+            memory.masked_update
+            if memory.masked_update and memory.masked_update.entry in counted
+            else None
+        )
         """Its own masked update, if it still has it and that is in the sum."""
         self._taken_steps: set[_Step] = set()
         self._deadline_us = 0

@@ -118,10 +118,8 @@ class NoticePool:
         messages = self._sign(self.request, range(first, state.height + slots_ahead(state) + 1))
         for message in messages:
             self.queue.keep(incarnation.config.instance, message)
-        return (
-            *examining,
-            *(Post(incarnation.config.peers, each, incarnation.signing) for each in messages),
-        )
+        peers = incarnation.config.peers
+        return (*examining, *(Post(peers, message, incarnation.signing) for message in messages))
 
     def _may_be_awaited(self, state: ChainState) -> bool:
         """Whether the leader of the slot that opens may be waiting for this hospital."""

@@ -60,8 +60,8 @@ class CosigningExchange:
         instances = incarnation.config.instances_of(author)
         try:
             if isinstance(message, HeadMessage):
-                answer = self._cosigner.witness(message, incarnation.shared.now())
-                return (Post(instances, answer, incarnation.signing),)
+                reply = self._cosigner.witness(message, incarnation.shared.now())
+                return (Post(instances, reply, incarnation.signing),)
             # A witness that last saw another size of the log needs a proof from that size.
             must_ask_again = self._cosigner.receive(message)
             return self.ask(instances) if must_ask_again else ()

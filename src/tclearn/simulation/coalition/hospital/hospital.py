@@ -59,7 +59,7 @@ from .validation import validate_draft
 
 
 class Hospital:
-    """One instance across its crashes. Satisfies `engine.payload.Payload`."""
+    """One instance of a hospital, across its crashes. Implements `engine.payload.Payload`."""
 
     verifies = True
     outsiders: frozenset[str] = frozenset()
@@ -72,29 +72,30 @@ class Hospital:
         self._config = config
         self._shared = shared
         self._private = private
-        self._current: OpenSlot | None = None
+        self._current_slot: OpenSlot | None = None
         self._earlier_signature_count = 0
-        self._paused: LiveReplica | None = None
+        self._paused_replica: LiveReplica | None = None
         """The replica that `pause` keeps for the next incarnation."""
         self._incarnate()
         self.node = self._incarnation.node
         self.signing = self._incarnation.signing
-        self._verifying = {Work.VERIFY: shared.costs.verify_us}
+        self._signature_check_cost = {Work.VERIFY: shared.costs.verify_us}
 
     @property
     def replica(self) -> LiveReplica:
-        """Its ledger; after a crash, as it was then."""
+        """The hospital's copy of the ledger; while it is down, as the crash left it."""
         return self._incarnation.replica
 
     @property
     def signature_count(self) -> int:
-        """Statements, updates and checkpoints signed, in all incarnations."""
-        since_start = self._incarnation.signature_count + self._incarnation.cosigner.signature_count
-        return self._earlier_signature_count + since_start
+        """The number of statements, updates and checkpoints signed in all incarnations."""
+        incarnation = self._incarnation
+        current_count = incarnation.signature_count + incarnation.cosigner.signature_count
+        return self._earlier_signature_count + current_count
 
     @property
     def booked_count(self) -> int:
-        """The most updates that its privacy budget has booked for one patient."""
+        """The largest number of updates charged to the privacy budget of one patient."""
         book = self._incarnation.budget
         if book is None:
             return 0
@@ -102,7 +103,7 @@ class Hospital:
 
     @property
     def last_request(self) -> tuple[int, Notice] | None:
-        """The request that it was making in its last slot, after the height of its ledger then."""
+        """The request that was pending in its last slot, as (ledger height, notice), if any."""
         request = self._notices.request
         return None if request is None else (self._notices.asked_height, request)
 
@@ -121,23 +122,25 @@ class Hospital:
     def stop(self) -> None:
         """Close the files, and forget everything else."""
         self._running = False
-        self._current = None
+        self._current_slot = None
         self._incarnation.close()
 
     def pause(self) -> None:
-        """Keep the replica and the requests over the next stop: a barrier's, and no crash."""
+        """Prepare a planned restart. Unlike a crash, it keeps the replica and pending requests."""
         if self._running:
             self._notices.queue.store()
-            self._paused = self.replica
+            self._paused_replica = self.replica
 
     def _incarnate(self) -> None:
         """Open the files, and make the parts that live until the next crash."""
-        incarnation = Incarnation(self._config, self._shared, self._private, self._paused)
+        incarnation = Incarnation(self._config, self._shared, self._private, self._paused_replica)
         self._incarnation = incarnation
-        if self._paused is None:  # the agenda follows the replica, and is kept with it
+        if self._paused_replica is None:  # the agenda follows the replica, and is kept with it
             scenario = self._shared.scenario
             self._agenda = Agenda(scenario.notices, scenario.rounds, self._shared.announced_keys)
-        self._paused = None
+        self._paused_replica = None
+
+        # These components handle messages in any slot; `OpenSlot` has those of a single slot.
         self._cosigning = CosigningExchange(incarnation)
         self._notices = NoticePool(incarnation, self._agenda)
         self._reviewing = DataReview(incarnation, self._agenda, self._notices.queue.keep)
@@ -150,6 +153,7 @@ class Hospital:
             self._catch_up,
             self._reachability,
         )
+
         self._members = incarnation.replica.state.members
         """The members when the last slot opened."""
         self._is_voter = True
@@ -167,7 +171,7 @@ class Hospital:
         """
         state = self.replica.state
         number = state.height + 1
-        self._current = None
+        self._current_slot = None
         # Faults begin and end by rounds of learning, and not every slot is such a round.
         self._shared.rounds.opened(number, state.round_count + 1)
         if self._is_finished:
@@ -187,18 +191,19 @@ class Hospital:
         requests = [] if self._is_deferred else self._requests()
         if not was_voter:
             # It has only read blocks so far, and may have missed statements of this slot.
-            missed = SyncRequest(self.node, number, everything=True)
-            requests.append(Post(self._config.peers, missed))
+            sync_request = SyncRequest(self.node, number, everything=True)
+            requests.append(Post(self._config.peers, sync_request))
 
-        self._current = OpenSlot(Slot(self._incarnation), self._agenda, self._notices.queue)
+        open_slot = OpenSlot(Slot(self._incarnation), self._agenda, self._notices.queue)
+        self._current_slot = open_slot
         # A proposal that it kept on disk before a crash is received again, with its draft.
         kept_proposals = tuple(self._incarnation.proposals(number))
-        work = self._current.training.postpone() if self._is_deferred else self._current.take_part()
+        work = open_slot.training.postpone() if self._is_deferred else open_slot.take_part()
         quorum_watch = self._reachability.open()  # a timer, in case the slot stays undecided
         return SlotOpened(
             slot=number,
             leader=state.leader,
-            absent=self._current.slot.absent,  # the value to decide if no candidate arrives
+            absent=open_slot.slot.absent,  # the value to decide if no candidate arrives
             # This seeds SCP's choice of leaders. The hash of the last block would make that
             # choice depend on the program's version.
             previous=state.model.tensors,
@@ -235,10 +240,10 @@ class Hospital:
             return ()
         self._is_deferred = False
         requests = self._requests()  # first, because a leader may propose its own
-        return (*self._open.take_part(), *requests)
+        return (*self._open_slot.take_part(), *requests)
 
     def _served_height(self) -> int:
-        """The model to use without a quorum: the current one, unless this hospital found harm."""
+        """The height of the model to serve: the current one, unless this hospital found harm."""
         recalls = self._notices.recalls
         fallback_height = None if recalls is None else recalls.fallback_height
         if fallback_height is not None:
@@ -253,18 +258,19 @@ class Hospital:
 
     @property
     def _repeats(self) -> bool:
-        """Whether it retransmits its statements in the slot after the last block."""
-        state, shared = self.replica.state, self._shared
+        """Whether the hospital retransmits its statements in the slot after the last block."""
+        state = self.replica.state
+        shared = self._shared
         has_all_rounds = state.round_count == shared.scenario.rounds
         is_last_slot = has_all_rounds or state.height + 1 == shared.segment.until
         # After the last slot, no later message would show a hospital that it lags behind.
         return shared.repeats_in_last_slot if is_last_slot else shared.repeats
 
     @property
-    def _open(self) -> OpenSlot:
-        if self._current is None:
+    def _open_slot(self) -> OpenSlot:
+        if self._current_slot is None:
             raise SimulationError(f"expected an open slot at {self._config.instance}")
-        return self._current
+        return self._current_slot
 
     def due(self, key: str, slot: int | None) -> Effects:
         """Continue after a computation or a wait."""
@@ -274,13 +280,13 @@ class Hospital:
             return self._reachability.due()
         if key == READ:
             return () if self._is_finished else self._catch_up.poll()
-        return () if self._current is None else self._current.due(key)
+        return () if self._current_slot is None else self._current_slot.due(key)
 
     # Statements
 
     def record(self, statement: Statement) -> None:
         """Sign a statement, and write it to disk before it is sent."""
-        slot = self._open.slot
+        slot = self._open_slot.slot
         signed = self._incarnation.signer.sign(statement)
         self._incarnation.signature_count += 1
         slot.keep(signed)
@@ -289,26 +295,26 @@ class Hospital:
 
     def said(self) -> Sequence[Statement]:
         """The newest statement of each kind that this node signed in the open slot."""
-        return self._open.slot.newest_of(self.node)
+        return self._open_slot.slot.newest_of(self.node)
 
     def wrap(
         self, statement: Statement, supporting: Supporting, *, again: bool
     ) -> StatementMessage | None:
         """The message for a recorded statement; None for a proposal whose draft a crash lost."""
-        slot = self._open.slot
+        slot = self._open_slot.slot
         if isinstance(statement, Proposal) and slot.draft_of(statement) is None:
             return None
         signed = slot.signed[self.node, statement]
-        return self._open.statements.message(signed, supporting, again=again)
+        return self._open_slot.statements.message(signed, supporting, again=again)
 
     def lie(self, statement: Statement, supporting: Supporting, *, again: bool) -> StatementMessage:
         """The message for a Byzantine statement, which is signed and not recorded."""
         signed = self._incarnation.signer.sign_lie(statement)
-        return self._open.statements.message(signed, supporting, again=again)
+        return self._open_slot.statements.message(signed, supporting, again=again)
 
     def values(self) -> Sequence[Digest]:
         """The known values that the open slot can decide."""
-        return self._open.slot.values
+        return self._open_slot.slot.values
 
     # Messages
 
@@ -325,7 +331,7 @@ class Hospital:
         state = self._incarnation.replica.state
         checks = message.checks(state.height)
         if checks is ONE_SIGNATURE:  # nearly all messages
-            return self._verifying
+            return self._signature_check_cost
         costs = self._shared.costs
         effort = {Work.VERIFY: checks.signatures * costs.verify_us}
         if checks.proofs and state.genesis.norm is not None:
@@ -335,40 +341,44 @@ class Hospital:
     def handle(self, sender: str, message: WireMessage) -> Effects:
         """Pass a message to its handler, and refuse it if it is invalid."""
         handler = self._handlers.get(type(message))
-        if handler is None and self._current is not None:
-            handler = self._current.handlers.get(type(message))
+        if handler is None and self._current_slot is not None:
+            handler = self._current_slot.handlers.get(type(message))
         if handler is None:
             return ()  # this hospital takes no part in that exchange now
+
+        # An invalid message must not stop this hospital, so the error becomes an effect.
         effects: list[Effect] = []
         try:
             effects.extend(handler(sender, message))  # keeps the effects before a refusal
         except (SignatureError, Violation, FlError) as error:
             author = message.label[1] if message.label else NodeId(hospital_of(sender))
             effects.append(Refused(author, str(error)))
-        if isinstance(message, NoticeMessage) and self._current is not None:
-            effects.extend(self._current.reconsider(is_time_up=False))
+
+        # A leader may have held back its proposal for this request.
+        if isinstance(message, NoticeMessage) and self._current_slot is not None:
+            effects.extend(self._current_slot.reconsider(is_time_up=False))
         return effects
 
     def serve(self, request: SyncRequest) -> tuple[Cost, MissedAnswer | None]:
         """Answer a peer that is behind."""
-        statements = () if self._current is None else self._current.statements.said()
+        statements = () if self._current_slot is None else self._current_slot.statements.said()
         return NO_COST, self._catch_up.answer(request, statements)
 
     # Validation
 
     def validate(self, candidate: Digest) -> tuple[Cost, AwaitVerdict] | None:
         """This hospital's verdict on a candidate; None if it does not have the draft."""
-        draft = self._open.slot.candidates.get(candidate)
+        draft = self._open_slot.slot.candidates.get(candidate)
         if draft is None:
             return None
-        needed_us, verdict = validate_draft(self._open.slot, draft, self._notices)
+        needed_us, verdict = validate_draft(self._open_slot.slot, draft, self._notices)
         return {Work.VALIDATE: needed_us}, verdict.result
 
     def validated(self, answer: Validated) -> Effects:
         """Start to train from an accepted candidate, if training is pipelined."""
         if self._reachability.read_only:
             return ()
-        return self._open.training.train_ahead(answer)
+        return self._open_slot.training.train_ahead(answer)
 
     def accuse(self, accusation: Accuse) -> None:
         """Keep two contradictory statements as evidence.
@@ -378,8 +388,8 @@ class Hospital:
         if contradiction(accusation.first, accusation.second) is None:
             self._shared.observer.excluded(accusation.node)
             return
-        first = self._open.slot.signed.get((accusation.node, accusation.first))
-        second = self._open.slot.signed.get((accusation.node, accusation.second))
+        first = self._open_slot.slot.signed.get((accusation.node, accusation.first))
+        second = self._open_slot.slot.signed.get((accusation.node, accusation.second))
         if first is not None and second is not None:
             self._incarnation.evidence.convict(first, second)
 
@@ -387,25 +397,25 @@ class Hospital:
 
     def decided(self, value: Digest) -> Effects | None:
         """Append the decided block; None while its draft or its certificate is incomplete."""
-        recordable = self._open.slot.recordable(value)
-        if recordable is None:
+        block_with_files = self._open_slot.slot.recordable(value)
+        if block_with_files is None:
             return None
-        block, files = recordable
+        block, files = block_with_files
         return self._append(block, files)
 
     def _append(self, block: Block, files: Sequence[bytes]) -> Effects:
         """Append a block that the node has decided, or that a peer has sent and proven."""
-        before = self.replica.state
+        old_state = self.replica.state
         self._incarnation.append(block, files)
         value = self.replica.state.head
-        if self._current is not None:
+        if self._current_slot is not None:
             # The leader may have shown this hospital another proposal than the block has.
-            self._current.statements.compare_block(block, value)
+            self._current_slot.statements.compare_block(block, value)
         core = block.core
         self._incarnation.note(
             "append", height=core.height, type=core.type.value, core=short(value)
         )
-        self._shared.observer.appended(self._config.instance, block, before, self.replica.state)
+        self._shared.observer.appended(self._config.instance, block, old_state, self.replica.state)
         # What the block has decided need not be proposed again.
         self._incarnation.evidence.settle(block)
         self._notices.settle(block)

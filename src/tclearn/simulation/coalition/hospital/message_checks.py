@@ -83,26 +83,30 @@ def _accuse_of_false_counts(slot: Slot, draft: Draft) -> None:
 
 
 def check_received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) -> Draft:
-    """A proposal's draft, if it follows this chain and its leader signed it.
+    """Return a proposal's draft, after checking that it is the leader's and extends this chain.
 
     Every recorded candidate must be auditable, accepted or not. The files of models and evidence,
     and the authors' signatures, are therefore checked before validation. A model from masked
     updates is checked against the files of their collection.
 
     Raises:
-        SignatureError: When an author did not sign.
-        Violation: Naming the rule that it breaks.
+        SignatureError: An author's signature is invalid.
+        Violation: The draft breaks the rule that the code names.
     """
     state = slot.state
     sender = message.signed.node
     if sender != state.leader:
         raise Violation(Code.BAD_PROPOSER, f"{state.leader}, who leads the slot", sender)
+
+    # A false row count makes the draft invalid, and is also evidence against its author.
     try:
         draft = check_draft(proposal, message.draft, sender, state, slot.now())
     except Violation as violation:
         if violation.code == Code.BAD_CONSENT and message.draft is not None:
             _accuse_of_false_counts(slot, message.draft)
         raise
+
+    # The chain's rules do not cover the signatures and files that come with a candidate.
     candidate = draft.candidate
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
         _check_updates_in_draft(slot, candidate, draft)
@@ -143,9 +147,9 @@ def _check_updates_in_draft(
     # The signatures come first: only a signed proof can be held against its author.
     _check_attestations(slot, candidate, draft.attestations)
     files = (draft.total, *draft.proofs, *draft.pledges)
-    collected = slot.incarnation.replica.collection_files()
+    collection_files = slot.incarnation.replica.collection_files()
     try:
-        check_proofs(draft.core, files, slot.state, slot.verifier, collected)
+        check_proofs(draft.core, files, slot.state, slot.verifier, collection_files)
     except Violation:
         _accuse_of_false_proofs(slot, candidate, draft)
         raise
@@ -157,17 +161,17 @@ def _check_submitted(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Non
     """Check that the updates which a leader attaches are those that their authors signed.
 
     Raises:
-        UpdateError: One is no update of this model.
-        Violation: One is another, its author had no turn, or the coalition lists no updates.
+        UpdateError: A file is not an update of this model.
+        Violation: A file is not the signed one, its author had no turn, or no list is allowed.
     """
     if candidate.submitted and slot.plan.combination is None:
         # No filter would be repeated, yet each verdict would confirm the refusals in the list.
         raise Violation(Code.BAD_SUBMITTED, "no list of updates without a rule for them", "one")
-    listed_digests = tuple(each.file for each in candidate.submitted)
+    listed_digests = tuple(update.file for update in candidate.submitted)
     if listed_digests != tuple(map(sha256, draft.update_files)):
         raise Violation(Code.BAD_UPDATE, "the file of each submitted update", "other files")
-    for each in candidate.submitted:
-        _check_drawn(slot, each.author)
+    for update in candidate.submitted:
+        _check_drawn(slot, update.author)
     # Reading a file checks it against the entry that its author signed.
     slot.read_submitted(candidate, draft)
 
@@ -197,13 +201,13 @@ def check_proofs(
     files: Sequence[bytes],
     state: ChainState,
     verifier: Verifier,
-    collected: CollectionFiles | None = None,
+    collection_files: CollectionFiles | None = None,
 ) -> None:
     """Check the proofs of a candidate's updates, and that its total opens their commitments.
 
     `files` are the total and the proof files, in the order of the entries. For a collection they
-    are the masked sum, the proof files and the pledges. `collected` has the files of the collection
-    in the block before.
+    are the masked sum, the proof files and the pledges. `collection_files` are those of the
+    collection in the block before.
 
     Raises:
         Violation: ``BAD_PROOF_FILE``, ``BAD_PROOF`` or ``BAD_TOTAL``.
@@ -214,20 +218,23 @@ def check_proofs(
         return
     if isinstance(candidate, CollectionCandidate):
         _check_collection(core, candidate, files, rule, state, verifier)
-    elif isinstance(candidate, ModelCandidate) and collected is not None:
-        _check_unmasked_total(candidate, files, rule, collected)
+    elif isinstance(candidate, ModelCandidate) and collection_files is not None:
+        _check_unmasked_total(candidate, files, rule, collection_files)
     elif isinstance(candidate, ModelCandidate):
         _check_proven_model(core, candidate, files, rule, verifier)
 
 
 def _check_unmasked_total(
-    candidate: ModelCandidate, files: Sequence[bytes], rule: NormRule, collected: CollectionFiles
+    candidate: ModelCandidate,
+    files: Sequence[bytes],
+    rule: NormRule,
+    collection_files: CollectionFiles,
 ) -> None:
     """Check the total of masked updates; their proofs were checked with their collection."""
     if len(files) != 1 or sha256(files[0]) != candidate.total:
         raise Violation(Code.BAD_PROOF_FILE, "the total of the collection", "other files")
     (total,) = files
-    check_total(rule, collected.commitments, total)
+    check_total(rule, collection_files.commitments, total)
     check_short_count(rule, candidate.short_count, total)
 
 
@@ -283,8 +290,8 @@ def _accuse_of_false_proofs(
     base = candidate.base
     if rule is None:
         return
-    signed = zip(candidate.entries, draft.attestations, draft.proofs, strict=False)
-    for entry, seal, proof in signed:
+    signed_proofs = zip(candidate.entries, draft.attestations, draft.proofs, strict=False)
+    for entry, seal, proof in signed_proofs:
         try:
             file = slot.verifier.check_proof(rule, entry, slot.number, slot.state.head, base, proof)
             if isinstance(candidate, ModelCandidate):

@@ -18,7 +18,7 @@ _REQUEST_WAIT: Final = "request"
 
 
 class OpenSlot:
-    """A slot with the parts that work in it."""
+    """The undecided slot, with the components that handle its messages and timers."""
 
     def __init__(self, slot: Slot, agenda: Agenda, queue: RequestQueue) -> None:
         self.slot = slot
@@ -50,12 +50,12 @@ class OpenSlot:
         if state.needs_keys:
             if self.slot.node not in candidates_for_keys(state):
                 return ()  # a convicted hospital gets no new keys
-            exchange = SabotagedExchange if is_sabotaging(self.slot) else EpochExchange
-            return self._begin(exchange(self.slot))
+            exchange_class = SabotagedExchange if is_sabotaging(self.slot) else EpochExchange
+            return self._begin(exchange_class(self.slot))
         if state.collection is not None:
             # The ledger has fixed whose masked updates count, so their sum may now be opened.
-            unmasking = SabotagedUnmasking if is_sabotaging(self.slot) else Unmasking
-            return self._begin(unmasking(self.slot))
+            unmasking_class = SabotagedUnmasking if is_sabotaging(self.slot) else Unmasking
+            return self._begin(unmasking_class(self.slot))
         return self.training.begin()
 
     def _begin(self, exchange: EpochExchange | Unmasking) -> Effects:
@@ -64,11 +64,11 @@ class OpenSlot:
         return exchange.begin()
 
     def due(self, key: str) -> Effects:
-        """Pass an expired timer to the parts; each knows its own keys."""
+        """Pass an expired timer to the components, which ignore keys that are not theirs."""
         if key == _REQUEST_WAIT:
             return self.reconsider(is_time_up=True)
-        of_exchange = () if self._exchange is None else self._exchange.due(key)
-        return (*of_exchange, *self.training.due(key))
+        exchange_effects = () if self._exchange is None else self._exchange.due(key)
+        return (*exchange_effects, *self.training.due(key))
 
     # As the leader
 
@@ -85,8 +85,8 @@ class OpenSlot:
         # Training goes on meanwhile, so that a wait in vain does not cost the round.
         self._awaits_request = True
         self.training.hold()
-        learning = () if is_training_over(state) else self._learn()
-        return (Wait(self._queue.wait_us, _REQUEST_WAIT, slot.number), *learning)
+        learning_effects = () if is_training_over(state) else self._learn()
+        return (Wait(self._queue.wait_us, _REQUEST_WAIT, slot.number), *learning_effects)
 
     def _propose_request_or_end(self) -> Effects:
         """Propose the first request, or the end after the last round; otherwise do nothing."""

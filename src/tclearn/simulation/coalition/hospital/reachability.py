@@ -31,7 +31,7 @@ class Ping(WireMessage):
     discloses = Disclosure.NOTHING
 
     def checks(self, height: int) -> Checks:
-        """Nothing: it is not signed."""
+        """No checks, because a ping is not signed."""
         return Checks()
 
 
@@ -41,29 +41,32 @@ class Reachability:
     TIMER = "probe"
 
     def __init__(
-        self, incarnation: Incarnation, served: Callable[[], int], resume: Callable[[], Effects]
+        self,
+        incarnation: Incarnation,
+        served_height: Callable[[], int],
+        resume: Callable[[], Effects],
     ) -> None:
-        """Take `served`, the height of the model to use, and `resume`, which does deferred work."""
+        """`served_height` tells which model to serve, and `resume` starts the deferred work."""
         self.read_only = False
         """Whether the last probe found no quorum."""
         self._incarnation = incarnation
-        self._served = served
+        self._served_height = served_height
         self._resume = resume
         self._interval_us = incarnation.shared.scenario.protocol.read_only_after_us
-        self._probed = False
-        self._answered: set[NodeId] = set()
+        self._has_probed = False
+        self._responders: set[NodeId] = set()
 
     def open(self) -> Effects:
-        """Watch a new slot. A block alone ends nothing: one peer may have passed it on."""
-        self._probed = False
+        """Watch a new slot. A new block proves no quorum: a single peer may have passed it on."""
+        self._has_probed = False
         return self._probe() if self.read_only else self._wait()
 
     def due(self) -> Effects:
         """Evaluate the last probe, and send the next."""
-        if self._probed and not self._has_quorum() and not self.read_only:
+        if self._has_probed and not self._has_quorum() and not self.read_only:
             self.read_only = True
             self._incarnation.note(
-                "read-only", reachable=len(self._answered), serves=self._served()
+                "read-only", reachable=len(self._responders), serves=self._served_height()
             )
         return self._probe()
 
@@ -74,8 +77,8 @@ class Reachability:
         self.read_only = False
 
     def _probe(self) -> Effects:
-        self._probed = True
-        self._answered = {self._incarnation.node}
+        self._has_probed = True
+        self._responders = {self._incarnation.node}
         return (Post(self._incarnation.config.peers, Ping()), *self._wait())
 
     def _wait(self) -> Effects:
@@ -88,7 +91,7 @@ class Reachability:
     def _receive(self, sender: str, ping: Ping) -> Effects:
         if not ping.is_answer:
             return (Post((sender,), Ping(is_answer=True)),)
-        self._answered.add(NodeId(hospital_of(sender)))
+        self._responders.add(NodeId(hospital_of(sender)))
         if not self.read_only or not self._has_quorum():
             return ()
         self.close()
@@ -96,4 +99,4 @@ class Reachability:
 
     def _has_quorum(self) -> bool:
         quorum_sets = self._incarnation.replica.state.members.quorum_sets
-        return self._incarnation.node in greatest_quorum(self._answered, quorum_sets)
+        return self._incarnation.node in greatest_quorum(self._responders, quorum_sets)

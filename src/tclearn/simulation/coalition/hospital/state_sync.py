@@ -41,7 +41,7 @@ from .message_checks import check_proofs
 READ_EVERY_US: Final = 250_000
 """How often a non-member asks for new blocks, in simulated microseconds."""
 READ: Final = "read"
-"""The key of the timer for that."""
+"""The key of the timer after which a non-member asks for new blocks."""
 
 
 class CatchUp:
@@ -52,7 +52,7 @@ class CatchUp:
     ) -> None:
         self._incarnation = incarnation
         self._append = append
-        self._polling = False
+        self._is_polling = False
         self._poll_count = 0
 
     def answer(
@@ -69,14 +69,16 @@ class CatchUp:
         except BlobError as error:
             incarnation.note("refuse", **{"from": request.node, "reason": str(error)})
             return None
+
         # Anybody may read blocks. Their files, and the drafts, may be for members only.
-        secret = incarnation.shared.scenario.seals_files
-        if secret and request.node not in state.members.nodes:
-            without_files = tuple((payload, ()) for payload, _ in blocks)
-            return MissedAnswer(incarnation.node, state.height, without_files, ())
+        are_files_secret = incarnation.shared.scenario.seals_files
+        if are_files_secret and request.node not in state.members.nodes:
+            bare_blocks = tuple((payload, ()) for payload, _ in blocks)
+            return MissedAnswer(incarnation.node, state.height, bare_blocks, ())
+
         # A new member got its earlier blocks without files, so it lacks the current model.
         is_new_member = request.node not in state.trust_at(request.open_slot - 1).nodes
-        model = replica.model if secret and is_new_member else b""
+        model = replica.model if are_files_secret and is_new_member else b""
         return MissedAnswer(incarnation.node, state.height, blocks, statements, model)
 
     @handles(MissedAnswer)
@@ -91,10 +93,10 @@ class CatchUp:
                 yield from self._append(block, files)
         except (SignatureError, Violation) as error:
             yield Refused(answer.node, str(error))
-        moved = replica.state.height > height_before
-        if moved:
+        has_advanced = replica.state.height > height_before
+        if has_advanced:
             self._incarnation.note("catch-up", height=replica.state.height, by=answer.node)
-        yield Synced(answer.height + 1, moved=moved)
+        yield Synced(answer.height + 1, moved=has_advanced)
         yield from map(NestedMessage, answer.statements)
 
     def _valid_blocks(self, answer: MissedAnswer) -> Iterator[tuple[Block, tuple[bytes, ...]]]:
@@ -104,30 +106,35 @@ class CatchUp:
         shared = self._incarnation.shared
         if len(answer.blocks) > BLOCKS_MAX:
             raise Violation(Code.TOO_MANY, f"at most {BLOCKS_MAX} blocks", str(len(answer.blocks)))
+
         for payload, files in answer.blocks:
             block, value = decode_block(payload)
             state = replica.state
             if block.core.height <= state.height:
                 continue  # this replica has that height already
+
+            # The peer is not trusted: the block must prove by itself that it was decided.
             chain.extend(state, block, value)  # only to check the rules of the chain
             _check_seal(block, value, state, node, shared.verifier)
             if shared.scenario.seals_files and node not in state.members.nodes:
                 yield block, ()  # a non-member gets no files
                 continue
+
+            # An audit of this replica will also check the block's files and proofs.
             check_files(block, files, shared.genesis, state.memberships)
             # The first file of a model's block is the model; the total and the proofs follow.
             proof_files = files[1:] if isinstance(block.core.body, ModelCandidate) else files
-            collected = replica.collection_files()
-            check_proofs(block.core, proof_files, state, shared.verifier, collected)
+            collection_files = replica.collection_files()
+            check_proofs(block.core, proof_files, state, shared.verifier, collection_files)
             yield block, files
 
     # While this hospital is no member, or has lost its key
 
     def poll_later(self) -> Effects:
         """Set the timer for the next `poll`, unless it runs already."""
-        if self._polling:
+        if self._is_polling:
             return ()
-        self._polling = True
+        self._is_polling = True
         scenario = self._incarnation.shared.scenario
         # Every request is answered with all new blocks, which would congest an uplink.
         wait_us = scenario.protocol.catch_up_us if scenario.network.has_uplinks else READ_EVERY_US
@@ -137,14 +144,14 @@ class CatchUp:
         """Ask the members in turn for new blocks, until this hospital votes again."""
         incarnation = self._incarnation
         state = incarnation.replica.state
-        self._polling = False
+        self._is_polling = False
         if incarnation.decides:
             return ()
         members = incarnation.config.instances_of(*state.members.nodes)
         self._poll_count += 1
-        asked = members[self._poll_count % len(members)]
+        peer = members[self._poll_count % len(members)]
         request = SyncRequest(incarnation.node, state.height + 1, everything=True)
-        return (Post((asked,), request), *self.poll_later())
+        return (Post((peer,), request), *self.poll_later())
 
 
 def check_files(
@@ -158,7 +165,7 @@ def check_files(
     expected = list_block_files(block)
     actual = tuple(map(sha256, files))
     if expected != actual:
-        raise Violation(Code.BAD_FILE, _names(expected), _names(actual))
+        raise Violation(Code.BAD_FILE, _describe_files(expected), _describe_files(actual))
     notice = block.core.body
     if block.core.type is RecordType.EVIDENCE and isinstance(notice, EvidenceNotice):
         # Only the seal names the file of the evidence, and nobody has signed that name.
@@ -166,18 +173,18 @@ def check_files(
 
 
 def _check_seal(
-    block: Block, value: Digest, before: ChainState, owner: NodeId, verifier: Verifier
+    block: Block, value: Digest, state: ChainState, owner: NodeId, verifier: Verifier
 ) -> None:
     """Check that a block's certificate satisfies the quorum set of `owner`, and is signed."""
-    context = build_seal_context(before, owner)
+    context = build_seal_context(state, owner)
     # The ledger's checks yield what is wrong, and the signatures that are left to verify.
-    for each in (*check_restart(block, before), *check_seal(block, value, context, before.leader)):
-        match each:
+    for check in (*check_restart(block, state), *check_seal(block, value, context, state.leader)):
+        match check:
             case Violation():
-                raise each
+                raise check
             case SignatureCheck():
-                verifier.check_fields(each.key, each.label, each.fields, each.signature)
+                verifier.check_fields(check.key, check.label, check.fields, check.signature)
 
 
-def _names(digests: Sequence[Digest]) -> str:
+def _describe_files(digests: Sequence[Digest]) -> str:
     return ", ".join(f"the file {digest.hex()}" for digest in digests) or "no file"

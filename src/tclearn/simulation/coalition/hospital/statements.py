@@ -26,7 +26,7 @@ from ..wire.handlers import handles
 from ..wire.messages import DraftRequest, StatementMessage
 from .message_checks import check_received_draft
 
-_ABSENT = Digest(bytes(32))
+_NO_QUORUM_SET = Digest(bytes(32))
 """Replaces the quorum set of a non-member, where only its size counts."""
 
 
@@ -38,7 +38,7 @@ class StatementExchange:
         self._proposal: Signed[Statement] | None = None
         """The first proposal that the leader signed, even if its draft was refused."""
         self._forwarded_to: set[NodeId] = set()
-        """The hospitals to which it was forwarded."""
+        """The hospitals to which the leader's proposal was forwarded."""
 
     def message(
         self,
@@ -50,14 +50,16 @@ class StatementExchange:
     ) -> StatementMessage:
         """The message that carries a statement, measured once for all receivers."""
         slot = self._slot
-        quorum_set = slot.state.members.digests.get(signed.node, _ABSENT)
-        available = tuple(slot.signed[each] for each in supporting if each in slot.signed)
+        quorum_set = slot.state.members.digests.get(signed.node, _NO_QUORUM_SET)
+        attachments = tuple(slot.signed[key] for key in supporting if key in slot.signed)
         draft = slot.draft_of(signed.statement) if with_draft else None
         size_bytes = 0 if draft is None else draft.size_bytes
-        for each in (signed, *available):
-            _, fields = signing_fields(each.statement, slot.state.launch_id, each.node, quorum_set)
-            size_bytes += len(encode(fields)) + len(each.signature)
-        return StatementMessage(signed, draft, size_bytes, available, again)
+        for envelope in (signed, *attachments):
+            _, fields = signing_fields(
+                envelope.statement, slot.state.launch_id, envelope.node, quorum_set
+            )
+            size_bytes += len(encode(fields)) + len(envelope.signature)
+        return StatementMessage(signed, draft, size_bytes, attachments, again)
 
     def said(self) -> tuple[StatementMessage, ...]:
         """For a peer that is behind: this hospital's statements, and the leader's proposals."""
@@ -133,10 +135,10 @@ class StatementExchange:
     def compare_block(self, block: Block, value: Digest) -> None:
         """Compare the proposal received here with the one in a decided block."""
         slot = self._slot
-        sealed = block.seal.proposal
-        if block.core.slot != slot.number or sealed is None or self._proposal is None:
+        proposal_seal = block.seal.proposal
+        if block.core.slot != slot.number or proposal_seal is None or self._proposal is None:
             return
-        if sealed.signature != self._proposal.signature:
+        if proposal_seal.signature != self._proposal.signature:
             context = build_seal_context(slot.state, slot.node)
             self._compare_proposal(next(sealed_statements(block, value, context)))
 
@@ -147,8 +149,8 @@ class StatementExchange:
         elif isinstance(signed.statement, Proposal) and signed.node == self._slot.leader:
             self._compare_proposal(signed)
             # Verdicts on another candidate may have arrived before the proposal.
-            for earlier in self._slot.signed.values():
-                yield from self._forward_proposal(earlier)
+            for earlier_statement in self._slot.signed.values():
+                yield from self._forward_proposal(earlier_statement)
 
     def _compare_proposal(self, proposal: Signed[Statement]) -> None:
         """Remember the leader's first proposal; a different one is evidence."""
@@ -158,7 +160,7 @@ class StatementExchange:
             self._slot.incarnation.evidence.convict(self._proposal, proposal)
 
     def _is_unknown(self, statement: Statement) -> bool:
-        """Whether it is a verdict on a candidate that this hospital does not have."""
+        """Whether a statement is a verdict on a candidate that this hospital does not have."""
         return (
             isinstance(statement, Verdict)
             and statement.candidate not in self._slot.candidates

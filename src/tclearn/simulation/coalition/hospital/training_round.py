@@ -57,15 +57,15 @@ class TrainingRound:
         self._slot = slot
         self._agenda = agenda
         self._memory = slot.incarnation.memory
-        self._averages = slot.scenario.training.scheme == "fedavg"
-        self._own: Pending[Contribution] | None = None
+        self._is_fedavg = slot.scenario.training.scheme == "fedavg"
+        self._own_contribution: Pending[Contribution] | None = None
         """This hospital's update, while it is being proven."""
-        self._received: dict[NodeId, Contribution] = {}
-        self._awaited: Set[NodeId] = frozenset()
+        self._contributions: dict[NodeId, Contribution] = {}
+        self._awaited_authors: Set[NodeId] = frozenset()
         """The hospitals whose turn it is to send an update."""
-        self._arrived: set[NodeId] = set()
+        self._senders: set[NodeId] = set()
         """The hospitals whose update has arrived, valid or not."""
-        self._collected: Sequence[Contribution] = ()
+        self._contributions_to_rank: Sequence[Contribution] = ()
         """The updates that had arrived when the leader began to aggregate."""
         self._awaited_count = 0
         """The number of updates with which the leader aggregates at once."""
@@ -79,40 +79,44 @@ class TrainingRound:
         slot = self._slot
         if slot.leads:
             # A leader that crashed must go on with the sum that it had asked others to decrypt.
-            resumed = self.aggregation.resume()
-            if resumed:
+            resumed_effects = self.aggregation.resume()
+            if resumed_effects:
                 slot.proposed = True
-                return resumed
-        self._awaited = self._authors(slot.number) if self._averages else {slot.leader}
-        self._awaited_count = len(self._awaited)
+                return resumed_effects
+
+        # A leader needs to know whose updates to await, even if it sends none itself.
+        self._awaited_authors = self._authors(slot.number) if self._is_fedavg else {slot.leader}
+        self._awaited_count = len(self._awaited_authors)
         if slot.node in slot.state.excluded:
             return ()  # it leads only if all are excluded, and then only to end the ledger
         may_contribute = self.aggregation.has_keys and slot.state.search.admits(slot.node)
         if not may_contribute:
             return self._wait() if slot.leads else ()
-        if not slot.leads and not self._averages:
+        if not slot.leads and not self._is_fedavg:
             return ()  # in sequential training, only the leader trains
         if self._has_no_turn(slot.node, slot.number):
             return self._aggregate_or_wait() if slot.leads else ()
         if self._agenda.lacks_consent(slot.node, slot.state.round_count):
             return self._abstain("patients have withdrawn their consent")
-        ahead = self._usable_training()
-        if ahead is None:
+
+        # With a pipeline, the training may have begun in the slot before.
+        training = self._usable_training()
+        if training is None:
             return self._train(slot.number, slot.state.model.tensors, slot.model)
-        if not ahead.done:
+        if not training.done:
             return ()  # `due` goes on when its time has passed
-        return self._contribute(ahead)
+        return self._contribute(training)
 
     def _usable_training(self) -> Training | None:
         """The training that began in the slot before, if the coalition has decided as expected."""
         slot = self._slot
-        ahead = self._memory.training
-        if ahead is None or ahead.slot != slot.number or ahead.base != slot.state.model.tensors:
+        training = self._memory.training
+        base = slot.state.model.tensors
+        if training is None or training.slot != slot.number or training.base != base:
             return None
-        consent_was_withdrawn = (
-            ahead.update.result().sample_count > slot.incarnation.data.train_count
-        )
-        return None if consent_was_withdrawn else ahead
+        sample_count = training.update.result().sample_count
+        consent_was_withdrawn = sample_count > slot.incarnation.data.train_count
+        return None if consent_was_withdrawn else training
 
     def postpone(self) -> Effects:
         """Keep the updates that arrive, and aggregate none before `begin`."""
@@ -129,13 +133,13 @@ class TrainingRound:
         self._is_held = False
         return self._aggregate_if_complete()
 
-    def train_ahead(self, answer: Validated) -> Effects:
+    def train_ahead(self, verdict: Validated) -> Effects:
         """Start the training of the next slot from a model that this hospital accepts."""
         slot = self._slot
         state = slot.state
-        if not slot.scenario.training.pipeline or not answer.accept:
+        if not slot.scenario.training.pipeline or not verdict.accept:
             return ()
-        draft = slot.candidates.get(answer.candidate)
+        draft = slot.candidates.get(verdict.candidate)
         if draft is None or not isinstance(draft.candidate, ModelCandidate):
             return ()
         if state.search.stage is not SearchStage.IDLE:
@@ -156,7 +160,7 @@ class TrainingRound:
             return False
         if self._agenda.lacks_consent(node, state.round_count + 1):
             return False
-        return self._averages or state.leader_at(number) == node
+        return self._is_fedavg or state.leader_at(number) == node
 
     def due(self, key: str) -> Effects:
         """Continue after a training, a proof, the wait for other updates, or their ranking."""
@@ -166,14 +170,14 @@ class TrainingRound:
             if training.slot != self._slot.number:
                 return ()  # it is for the next slot, whose `begin` takes it
             return self._contribute(training)
-        if key == _PROVEN and self._own is not None:
-            return self._submit(self._own.result())
+        if key == _PROVEN and self._own_contribution is not None:
+            return self._submit(self._own_contribution.result())
         if key == _PATIENCE:
             self._has_waited = True
-            self.aggregation.note_arrivals(self._received.keys())
+            self.aggregation.note_arrivals(self._contributions.keys())
             return self._aggregate()
         if key == _RANKED:
-            return self._build(self._collected)
+            return self._build(self._contributions_to_rank)
         return self.aggregation.due(key)
 
     def _authors(self, number: int) -> Set[NodeId]:
@@ -206,9 +210,9 @@ class TrainingRound:
             return self._abstain(BUDGET_SPENT)
         if not slot.prover.can_prove(update):
             return self._abstain("the update goes against the gradient on G")
-        self._own, cost = self.aggregation.begin_contribution(update)
+        self._own_contribution, cost = self.aggregation.begin_contribution(update)
         if not cost:
-            return self._submit(self._own.result())
+            return self._submit(self._own_contribution.result())
         return (Compute(cost, _PROVEN, slot.number),)
 
     def _abstain(self, reason: str) -> Effects:
@@ -216,20 +220,20 @@ class TrainingRound:
         slot = self._slot
         slot.incarnation.note("abstain", slot=slot.number, reason=reason)
         slot.observer.abstained(slot.config.instance, slot.number, reason)
-        return self._wait() if slot.leads and self._averages else ()
+        return self._wait() if slot.leads and self._is_fedavg else ()
 
-    def _submit(self, own: Contribution) -> Effects:
+    def _submit(self, contribution: Contribution) -> Effects:
         slot = self._slot
         if slot.leads:
-            self._keep(own)
+            self._keep(contribution)
             return self._aggregate_or_wait()
-        return (Post(slot.config.instances_of(slot.leader), own.message(slot)),)
+        return (Post(slot.config.instances_of(slot.leader), contribution.message(slot)),)
 
     # As the leader
 
     @handles(UpdateMessage)
     def _receive(self, _: str, message: UpdateMessage) -> Effects:
-        self._arrived.add(message.entry.author)
+        self._senders.add(message.entry.author)
         check_update(self._slot, message)
         contribution = self.aggregation.check(message)
         # Two signed updates for one slot are evidence against their author.
@@ -239,38 +243,40 @@ class TrainingRound:
 
     def _keep(self, contribution: Contribution) -> None:
         """Keep the first update of each author."""
-        self._received.setdefault(contribution.entry.author, contribution)
+        self._contributions.setdefault(contribution.entry.author, contribution)
 
     def _aggregate_or_wait(self) -> Effects:
         return self._aggregate_if_complete() or self._wait()
 
     def _aggregate_if_complete(self) -> Effects:
-        if self._averages:
-            complete = self._has_waited or len(self._received) >= self._awaited_count
+        if self._is_fedavg:
+            is_complete = self._has_waited or len(self._contributions) >= self._awaited_count
         else:
-            complete = self._slot.node in self._received
-        return self._aggregate() if complete else ()
+            is_complete = self._slot.node in self._contributions
+        return self._aggregate() if is_complete else ()
 
     def _wait(self) -> Effects:
         """Wait for updates half as long as the others wait for the candidate."""
         return (Wait(self._slot.timeout_us // 2, _PATIENCE, self._slot.number),)
 
     def _aggregate(self) -> Effects:
-        """Propose what follows from the updates so far, once in a slot."""
+        """Aggregate the updates received so far, at most once in a slot."""
         slot = self._slot
         if slot.proposed or self._is_held:
             return ()
         self._report_updates()
-        if not has_enough_authors(slot.state, self._received.keys()):
+        if not has_enough_authors(slot.state, self._contributions.keys()):
             return ()  # the others still wait, so a late update can save the round
         slot.proposed = True
-        parts = [self._received[each] for each in sorted(self._received)]
+        parts = [self._contributions[author] for author in sorted(self._contributions)]
         if not parts:
             return ()
+
+        # Scoring updates on G takes simulated time, so the proposal may have to wait for `due`.
         needed_us = building_us(slot.plan, slot.costs, len(parts), len(slot.plan.global_set))
         if not needed_us:
             return self._build(parts)
-        self._collected = parts
+        self._contributions_to_rank = parts
         return (Compute({Work.VALIDATE: needed_us}, _RANKED, slot.number),)
 
     def _build(self, parts: Sequence[Contribution]) -> Effects:
@@ -281,8 +287,10 @@ class TrainingRound:
 
     def _report_updates(self) -> None:
         slot = self._slot
-        valid = frozenset(self._received)
+        valid_authors = frozenset(self._contributions)
         updates = ReceivedUpdates(
-            awaited=frozenset(self._awaited), arrived=valid | self._arrived, valid=valid
+            awaited=frozenset(self._awaited_authors),
+            arrived=valid_authors | self._senders,
+            valid=valid_authors,
         )
         slot.observer.received(slot.config.instance, slot.number, updates)

@@ -50,47 +50,47 @@ _INSTANT_US = 1
 def validate_draft(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Pending[Validated]]:
     """Begin to validate a draft; return the simulated microseconds it takes, and the verdict."""
     candidate = draft.candidate
-    name = candidate_digest(candidate)
+    digest = candidate_digest(candidate)
     match candidate:
         case ModelCandidate():
-            return _validate_model(slot, name, candidate, draft)
+            return _validate_model(slot, digest, candidate, draft)
         case CollectionCandidate():
             reason = _check_collection(slot, candidate)
-            return _known(_verdict(slot.number, name, reason))
+            return _ready_verdict(_verdict(slot.number, digest, reason))
         case EpochCandidate():
             are_own_keys = matches_own_keys(slot.incarnation, candidate)
             reason = REASON_SOUND if are_own_keys else KEYS_REASON
-            return _known(_verdict(slot.number, name, reason))
+            return _ready_verdict(_verdict(slot.number, digest, reason))
         # Nothing can be recorded after the end, so evidence and requests must come first.
         case EndCandidate() if _has_pending_evidence(slot.incarnation.evidence, slot.state):
-            return _known(_verdict(slot.number, name, PENDING_REASON))
+            return _ready_verdict(_verdict(slot.number, digest, PENDING_REASON))
         case EndCandidate() if notices.queue.delays_end(draft.core.time_us):
-            return _known(_verdict(slot.number, name, notices.postponing_reason))
+            return _ready_verdict(_verdict(slot.number, digest, notices.postponing_reason))
         case EndCandidate():
-            return _known(validate_end(slot.number, name, candidate, slot.state))
+            return _ready_verdict(validate_end(slot.number, digest, candidate, slot.state))
         case request if notice_topic(request) is not None:
-            verdict = notices.validate_request(slot.number, name, draft.core, slot.state)
-            return _known(verdict, slot.costs.verify_us)
+            verdict = notices.validate_request(slot.number, digest, draft.core, slot.state)
+            return _ready_verdict(verdict, slot.costs.verify_us)
         case notice:  # evidence, or a quarantine
             signature_count = EXHIBIT_SIGNATURES if isinstance(notice, EvidenceNotice) else 0
             verdict = slot.incarnation.evidence.validate_notice(
-                slot.number, name, draft, slot.state
+                slot.number, digest, draft, slot.state
             )
-            return _known(verdict, slot.costs.verify_us * signature_count)
+            return _ready_verdict(verdict, slot.costs.verify_us * signature_count)
 
 
-def _known(verdict: Validated, verifying_us: int = 0) -> tuple[int, Pending[Validated]]:
+def _ready_verdict(verdict: Validated, verifying_us: int = 0) -> tuple[int, Pending[Validated]]:
     """The result of `validate_draft` for a verdict that needs no model to be scored."""
     return verifying_us + _INSTANT_US, Pending(lambda: verdict)
 
 
-def _verdict(slot: int, name: Digest, reason: str) -> Validated:
+def _verdict(slot: int, digest: Digest, reason: str) -> Validated:
     """A verdict without scores; every reason but `REASON_SOUND` rejects."""
-    return Validated(slot, name, accept=reason == REASON_SOUND, reason=reason, scores=())
+    return Validated(slot, digest, accept=reason == REASON_SOUND, reason=reason, scores=())
 
 
 def _validate_model(
-    slot: Slot, name: Digest, candidate: ModelCandidate, draft: Draft
+    slot: Slot, digest: Digest, candidate: ModelCandidate, draft: Draft
 ) -> tuple[int, Pending[Validated]]:
     """Check that a model is the aggregate of its updates, then validate it on G and L."""
     # Good scores do not show that the leader has used the updates that it names.
@@ -98,26 +98,28 @@ def _validate_model(
     update_count = len(candidate.entries)
     rebuilding_us = building_us(slot.plan, slot.costs, update_count, len(slot.plan.global_set))
     if flaw is not None:
-        return _known(_verdict(slot.number, name, flaw.value), rebuilding_us)
+        return _ready_verdict(_verdict(slot.number, digest, flaw.value), rebuilding_us)
 
-    def state_verdict(on_g_and_l: Validation) -> Validated:
+    def make_verdict(validation: Validation) -> Validated:
         round_number = slot.state.round_count + 1
-        validation = refuse_long_step(on_g_and_l, slot.plan, slot.model, draft.file, round_number)
+        validation = refuse_long_step(validation, slot.plan, slot.model, draft.file, round_number)
         validation = refuse_backdoor(validation, slot.plan, draft.file, slot.state.triggers)
         scores = {**stated_scores(validation), **refusal_scores(candidate)}
-        ordered = tuple(sorted(scores.items()))
-        return Validated(slot.number, name, validation.accept, validation.reason.value, ordered)
+        score_pairs = tuple(sorted(scores.items()))
+        reason = validation.reason.value
+        return Validated(slot.number, digest, validation.accept, reason, score_pairs)
 
+    # Scoring may run in a worker; the host awaits it when its simulated time has passed.
     incarnation = slot.incarnation
-    begun = incarnation.validator.begin_validation(
+    pending_validation = incarnation.validator.begin_validation(
         draft.file, claim_of(candidate), incarnation.shared.workers
     )
     scoring_us = slot.costs.validate_us(incarnation.data.validate_count)
-    return rebuilding_us + scoring_us, begun.then(state_verdict)
+    return rebuilding_us + scoring_us, pending_validation.then(make_verdict)
 
 
 def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None:
-    """Build a model again from what travels with it; None if no flaw shows."""
+    """Rebuild a model from the updates or the total in its draft; return its flaw, if any."""
     inputs: Inputs
     if slot.plan.combination is not None:  # a filter, a selection or a rule: all updates travel
         try:
@@ -130,8 +132,8 @@ def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None
         inputs = Total(draft.total, len(candidate.updates))
     else:
         return None  # only the leader has seen the updates
-    built = build_model(slot.plan, slot.state, slot.model, inputs, candidate)
-    return find_flaw(slot.plan, slot.state, candidate, slot.model, draft.file, built)
+    rebuilt_model = build_model(slot.plan, slot.state, slot.model, inputs, candidate)
+    return find_flaw(slot.plan, slot.state, candidate, slot.model, draft.file, rebuilt_model)
 
 
 def _check_collection(slot: Slot, candidate: CollectionCandidate) -> str:
@@ -160,7 +162,9 @@ def refusal_scores(candidate: ModelCandidate) -> Mapping[str, int]:
     return {refusal_score_name(author): 1 for author in candidate.refused[:REFUSALS_MAX]}
 
 
-def validate_end(slot: int, name: Digest, candidate: EndCandidate, state: ChainState) -> Validated:
+def validate_end(
+    slot: int, digest: Digest, candidate: EndCandidate, state: ChainState
+) -> Validated:
     """Compare an end candidate with this replica."""
     expected = EndCandidate(slot, state.accepted_count, state.model.tensors)
-    return _verdict(slot, name, REASON_SOUND if candidate == expected else END_REASON)
+    return _verdict(slot, digest, REASON_SOUND if candidate == expected else END_REASON)

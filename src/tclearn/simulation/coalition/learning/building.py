@@ -87,21 +87,21 @@ def build_model(
     state: ChainState,
     base_file: bytes,
     inputs: Inputs,
-    stated: ModelCandidate | None = None,
+    candidate: ModelCandidate | None = None,
 ) -> BuiltModel:
     """Build the model that follows a chain from the updates of its next round.
 
     Args:
         state: The chain before the round.
         base_file: The current model.
-        stated: The leader's candidate. Its costs and its length decide if they are close to ours.
+        candidate: The leader's candidate. Its costs and step length are used if close to ours.
 
     Raises:
         ProofError: The total has another size.
         WeightsError: The base holds no model of ours.
     """
     if isinstance(inputs, Total):
-        return _build_from_total(plan, state, base_file, inputs, stated)
+        return _build_from_total(plan, state, base_file, inputs, candidate)
 
     # 1. A leader that shows few updates could have hidden the honest ones from the rules.
     authors = {update.node for update in inputs}
@@ -112,8 +112,8 @@ def build_model(
         return _NO_MODEL
 
     # 2. Filter first, so that a refused update enters neither the ranking nor the aggregate.
-    kept = _admit(plan, base_file, inputs)
-    if not kept:
+    updates = _admit(plan, base_file, inputs)
+    if not updates:
         return _NO_MODEL
 
     # 3. With selection, clip the updates, rank them by cost on G, and leave out the costliest.
@@ -124,18 +124,19 @@ def build_model(
     if selection is not None:
         contributor_count = len(state.contributors)
         if selection.clips:
-            kept = _clip(plan, inputs, kept, selection.distrusted_count(contributor_count))
-        computed_costs = _find_costs(plan, selection, base_file, kept)
-        costs = _choose_costs(None if stated is None else stated.costs, computed_costs, selection)
-        outranked = find_outranked(costs, selection, contributor_count)
-        kept = [update for update in kept if update.node not in outranked]
+            updates = _clip(plan, inputs, updates, selection.distrusted_count(contributor_count))
+        computed_costs = _find_costs(plan, selection, base_file, updates)
+        leader_costs = None if candidate is None else candidate.costs
+        costs = _choose_costs(leader_costs, computed_costs, selection)
+        outranked_authors = find_outranked(costs, selection, contributor_count)
+        updates = [update for update in updates if update.node not in outranked_authors]
 
     # 4. Combine the others into one update, and take a step with it from the current model.
-    aggregate = _combine(plan, state, base_file, kept)
-    kept_authors = tuple(update.node for update in kept)
+    aggregate = _combine(plan, state, base_file, updates)
+    kept_authors = tuple(update.node for update in updates)
     if plan.guide is not None:
-        guided = _build_guided(plan.guide, state, base_file, aggregate, len(kept), stated)
-        return replace(guided, kept=kept_authors)
+        model = _build_guided(plan.guide, state, base_file, aggregate, len(updates), candidate)
+        return replace(model, kept=kept_authors)
     file = plan.advance(base_file, aggregate, retry=_is_retry(state))
     return BuiltModel(file, kept_authors, costs, computed_costs)
 
@@ -173,21 +174,24 @@ def find_flaw(
     candidate: ModelCandidate,
     base_file: bytes,
     file: bytes,
-    built: BuiltModel,
+    rebuilt_model: BuiltModel,
 ) -> Flaw | None:
     """Compare a candidate and its `file` with the model that was built again; None if they agree.
 
-    `built` is the result of `build_model` for the candidate's updates and its statements.
+    `rebuilt_model` is the result of `build_model` for the candidate and its updates.
     """
     if plan.guide is not None:
         if not has_enough_authors(state, {entry.author for entry in candidate.updates}):
             return Flaw.SELECTION
         # `build_model` has adopted the stated length if it is as good as the computed one.
-        has_length = built.guided_step == candidate.guide
-        is_guided = has_length and _is_close(plan.guide, base_file, built.file, file)
+        has_length = rebuilt_model.guided_step == candidate.guide
+        is_guided = has_length and _is_close(plan.guide, base_file, rebuilt_model.file, file)
         return None if is_guided else Flaw.SUM
-    if built.is_from_total:
-        return None if built.file == file else Flaw.SUM
+
+    # A total shows no single update, so only the files can be compared.
+    if rebuilt_model.is_from_total:
+        return None if rebuilt_model.file == file else Flaw.SUM
+
     if plan.selection is not None:
         # The candidate must list enough updates, and leave out the costliest by its own costs.
         try:
@@ -195,21 +199,23 @@ def find_flaw(
         except RefusedChange:
             return Flaw.SELECTION
         # `build_model` has adopted the stated costs if they are close to the computed ones.
-        if built.costs != candidate.costs:
+        if rebuilt_model.costs != candidate.costs:
             return Flaw.SELECTION
-    stated_authors = tuple(entry.author for entry in candidate.updates)
-    if built.kept != stated_authors or built.file != file:
+    listed_authors = tuple(entry.author for entry in candidate.updates)
+    if rebuilt_model.kept != listed_authors or rebuilt_model.file != file:
         return Flaw.NOT_COMBINED
     return None
 
 
 def are_close(
-    stated: Mapping[NodeId, int], computed: Mapping[NodeId, int], rule: SelectionRule
+    leader_costs: Mapping[NodeId, int], own_costs: Mapping[NodeId, int], rule: SelectionRule
 ) -> bool:
     """Whether two sets of costs are of the same authors, and equal within the tolerance."""
-    if stated.keys() != computed.keys():
+    if leader_costs.keys() != own_costs.keys():
         return False
-    return all(abs(stated[author] - computed[author]) <= rule.tolerance for author in stated)
+    return all(
+        abs(leader_costs[author] - own_costs[author]) <= rule.tolerance for author in leader_costs
+    )
 
 
 def _build_from_total(
@@ -217,15 +223,15 @@ def _build_from_total(
     state: ChainState,
     base_file: bytes,
     total: Total,
-    stated: ModelCandidate | None,
+    candidate: ModelCandidate | None,
 ) -> BuiltModel:
     """Step with the mean of updates that are known only as a sum."""
     if plan.guide is not None and plan.norm is not None:
         mean = plan.norm.mean_in(total.file, total.count)
-        guided = _build_guided(plan.guide, state, base_file, mean, total.count, stated)
-        return replace(guided, is_from_total=True)
-    retry = _is_retry(state)
-    file = plan.proven_sum(base_file, total.file, total.count, state.bound_step, retry=retry)
+        model = _build_guided(plan.guide, state, base_file, mean, total.count, candidate)
+        return replace(model, is_from_total=True)
+    is_retry = _is_retry(state)
+    file = plan.proven_sum(base_file, total.file, total.count, state.bound_step, retry=is_retry)
     if file is None:
         raise SimulationError("expected a sum of proven updates")
     return BuiltModel(file, is_from_total=True)
@@ -237,27 +243,27 @@ def _build_guided(
     base_file: bytes,
     mean: torch.Tensor,
     author_count: int,
-    stated: ModelCandidate | None,
+    candidate: ModelCandidate | None,
 ) -> BuiltModel:
     """Step along a mean of directions, as far as the round's guide says."""
     base = flatten(from_bytes(guide.spec, base_file))
-    this_round = guide.in_round(base, state.round_count + 1)
+    round_guide = guide.in_round(base, state.round_count + 1)
     weight, share = guide.weigh(author_count, len(state.contributors))
-    stated_step = None if stated is None else stated.guide
-    model, step = this_round.take_step(weight * mean, share, stated_step)
+    leader_step = None if candidate is None else candidate.guide
+    model, step = round_guide.take_step(weight * mean, share, leader_step)
     return BuiltModel(to_bytes(unflatten(guide.spec, model)), guided_step=step)
 
 
-def _is_close(guide: Guide, base_file: bytes, built_file: bytes, stated_file: bytes) -> bool:
+def _is_close(guide: Guide, base_file: bytes, own_file: bytes, leader_file: bytes) -> bool:
     """Whether a file holds the guided model; unlike a sum of integers, training is not exact."""
-    if stated_file == built_file:
+    if leader_file == own_file:
         return True
-    files = base_file, built_file, stated_file
+    files = base_file, own_file, leader_file
     try:
-        base, built, stated = (flatten(from_bytes(guide.spec, each)) for each in files)
+        base, own_model, leader_model = (flatten(from_bytes(guide.spec, file)) for file in files)
     except WeightsError:
         return False
-    return guide.is_close(base, built, stated)
+    return guide.is_close(base, own_model, leader_model)
 
 
 def _is_retry(state: ChainState) -> bool:
@@ -282,16 +288,16 @@ def _admit(
 
 def _clip(
     plan: TrainingPlan,
-    shown: Sequence[PlainUpdate],
-    admitted: Sequence[PlainUpdate],
+    all_updates: Sequence[PlainUpdate],
+    updates: Sequence[PlainUpdate],
     faulty_count: int,
 ) -> Sequence[PlainUpdate]:
-    """The admitted updates, shortened to the radius of all that were shown."""
+    """Clip `updates` to a radius that is computed from `all_updates`, admitted or not."""
     # The filter may refuse honest updates, and leave the attackers as the majority of the rest.
-    finite = [update for update in shown if update.delta.isfinite().all()]
-    clipped = clip_updates(plan.model, _stack(finite), faulty_count)
-    deltas = {update.node: delta for update, delta in zip(finite, clipped, strict=True)}
-    return [replace(update, delta=deltas[update.node], integers=None) for update in admitted]
+    finite_updates = [update for update in all_updates if update.delta.isfinite().all()]
+    rows = clip_updates(plan.model, _stack(finite_updates), faulty_count)
+    deltas = {update.node: delta for update, delta in zip(finite_updates, rows, strict=True)}
+    return [replace(update, delta=deltas[update.node], integers=None) for update in updates]
 
 
 def _find_costs(
@@ -315,13 +321,13 @@ def _find_costs(
 
 
 def _choose_costs(
-    stated: Mapping[NodeId, int] | None, computed: Mapping[NodeId, int], rule: SelectionRule
+    leader_costs: Mapping[NodeId, int] | None, own_costs: Mapping[NodeId, int], rule: SelectionRule
 ) -> Mapping[NodeId, int]:
     """The costs that decide the ranking."""
     # Machines differ in the last digits, which must not split a vote at a near tie.
-    if stated is not None and are_close(stated, computed, rule):
-        return stated
-    return computed
+    if leader_costs is not None and are_close(leader_costs, own_costs, rule):
+        return leader_costs
+    return own_costs
 
 
 def _combine(

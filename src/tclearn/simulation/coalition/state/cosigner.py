@@ -35,7 +35,7 @@ _NO_ROOT = Digest(bytes(32))
 _verify_owner = lru_cache(maxsize=256)(verify_cosignature)
 """Every witness verifies the same signature of an owner; the program does it once."""
 _verify_extension = lru_cache(maxsize=256)(verify_consistency)
-"""And most verify the same proof."""
+"""Most witnesses verify the same consistency proof; the program does it once."""
 
 
 class Cosigner:
@@ -62,10 +62,10 @@ class Cosigner:
         self._witnesses = witnesses
         self._chain_id = chain_id
         self._store = store
-        self._seen = WitnessState(store.guard(WITNESS_STATE_FILE), durable=False)
-        self._acknowledged: dict[NodeId, int] = {}
+        self._witness_state = WitnessState(store.guard(WITNESS_STATE_FILE), durable=False)
+        self._cosigned_sizes: dict[NodeId, int] = {}
         self._head: Checkpoint | None = None
-        self._asked: frozenset[NodeId] = frozenset()
+        self._head_witnesses: frozenset[NodeId] = frozenset()
         """The witnesses of the head."""
         self._cosignatures: dict[NodeId, Cosignature] = {}
         self._requests: dict[int, HeadMessage] = {}
@@ -74,7 +74,7 @@ class Cosigner:
 
     @property
     def key(self) -> PublicKey:
-        """Its checkpoint key."""
+        """The hospital's public key for checkpoints."""
         return self._key.public_key
 
     def close(self) -> None:
@@ -86,7 +86,7 @@ class Cosigner:
         try:
             self.keep_head()
         finally:
-            self._seen.close()
+            self._witness_state.close()
 
     # As the owner of a log
 
@@ -104,7 +104,7 @@ class Cosigner:
         origin = log_origin(self._chain_id, self._node)
         self._head = Checkpoint(origin, log.size, log.root())
         self._cosignatures = {self._node: self._cosign(self._head, time_us)}
-        self._asked = frozenset(self._witnesses if witnesses is None else witnesses)
+        self._head_witnesses = frozenset(self._witnesses if witnesses is None else witnesses)
         self._requests = {}
         self._written_count = 0
         self._store.mark_head(format_note(Note(self._head, (self._cosignatures[self._node],))))
@@ -121,7 +121,7 @@ class Cosigner:
         if head is None or self._written_count == len(self._cosignatures):
             return
         self._written_count = len(self._cosignatures)
-        signatures = tuple(each for _, each in sorted(self._cosignatures.items()))
+        signatures = tuple(signature for _, signature in sorted(self._cosignatures.items()))
         self._store.keep_head(head.size, format_note(Note(head, signatures)))
 
     def head_for(self, witness: NodeId, log: MerkleLog) -> HeadMessage | None:
@@ -130,14 +130,15 @@ class Cosigner:
         It would not if it has cosigned already, or if it claims to have cosigned a longer log: a
         twin's, or this hospital's before a crash.
         """
-        head, old_size = self._head, self._acknowledged.get(witness, 0)
-        is_missing = witness in self._asked and witness not in self._cosignatures
+        head = self._head
+        old_size = self._cosigned_sizes.get(witness, 0)
+        is_missing = witness in self._head_witnesses and witness not in self._cosignatures
         if head is None or not is_missing or not 0 <= old_size <= head.size:
             return None
         if old_size not in self._requests:
             proof = log.consistency_proof(old_size, head.size) if old_size else ()
-            own = self._cosignatures[self._node]
-            self._requests[old_size] = HeadMessage(self._node, head, own, old_size, proof)
+            own_signature = self._cosignatures[self._node]
+            self._requests[old_size] = HeadMessage(self._node, head, own_signature, old_size, proof)
         return self._requests[old_size]
 
     def receive(self, answer: CosignatureMessage) -> bool:
@@ -147,20 +148,24 @@ class Cosigner:
             CheckpointError: When it is no cosignature of our head by that witness.
             StoreError: When it cannot be written.
         """
-        head, witness = self._head, answer.witness
+        head = self._head
+        witness = answer.witness
         if head is None or answer.origin != head.origin or witness not in self._witnesses:
             return False
+
+        # A witness that refuses names the size from which it needs a consistency proof.
         if answer.cosignature is None:
-            again = self._acknowledged.get(witness, 0) != answer.size <= head.size
-            self._acknowledged[witness] = answer.size
-            return again
-        self._acknowledged[witness] = max(self._acknowledged.get(witness, 0), answer.size)
+            must_ask_again = self._cosigned_sizes.get(witness, 0) != answer.size <= head.size
+            self._cosigned_sizes[witness] = answer.size
+            return must_ask_again
+
+        self._cosigned_sizes[witness] = max(self._cosigned_sizes.get(witness, 0), answer.size)
         if answer.size != head.size:
             return False  # of a head that is no longer the newest
         name = log_origin(self._chain_id, witness)
         verify_cosignature(self._witnesses[witness], name, head, answer.cosignature)
         self._cosignatures[witness] = answer.cosignature
-        if self._cosignatures.keys() >= self._asked:
+        if self._cosignatures.keys() >= self._head_witnesses:
             self.keep_head()
         return False
 
@@ -175,17 +180,20 @@ class Cosigner:
             ConflictError: When it is older than, or contradicts, the last one.
             StoreError: When the new state cannot be kept; nothing is signed then.
         """
-        head, owner = message.checkpoint, message.owner
+        head = message.checkpoint
+        owner = message.owner
         origin = log_origin(self._chain_id, owner)
         if owner not in self._witnesses or head.origin != origin:
             raise CheckpointError(f"the log of a node of this chain, {owner}", head.origin)
         _verify_owner(self._witnesses[owner], origin, head, message.cosignature)
-        last_size, last_root = self._seen.latest(head.origin) or (0, _NO_ROOT)
+
+        # Only a proof from the last cosigned size shows that the log was not rewritten.
+        last_size, last_root = self._witness_state.latest(head.origin) or (0, _NO_ROOT)
         if last_size != message.old_size:
             return CosignatureMessage(self._node, head.origin, last_size, None)
         if last_size:
             _verify_extension(last_size, head.size, message.proof, last_root, head.root)
-        self._seen.advance(head.origin, head.size, head.root)
+        self._witness_state.advance(head.origin, head.size, head.root)
         cosignature = self._cosign(head, time_us)
         return CosignatureMessage(self._node, head.origin, head.size, cosignature)
 

@@ -42,36 +42,36 @@ NOTICE_REASON = "notice"
 """Reason of a verdict on a notice that this hospital cannot confirm."""
 
 
-_Said = tuple[int, Digest, Digest, UpdateEntry]
+_UpdateFields = tuple[int, Digest, Digest, UpdateEntry]
 """A signed update: slot, parent, base, entry."""
 
 
 class EvidencePool:
-    """Open motions of one hospital."""
+    """The evidence that one hospital holds and that is not on the ledger yet."""
 
     def __init__(
         self,
         node: NodeId,
         genesis: Block,
-        tell: Callable[[Evidence], None],
+        report: Callable[[Evidence], None],
         nonce_of: NonceOf = no_nonce,
         *,
         near_miss_ppm: int = 0,
     ) -> None:
-        """Start empty; `tell` is called with all evidence that the hospital finds.
+        """Start empty; `report` is called with all evidence that the hospital finds.
 
         A candidate within `near_miss_ppm` of its threshold is no reason for a quarantine.
         """
         self._near_miss_ppm = near_miss_ppm
         self._node = node
         self._genesis = genesis
-        self._tell = tell
+        self._report = report
         self._nonce_of = nonce_of
         self._evidence: dict[NodeId, Evidence] = {}
-        self._updates: dict[NodeId, tuple[_Said, bytes]] = {}
+        self._updates: dict[NodeId, tuple[_UpdateFields, bytes]] = {}
 
     def convict(self, first: Signed[Statement], second: Signed[Statement]) -> None:
-        """Make evidence of two statements that one node signed, and keep it; never of its own."""
+        """Keep two contradictory statements of another node as evidence against it."""
         if first.node != self._node:
             chain_id = core_hash(self._genesis.core)
             nonce = self._nonce_of(first.statement.slot)
@@ -79,15 +79,16 @@ class EvidencePool:
 
     def accuse_of_update(self, message: UpdateMessage, parent: Digest) -> None:
         """Keep an update that its author should not have signed as evidence."""
-        entry, place = message.entry, (message.slot, parent, message.base)
-        signed = (core_hash(self._genesis.core), *place, entry, message.signature)
+        entry = message.entry
+        place = (message.slot, parent, message.base)
+        signed_fields = (core_hash(self._genesis.core), *place, entry, message.signature)
         nonce = self._nonce_of(message.slot)
         body = self._genesis.core.body
-        committed = body.row_counts if isinstance(body, Genesis) else {}
-        if committed and entry.sample_count > committed.get(entry.author, 0):
-            self._keep(entry.author, FalseRowCount(*signed, restart_nonce=nonce))
+        row_counts = body.row_counts if isinstance(body, Genesis) else {}
+        if row_counts and entry.sample_count > row_counts.get(entry.author, 0):
+            self._keep(entry.author, FalseRowCount(*signed_fields, restart_nonce=nonce))
         else:
-            self._keep(entry.author, FalseProof(*signed, message.proof, restart_nonce=nonce))
+            self._keep(entry.author, FalseProof(*signed_fields, message.proof, restart_nonce=nonce))
 
     def compare_updates(self, message: StatementMessage | UpdateMessage, parent: Digest) -> None:
         """Keep the update that each author signed for the open slot; a second one convicts it.
@@ -97,14 +98,14 @@ class EvidencePool:
         """
         for base, entry, signature in _updates_in(message):
             fields = message.slot, parent, base, entry
-            first = self._updates.get(entry.author)
-            if first is None or first[0][0] != message.slot:
+            first_fields, first_signature = self._updates.get(entry.author, (None, b""))
+            if first_fields is None or first_fields[0] != message.slot:
                 self._updates[entry.author] = fields, signature
-            elif first[0] != fields and entry.author != self._node:
+            elif first_fields != fields and entry.author != self._node:
                 chain_id = core_hash(self._genesis.core)
                 nonce = self._nonce_of(message.slot)
                 pair = TwoUpdates(
-                    SignedUpdate(chain_id, *first[0], first[1], restart_nonce=nonce),
+                    SignedUpdate(chain_id, *first_fields, first_signature, restart_nonce=nonce),
                     SignedUpdate(chain_id, *fields, signature, restart_nonce=nonce),
                 )
                 if attestation_of(pair.first) != attestation_of(pair.second):
@@ -112,7 +113,7 @@ class EvidencePool:
 
     def _keep(self, culprit: NodeId, evidence: Evidence) -> None:
         self._evidence.setdefault(culprit, evidence)
-        self._tell(evidence)
+        self._report(evidence)
 
     def keep(self, evidence: UnmaskingEvidence, state: ChainState) -> None:
         """Keep evidence from a dispute until it is on the chain, unless it convicts this node."""
@@ -145,8 +146,8 @@ class EvidencePool:
         self, slot: int, digest: Digest, draft: Draft, state: ChainState
     ) -> Validated:
         """This hospital's verdict on another's notice."""
-        sound = self._confirms(draft, state)
-        return Validated(slot, digest, sound, REASON_SOUND if sound else NOTICE_REASON, ())
+        is_sound = self._confirms(draft, state)
+        return Validated(slot, digest, is_sound, REASON_SOUND if is_sound else NOTICE_REASON, ())
 
     def _confirms(self, draft: Draft, state: ChainState) -> bool:
         notice = draft.candidate
@@ -157,7 +158,7 @@ class EvidencePool:
             )
         if isinstance(notice, MembershipNotice) and notice.action is Action.QUARANTINE:
             return self._would_quarantine(notice.node, state)
-        return False  # what its hospital has not seen for itself it does not confirm
+        return False  # a hospital confirms only what it can check itself
 
     def _would_quarantine(self, author: NodeId, state: ChainState) -> bool:
         """Whether the rule allows it, and this hospital rejected every candidate that counts."""
@@ -165,11 +166,11 @@ class EvidencePool:
 
     def _quarantine_reason(self, author: NodeId, state: ChainState) -> str:
         """Why this hospital would quarantine an author; empty if it would not."""
-        words = ("of its candidates were rejected", "of its updates were refused")
-        for counted, what in zip(state.against(author), words, strict=True):
-            enough = len(counted) >= state.genesis.quarantine_after > 0
-            if enough and all(map(self._has_clearly_refused, counted)):
-                return f"{len(counted)} {what}, the last at height {counted[-1].height}"
+        phrases = ("of its candidates were rejected", "of its updates were refused")
+        for rejections, phrase in zip(state.against(author), phrases, strict=True):
+            are_enough = len(rejections) >= state.genesis.quarantine_after > 0
+            if are_enough and all(map(self._has_clearly_refused, rejections)):
+                return f"{len(rejections)} {phrase}, the last at height {rejections[-1].height}"
         return ""
 
     def _has_clearly_refused(self, rejection: Rejection) -> bool:
@@ -186,9 +187,10 @@ def _updates_in(
     if isinstance(message, UpdateMessage):
         yield message.base, message.entry, message.signature
     elif message.draft is not None and isinstance(message.signed.statement, Proposal):
-        candidate, seals = message.draft.candidate, message.draft.attestations
+        candidate = message.draft.candidate
+        seals = message.draft.attestations
         if isinstance(candidate, ModelCandidate | CollectionCandidate):
-            # Of a model from hidden updates the authors signed for the collection.
+            # A model from masked updates needs no seals: its authors signed for the collection.
             for entry, seal in zip(candidate.entries, seals, strict=False):
                 yield candidate.base, entry, seal.signature
 

@@ -66,20 +66,22 @@ class Incarnation:
         self.config = config
         self.shared = shared
         self.private = private
-        self.node = node = NodeId(hospital_of(config.instance))
+        self.node = NodeId(hospital_of(config.instance))
         self.signing: Cost = {Work.SIGN: shared.costs.sign_us}
         """The simulated time of one signature."""
         self.signature_count = 0
         """Statements and updates signed."""
         self.memory = Memory()
         self.evidence = EvidencePool(
-            node,
+            self.node,
             shared.genesis,
             partial(shared.observer.accused, config.instance),
             shared.restarts.nonce_of,
             near_miss_ppm=shared.plan.near_miss_ppm,
         )
-        self.kept_keys: EpochKeyStore | None = None
+
+        # `_open_files` opens those of the following stores that the scenario needs.
+        self.keystore: EpochKeyStore | None = None
         """The keys that it shares with other members, if the scenario needs any."""
         self.suspicions: Suspicions | None = None
         """The hospitals whose silence has lost rounds, if updates are masked."""
@@ -89,10 +91,13 @@ class Incarnation:
         """The privacy budget that it has spent, if updates are noised."""
         self.own_updates: OwnUpdates | None = None
         """The updates that it has signed, if it watches for a leaked key."""
+
         plan = for_one_hospital(shared.scenario, shared.plan)
         self.trainer = Trainer(private.data, plan, private.training)
         self.data = self.trainer.data
         self.validator = Validator(self.data.plan, self.data.local_set)
+
+        # If a step fails, the files that are already open must be closed.
         with ExitStack() as files:
             self._open_files(files, replica)
             self._restore_threshold()
@@ -102,23 +107,30 @@ class Incarnation:
 
     def _open_files(self, files: ExitStack, replica: LiveReplica | None) -> None:
         """Open the ledger and the guards; `coalition.barriers` explains why they are not synced."""
-        node, shared, private = self.node, self.shared, self.private
+        node = self.node
+        shared = self.shared
+        private = self.private
         blobs = RecentBlobs(private.disk.open_models(), shared.recent_files)
         if replica is None:
             ledger = private.disk.open_ledger()
             replica = LiveReplica(ledger, blobs, shared.genesis, shared.first_model)
         else:
             replica.reopen(blobs)
-        self.replica, store = replica, replica.store
+        self.replica = replica
+        store = replica.store
         files.callback(self.replica.close)
+
+        # Signatures are recorded, so that the hospital does not contradict itself after a crash.
         chain_id = self.replica.state.chain_id
-        signed = SignState(store.guard(SIGN_STATE_FILE), durable=False)
+        sign_state = SignState(store.guard(SIGN_STATE_FILE), durable=False)
         self.signer = Signer(
-            node, private.voting_keys, shared.launch_id, signed, shared.restarts.nonce_of
+            node, private.voting_keys, shared.launch_id, sign_state, shared.restarts.nonce_of
         )
         files.callback(self.signer.close)
         self.cosigner = Cosigner(node, private.witness_key, shared.witnesses, chain_id, store)
         files.callback(self.cosigner.close)
+
+        # These features have state of their own that must survive a crash.
         if shared.plan.privacy is not None:
             self.budget = BudgetBook(store.guard(BUDGET_FILE), durable=False)
             files.callback(self.budget.close)
@@ -128,36 +140,39 @@ class Incarnation:
         if private.sum_keys is not None:
             self.opened_sums = DecryptionLog(store.guard(SUM_STATE_FILE), durable=False)
             files.callback(self.opened_sums.close)
-        if (first := private.first_secret) is not None:
-            self.kept_keys = EpochKeyStore(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
-            files.callback(self.kept_keys.close)
+        if (first_secret := private.first_secret) is not None:
+            self.keystore = EpochKeyStore(
+                store.guard(EPOCH_KEYS_FILE), node, first_secret, durable=False
+            )
+            files.callback(self.keystore.close)
         if replica.state.genesis.masks:
             self.suspicions = Suspicions(store.guard(SUSPICIONS_FILE), node)
             files.callback(self.suspicions.close)
 
     def _restore_threshold(self) -> None:
         """Set the acceptance threshold that follows from the ledger."""
-        replica, file_of = self.replica, self.replica.file_of
+        replica = self.replica
+        file_of = self.replica.file_of
         self.validator = self.validator.with_model(replica.model, replica.best_score)
         if self.data.plan.thresholds.history:
             pairs = reversed(replica.tried)
             files = ((file_of(base), file_of(candidate)) for base, candidate in pairs)
             self.validator = self.validator.with_history(files)
 
-    def note(self, event: str, **words: TraceField) -> None:
+    def note(self, event: str, **fields: TraceField) -> None:
         """Write a line of the trace."""
-        self.shared.hear(self.shared.now(), event, self.config.instance, words)
+        self.shared.hear(self.shared.now(), event, self.config.instance, fields)
 
     @property
     def decides(self) -> bool:
-        """Whether it is a member, and holds the key that the others know."""
+        """Whether the hospital may vote: it is a member, and holds its registered key."""
         return self.replica.state.members.nodes.get(self.node) == self.signer.key
 
     @property
     def masks(self) -> EpochKeys | None:
         """The keys that mask its updates; None if they are not masked, or it has no keys."""
-        masked = self.replica.state.genesis.masks
-        return self.kept_keys.keys if masked and self.kept_keys is not None else None
+        is_masked = self.replica.state.genesis.masks
+        return self.keystore.keys if is_masked and self.keystore is not None else None
 
     def keep_proposal(self, signed: Signed[Statement], draft: Draft | None) -> None:
         """Write a proposal to disk before signing anything that follows from it.
@@ -178,15 +193,18 @@ class Incarnation:
 
     def append(self, block: Block, files: Sequence[bytes]) -> None:
         """Append a block to the replica; an accepted model sets the next threshold."""
-        before, tried = self.replica.state, len(self.replica.tried)
+        old_state = self.replica.state
+        tried_count = len(self.replica.tried)
         self.private.disk.check_repeated(block)
         self.replica.append(block, files)
-        self.private.training.follow(before, block.core, self.replica.state)
-        for _, candidate in self.replica.tried[tried:]:
+        self.private.training.follow(old_state, block.core, self.replica.state)
+
+        # The threshold may depend on earlier candidates as well as on the current model.
+        for _, candidate in self.replica.tried[tried_count:]:
             self.validator = self.validator.with_candidate(self.replica.file_of(candidate))
-        if before.holdings is not None:
-            self._keep_record_list(block, before)
-        elif self.replica.state.models is not before.models:
+        if old_state.holdings is not None:
+            self._keep_record_list(block, old_state)
+        elif self.replica.state.models is not old_state.models:
             self.validator = self.validator.with_model(self.replica.model, self.replica.best_score)
         self.apply_consent()
         self._follow_epoch()
@@ -195,7 +213,8 @@ class Incarnation:
 
     def _end_unmasking(self, block: Block) -> None:
         """If a block loses a collection without a culprit, suspect those who blocked its sum."""
-        progress, state = self.memory.unmasking, self.replica.state
+        progress = self.memory.unmasking
+        state = self.replica.state
         if progress is None or self.suspicions is None or state.collection is not None:
             return
         self.memory.unmasking = None
@@ -203,22 +222,23 @@ class Incarnation:
         if block.core.type not in (RecordType.ACCEPTED, RecordType.EVIDENCE):
             self.suspicions.note_obstruction(progress.obstructors, state)
 
-    def _keep_record_list(self, block: Block, before: ChainState) -> None:
+    def _keep_record_list(self, block: Block, old_state: ChainState) -> None:
         """Store the opening of this hospital's commitment in a block, replacing the last one."""
-        body, records = block.core.body, self.private.data.records
+        body = block.core.body
+        records = self.private.data.records
         entries = body.admitted if isinstance(body, ModelCandidate) else ()
-        if records is None or all(each.author != self.node for each in entries):
+        if records is None or all(entry.author != self.node for entry in entries):
             return
-        if (listed := records.record_list(before)) is not None:
-            self.private.disk.keep_record_list(listed)
+        if (record_list := records.record_list(old_state)) is not None:
+            self.private.disk.keep_record_list(record_list)
 
     def _follow_epoch(self) -> None:
         """Use the keys of the ledger's current epoch, also to encrypt files."""
         epoch = self.replica.state.epoch
-        if epoch is not None and self.kept_keys is not None:
-            self.kept_keys.follow(epoch.candidate)
-            if self.kept_keys.keys is not None:
-                self.replica.blobs.use_key(self.kept_keys.keys.files)
+        if epoch is not None and self.keystore is not None:
+            self.keystore.follow(epoch.candidate)
+            if self.keystore.keys is not None:
+                self.replica.blobs.use_key(self.keystore.keys.files)
 
     def apply_consent(self) -> None:
         """Use only the records that the ledger and the patients allow in the next round."""
@@ -230,9 +250,9 @@ class Incarnation:
                 self.data, records.global_set, self.replica.state, self.replica.file_of
             )
             return
-        left = self.replica.state.consented.get(self.node, self.data.train_count)
-        if left < self.data.train_count:
-            self.data.restrict(left)
+        consented_count = self.replica.state.consented.get(self.node, self.data.train_count)
+        if consented_count < self.data.train_count:
+            self.data.restrict(consented_count)
 
     def close(self) -> None:
         """Release the files."""

@@ -27,19 +27,19 @@ from ..wire.messages import Draft
 
 
 @dataclass(frozen=True, slots=True)
-class _Kept:
+class _StoredProposal:
     signed: Annotated[Signed[Statement], SIGNED]
     block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
     """The future block, with the authors' signatures only."""
     cards: tuple[SignedCard, ...] = ()
 
 
-_KEPT = codec(_Kept)
+_STORED_PROPOSAL = codec(_StoredProposal)
 
 
 def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
     """Encode a signed proposal for storage, without the files of its draft."""
-    return encode(_KEPT.write(_Kept(signed, draft.payload, draft.cards)))
+    return encode(_STORED_PROPOSAL.write(_StoredProposal(signed, draft.payload, draft.cards)))
 
 
 def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draft]:
@@ -48,35 +48,38 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
     Raises:
         BlobError: When a file of the draft is not there.
         EncodingError: When the content is damaged.
-        Violation: As well.
+        Violation: When the content decodes, but is not a proposal.
     """
-    stored = _KEPT.read(decode(content))
-    block, _ = decode_block(stored.block)
-    core, seal, candidate = block.core, block.seal, block.core.body
+    record = _STORED_PROPOSAL.read(decode(content))
+    block, _ = decode_block(record.block)
+    core = block.core
+    seal = block.seal
+    candidate = block.core.body
     if candidate is None or isinstance(candidate, Genesis):
         raise Violation(Code.BAD_PROPOSAL, "a candidate", core.type.value)
+
+    # The block holds only the digests of its files, and each kind of candidate has other files.
     if isinstance(candidate, CollectionCandidate):
-        proofs, pledges = (
-            _files(candidate.updates, blobs),
-            [each.update for each in candidate.updates],
-        )
-        masked, hidden = blobs.get(candidate.masked), tuple(map(blobs.get, pledges))
-        return stored.signed, Draft(core, candidate, b"", seal.attestations, proofs, masked, hidden)
+        proofs = _read_proofs(candidate.updates, blobs)
+        masked_sum = blobs.get(candidate.masked)
+        pledges = tuple(blobs.get(entry.update) for entry in candidate.updates)
+        draft = Draft(core, candidate, b"", seal.attestations, proofs, masked_sum, pledges)
+        return record.signed, draft
     if not isinstance(candidate, ModelCandidate):
         file = b"" if seal.exhibit is None else blobs.get(seal.exhibit)
-        return stored.signed, Draft(core, candidate, file, seal.attestations, cards=stored.cards)
+        return record.signed, Draft(core, candidate, file, seal.attestations, cards=record.cards)
     draft = Draft(
         core=core,
         candidate=candidate,
         file=blobs.get(candidate.model.file),
         attestations=seal.attestations,
-        proofs=() if candidate.collection else _files(candidate.entries, blobs),
+        proofs=() if candidate.collection else _read_proofs(candidate.entries, blobs),
         total=b"" if candidate.total is None else blobs.get(candidate.total),
-        update_files=tuple(blobs.get(each.file) for each in candidate.submitted),
+        update_files=tuple(blobs.get(update.file) for update in candidate.submitted),
     )
-    return stored.signed, draft
+    return record.signed, draft
 
 
-def _files(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
+def _read_proofs(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
     """The proof files of updates."""
-    return tuple(blobs.get(each.proof) for each in updates if each.proof)
+    return tuple(blobs.get(entry.proof) for entry in updates if entry.proof)

@@ -33,7 +33,7 @@ _REQUEST = codec(KeptRequest)
 
 
 class KeptRequests(Guard):
-    """The file of one hospital. It exists only if a barrier has passed with an open request."""
+    """One hospital's file of pending requests. It exists only if one was open at a barrier."""
 
     def __init__(self, path: Path | MemoryJournal) -> None:
         """Open the file and read it.
@@ -54,5 +54,5 @@ class KeptRequests(Guard):
         """
         if requests or self.requests:
             with self._journal.changing():
-                self._journal.rewrite([_REQUEST.write(each) for each in requests])
+                self._journal.rewrite([_REQUEST.write(request) for request in requests])
         self.requests = list(requests)

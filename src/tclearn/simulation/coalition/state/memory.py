@@ -23,7 +23,7 @@ class Training:
     base: Digest
     """Tensor digest of the model that it starts from."""
     update: Pending[TrainedUpdate]
-    """It is awaited when the simulated time has passed."""
+    """The trained update, which is awaited when the simulated time has passed."""
     done: bool = False
     """Whether its time has passed."""
 
@@ -35,7 +35,7 @@ class UnmaskingProgress:
     opening: CollectionUnmasking
     """The seeds, shares and answers received so far."""
     forwarding: Forwarding
-    """The way by which they reach `opening`, and are kept for others."""
+    """Passes seeds, shares and answers to `opening`, and keeps them for other hospitals."""
     late: frozenset[NodeId] = frozenset()
     """Authors that missed a deadline."""
     is_overdue: bool = False
@@ -51,8 +51,8 @@ class UnmaskingProgress:
     def owing(self) -> frozenset[NodeId]:
         """Authors that have not sent a message that is due."""
         dispute = self.opening.dispute
-        asked = dispute.unanswered or dispute.unseen if self.opening.failed else frozenset()
-        return asked or self.opening.closed
+        authors = dispute.unanswered or dispute.unseen if self.opening.failed else frozenset()
+        return authors or self.opening.closed
 
 
 @dataclass(slots=True)
@@ -63,7 +63,7 @@ class Memory:
     """The newest training that is not signed yet."""
     training_count: int = 0
     """Trainings started."""
-    hidden: MaskedContribution | None = None
+    masked_update: MaskedContribution | None = None
     """The hospital's last masked update, for a dispute."""
     unmasking: UnmaskingProgress | None = None
     """The recovery of the last masked sum."""

@@ -37,9 +37,9 @@ class OwnDisk:
         """Refuse a block that contradicts one which resuming has discarded."""
         self._directory.check_repeated(self._instance, block)
 
-    def keep_record_list(self, listed: RecordList) -> None:
+    def keep_record_list(self, record_list: RecordList) -> None:
         """Replace the list that opens its last commitment to records."""
-        self._directory.keep_private(self._instance, RECORDS_FILE, encode_record_list(listed))
+        self._directory.keep_private(self._instance, RECORDS_FILE, encode_record_list(record_list))
 
     def keep_salts(self, secrets: SaltSecrets) -> None:
         """Replace the secrets of its salts, which a twin shares with its hospital."""

@@ -47,11 +47,13 @@ class LiveReplica:
         """The blocks that decide a notice."""
         self.round_counts = array("q", [0])
         """By height, the rounds of learning that have ended."""
-        self._collected: CollectionFiles | None = None
+        self._collection_files: CollectionFiles | None = None
         self.store = store
         """The records, with the checkpoints and guards beside them."""
         self.blobs = blobs
         """The files that records name."""
+
+        # The caller cannot close a replica whose construction fails.
         store.open()
         try:
             self.blobs.put(file)
@@ -95,15 +97,17 @@ class LiveReplica:
         """
         if self.state.collection is None:
             return None
-        if self._collected is not None:
-            return self._collected
-        candidate, get = self.state.collection.candidate, self.blobs.get
-        self._collected = CollectionFiles(
-            get(candidate.masked),
-            {each.author: get(each.proof) for each in candidate.updates if each.proof is not None},
-            {each.author: get(each.update) for each in candidate.updates},
+        if self._collection_files is not None:
+            return self._collection_files
+        candidate = self.state.collection.candidate
+        entries = candidate.updates
+        read = self.blobs.get
+        self._collection_files = CollectionFiles(
+            read(candidate.masked),
+            {entry.author: read(entry.proof) for entry in entries if entry.proof is not None},
+            {entry.author: read(entry.update) for entry in entries},
         )
-        return self._collected
+        return self._collection_files
 
     def blocks_after(self, height: int, count: int) -> Iterator[tuple[bytes, tuple[bytes, ...]]]:
         """Yield the payloads of the next blocks after a height, each with the files that it names.
@@ -139,8 +143,8 @@ class LiveReplica:
     @property
     def best_score(self) -> int | None:
         """The best global score of the models in use, in millionths; None before the first."""
-        last = self.state.models[-1]
-        return last.best_score if last.height else None
+        last_model = self.state.models[-1]
+        return last_model.best_score if last_model.height else None
 
     def file_of(self, model: ModelFile) -> bytes:
         """The file of a model that the chain names.
@@ -161,7 +165,8 @@ class LiveReplica:
             self.model = self.file_of(state.model)
         if state.collection is not None and state.collection.value == state.head:
             self.collection = block
-        self.state, self._collected = state, None
+        self.state = state
+        self._collection_files = None
 
     def _write(self, payload: bytes) -> None:
         self.store.append(payload)

@@ -50,7 +50,7 @@ class Observer(Protocol):
         """A malicious leader pretended that some updates had not arrived."""
 
     def abandoned(self, slot: int) -> None:
-        """A leader found that nothing follows from its updates."""
+        """A leader could build no candidate from the updates that it received."""
 
     def appended(self, instance: str, block: Block, before: ChainState, after: ChainState) -> None:
         """A hospital put a block on its replica."""
@@ -80,8 +80,8 @@ class RunSegment:
     @classmethod
     def after(cls, barrier: Barrier | None, every: int | None) -> "RunSegment":
         """The segment after a barrier, or the first one."""
-        begun = 0 if barrier is None else barrier.height
-        return cls(every, None if every is None else begun + every)
+        start_height = 0 if barrier is None else barrier.height
+        return cls(every, None if every is None else start_height + every)
 
     def advance(self) -> None:
         """Go on to the next barrier."""

@@ -92,7 +92,8 @@ class Slot:
         self.candidates: dict[Digest, Draft] = {}
         """The first draft of each candidate, by its digest."""
         self.signed = {
-            (each.node, each.statement): each for each in incarnation.signer.said(self.number)
+            (signed.node, signed.statement): signed
+            for signed in incarnation.signer.said(self.number)
         }
         """Statements in the order of their arrival."""
         self.proposed = False
@@ -128,8 +129,8 @@ class Slot:
     def read_submitted(self, candidate: ModelCandidate, draft: Draft) -> tuple[PlainUpdate, ...]:
         """Read the updates that travel with a draft; raises as `read_update`."""
         proofs = draft.proofs or [b""] * len(candidate.entries)
-        sent = tuple(zip(candidate.entries, draft.update_files, proofs, strict=False))
-        return self.plan.last_updates.read(self.plan.model, self.rules.norm, sent)
+        submissions = tuple(zip(candidate.entries, draft.update_files, proofs, strict=False))
+        return self.plan.last_updates.read(self.plan.model, self.rules.norm, submissions)
 
     def accuse_of_update(self, message: UpdateMessage) -> None:
         """Keep a signed update with a false row count or a false proof as evidence."""
@@ -172,8 +173,8 @@ class Slot:
         With a draft these are the values for an accepted, a rejected and an absent candidate;
         without one, only the last.
         """
-        absent, *named = self.outcomes
-        return (*named[:2], absent)
+        absent_value, *proposed_values = self.outcomes
+        return (*proposed_values[:2], absent_value)
 
     def recordable(self, value: Digest) -> tuple[Block, tuple[bytes, ...]] | None:
         """The decided block with its files, once the statements here prove it to an auditor.
@@ -183,11 +184,13 @@ class Slot:
         if value not in self.outcomes:
             return None
         core, draft = self.outcomes[value]
-        state, context = self.state, build_seal_context(self.state, self.node)
-        if isinstance(core.body, MembershipNotice | ModelCandidate) and refusal_of_change(
-            state, core
-        ):
+        state = self.state
+        context = build_seal_context(self.state, self.node)
+        may_be_refused = isinstance(core.body, MembershipNotice | ModelCandidate)
+        if may_be_refused and refusal_of_change(state, core):
             return None  # too many liars have decided what the chain forbids
+
+        # The seal must pass the auditor's check; otherwise the hospital awaits more statements.
         seal = build_seal(self.signed.values(), value, core, draft, context.members.digests)
         restart = self.incarnation.shared.restarts.build_restart(core.slot, state.members)
         block = Block(core, replace(seal, restart=restart))
@@ -197,15 +200,16 @@ class Slot:
 
     def has_proposed(self, node: NodeId) -> bool:
         """Whether a node has proposed in this slot."""
-        return any(isinstance(each.statement, Proposal) for each in self.said_by(node))
+        return any(isinstance(signed.statement, Proposal) for signed in self.said_by(node))
 
     def newest_of(self, node: NodeId) -> tuple[Statement, ...]:
         """A node's newest statement of each kind; proposals only if their draft is here."""
-        newest = {replacement_key(each.statement): each.statement for each in self.said_by(node)}
+        statements = (signed.statement for signed in self.said_by(node))
+        newest_by_kind = {replacement_key(statement): statement for statement in statements}
         return tuple(
-            each
-            for each in newest.values()
-            if not isinstance(each, Proposal) or self.draft_of(each)
+            statement
+            for statement in newest_by_kind.values()
+            if not isinstance(statement, Proposal) or self.draft_of(statement)
         )
 
     def said_by(self, node: NodeId) -> Iterator[Signed[Statement]]:

@@ -23,12 +23,12 @@ _FIRST_PERIOD: Final = 4
 
 With fewer, one of several saboteurs would return as soon as the last is found."""
 _GROWTH: Final = 4
-"""The factor on each further period."""
+"""The factor by which an author's exclusion grows with each further obstruction."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Suspicion:
-    """The rounds that one hospital has lost."""
+    """The rounds that were lost because one hospital was silent."""
 
     node: NodeId
     absence_count: int = 0
@@ -36,7 +36,7 @@ class _Suspicion:
     obstruction_count: int = 0
     """The sums that could not be recovered without its messages."""
     obstructed_round: int = 0
-    """The round of the last of these."""
+    """The last round whose sum could not be recovered without its messages."""
 
     @property
     def until_round(self) -> int:
@@ -51,7 +51,7 @@ _SUSPICION = codec(_Suspicion)
 
 
 class Suspicions(Guard):
-    """The file of one hospital."""
+    """One hospital's file of the peers that it suspects of blocking masked sums."""
 
     def __init__(self, path: Path | MemoryJournal, owner: NodeId) -> None:
         """Open the file and read it.
@@ -60,11 +60,11 @@ class Suspicions(Guard):
             StoreError: Another guard has locked it, or it is damaged.
         """
         super().__init__(path, _FORMAT, durable=False)  # the barrier flushes its copy
-        stored: list[_Suspicion] = []
+        suspicions: list[_Suspicion] = []
         with self._journal.changing():
-            self._journal.replay(lambda value: stored.append(_SUSPICION.read(value)))
+            self._journal.replay(lambda value: suspicions.append(_SUSPICION.read(value)))
         self._owner = owner
-        self._by_node = {suspicion.node: suspicion for suspicion in stored}
+        self._by_node = {suspicion.node: suspicion for suspicion in suspicions}
 
     def note_absence(self, nodes: Set[NodeId], state: ChainState) -> None:
         """Note the key holders without whose updates a sum was too small."""
@@ -86,9 +86,11 @@ class Suspicions(Guard):
         return sorted(suspects, key=lambda node: (-ends[node], node))
 
     def count_losses(self, nodes: Iterable[NodeId]) -> int:
-        """The sum of the rounds that each of some hospitals has ever lost."""
-        known = (self._by_node[node] for node in nodes if node in self._by_node)
-        return sum(suspicion.absence_count + suspicion.obstruction_count for suspicion in known)
+        """The number of lost rounds for which these hospitals are blamed, summed over them."""
+        suspicions = (self._by_node[node] for node in nodes if node in self._by_node)
+        return sum(
+            suspicion.absence_count + suspicion.obstruction_count for suspicion in suspicions
+        )
 
     def _find_blamed(self, nodes: Set[NodeId], state: ChainState) -> Iterator[_Suspicion]:
         if len(nodes) > build_roster(state).colluders:

@@ -64,7 +64,7 @@ def accepted_core(state: ChainState, candidate: Candidate, time_us: int, propose
 
 @cache_by_identity(4)
 def rejected_core(accepted: Core) -> Core:
-    """The same block if the candidate is rejected."""
+    """The next block if the candidate of the block `accepted` is rejected instead."""
     return replace(accepted, type=RecordType.REJECTED)
 
 
@@ -81,20 +81,25 @@ def check_draft(
     core = draft.core
     if core.time_us > now_us:
         raise Violation(Code.BAD_PROPOSAL, f"a time of at most {now_us} us", str(core.time_us))
-    value, block = core_hash(core), draft.block
+
+    # Whatever the vote decides, the block must be one that a replica can store and append.
+    value = core_hash(core)
+    block = draft.block
     if not draft.reads_back:
         raise Violation(Code.BAD_PROPOSAL, "a core that reads back as it is", "another")
     try:
         chain.extend(state, block, value)
     except RefusedChange:  # it can be put to the vote, and is turned down
-        rejected = rejected_core(core)
-        chain.extend(state, replace(block, core=rejected), core_hash(rejected))
+        rejection = rejected_core(core)
+        chain.extend(state, replace(block, core=rejection), core_hash(rejection))
+
+    # The leader has signed only digests, so the draft must lead to exactly those.
     if core.body != draft.candidate:
         raise Violation(Code.BAD_PROPOSAL, "the candidate that its core names", "another")
     if isinstance(draft.candidate, ModelCandidate):
         _check_file(draft.candidate.model, draft)
-    expected = (candidate_digest(draft.candidate), value, core_hash(rejected_core(core)))
-    if (proposal.candidate, proposal.accepted, proposal.rejected) != expected:
+    expected_values = (candidate_digest(draft.candidate), value, core_hash(rejected_core(core)))
+    if (proposal.candidate, proposal.accepted, proposal.rejected) != expected_values:
         raise Violation(Code.BAD_PROPOSAL, "the values that its draft leads to", "others")
     return draft
 
@@ -115,11 +120,11 @@ def refusal_of_change(state: ChainState, core: Core) -> str:
 def _check_file(model: ModelFile, draft: Draft) -> None:
     """Check that the claimed file is present: rejected candidates are audited too."""
     try:
-        actual = draft.model_file
+        actual_model = draft.model_file
     except TensorFileError as error:
         raise Violation(Code.BAD_PROPOSAL, "a strict safetensors file", str(error)) from None
-    if actual != model:
-        raise Violation(Code.BAD_PROPOSAL, f"the file {model.file.hex()}", actual.file.hex())
+    if actual_model != model:
+        raise Violation(Code.BAD_PROPOSAL, f"the file {model.file.hex()}", actual_model.file.hex())
 
 
 def build_seal(
@@ -129,33 +134,38 @@ def build_seal(
     draft: Draft | None,
     quorum_sets: Mapping[NodeId, Digest],
 ) -> Seal:
-    """The signatures held for a decided value, sorted by node.
+    """Collect the signatures that support a decided value, sorted by node.
 
     `statements` are those of the slot, in order of arrival. `draft` is None if no candidate
     arrived. A statement under another quorum set than its node's in `quorum_sets` is no vote.
     """
-    judged = NO_CANDIDATE if draft is None else candidate_digest(draft.candidate)
-    accepted = draft is not None and core is draft.core
+    candidate = NO_CANDIDATE if draft is None else candidate_digest(draft.candidate)
+    is_accepted = draft is not None and core is draft.core
+
+    # The slot may also hold statements on other values, which prove nothing about this one.
     proposal: ProposalSeal | None = None
     verdicts: dict[NodeId, VerdictSeal] = {}
     votes: list[VoteSeal] = []
     for signed in statements:
-        node, statement = signed.node, signed.statement
+        node = signed.node
+        statement = signed.statement
         if isinstance(statement, Verdict):
             # Of a node with two verdicts, the certificate has to show the one that led here.
-            led_here = statement.candidate == judged and statement.accept == accepted
-            if led_here or (statement.candidate in (judged, NO_CANDIDATE) and node not in verdicts):
+            supports_value = statement.candidate == candidate and statement.accept == is_accepted
+            is_relevant = statement.candidate in (candidate, NO_CANDIDATE)
+            if supports_value or (is_relevant and node not in verdicts):
                 verdicts[node] = verdict_seal(signed)
         elif isinstance(statement, Proposal):
             if value in (statement.accepted, statement.rejected) and proposal is None:
                 proposal = ProposalSeal(statement.accepted, statement.rejected, signed.signature)
         elif (vote := vote_seal(signed)) is not None:
-            claimed = claimed_quorum_set(statement)
-            if decided_value(statement) == value and claimed in (None, quorum_sets[node]):
+            quorum_set = claimed_quorum_set(statement)
+            if decided_value(statement) == value and quorum_set in (None, quorum_sets[node]):
                 votes.append(vote)
-    attested = () if draft is None else draft.attestations
+
+    attestations = () if draft is None else draft.attestations
     exhibit = None if draft is None else draft.block.seal.exhibit
-    return Seal(proposal, attested, _by_node(verdicts), _certificate(votes), exhibit)
+    return Seal(proposal, attestations, _by_node(verdicts), _certificate(votes), exhibit)
 
 
 def _certificate(votes: Sequence[VoteSeal]) -> tuple[VoteSeal, ...]:
@@ -163,19 +173,21 @@ def _certificate(votes: Sequence[VoteSeal]) -> tuple[VoteSeal, ...]:
 
     Only commits of one view count together, so it is the view in which most nodes have committed.
     """
-    commits, final = (KINDS[ViewCommit], KINDS[Message]), KINDS[Externalized]
-    views = Counter(seal.said.numbers for seal in votes if seal.said.kind in commits)
-    view = max(views, key=lambda numbers: (views[numbers], numbers), default=())
+    commit_kinds = (KINDS[ViewCommit], KINDS[Message])
+    final_kind = KINDS[Externalized]
+    commit_counts = Counter(seal.said.numbers for seal in votes if seal.said.kind in commit_kinds)
+    view = max(commit_counts, key=lambda numbers: (commit_counts[numbers], numbers), default=())
 
     def rank(seal: VoteSeal) -> tuple[bool, tuple[int, ...]]:
-        return seal.said.kind == final, seal.said.numbers
+        return seal.said.kind == final_kind, seal.said.numbers
 
-    chosen: dict[NodeId, VoteSeal] = {}
+    best_votes: dict[NodeId, VoteSeal] = {}
     for seal in votes:
-        counts = seal.said.kind not in commits or seal.said.numbers == view
-        if counts and (seal.node not in chosen or rank(seal) > rank(chosen[seal.node])):
-            chosen[seal.node] = seal
-    return _by_node(chosen)
+        is_eligible = seal.said.kind not in commit_kinds or seal.said.numbers == view
+        best_vote = best_votes.get(seal.node)
+        if is_eligible and (best_vote is None or rank(seal) > rank(best_vote)):
+            best_votes[seal.node] = seal
+    return _by_node(best_votes)
 
 
 def _by_node(seals: Mapping[NodeId, _Entry]) -> tuple[_Entry, ...]:

@@ -30,15 +30,15 @@ from .uplink import MICROBITS, Uplink
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Message", "Receive", "RoutedNetwork", "Traffic"]
+__all__ = ["OnArrival", "RoutedNetwork", "Traffic"]
 
-Message = TypeVar("Message")
+_Message = TypeVar("_Message")
 
-Receive: TypeAlias = Callable[[str, Message], None]
+OnArrival: TypeAlias = Callable[[str, _Message], None]
 """Called with the sender and the message when it arrives."""
 
 
-class RoutedNetwork(Generic[Message]):
+class RoutedNetwork(Generic[_Message]):
     """Carries messages between connected instances in simulated time."""
 
     def __init__(
@@ -60,17 +60,19 @@ class RoutedNetwork(Generic[Message]):
         crashes = self._disturbances.crashes
         self._detours = None if section.relays_when_crashed else Detours(graph, crashes)
         self._uplinks = {
-            hospital: Uplink(rate, [each.at_us for each in crashes if each.hospital == hospital])
+            hospital: Uplink(rate, [crash.at_us for crash in crashes if crash.hospital == hospital])
             for hospital in graph
             if (rate := section.uplink_of(hospital)) is not None
         }
-        before = section.before_gst
-        self._latency_before = load_latency(before.latency) if before and before.latency else None
-        self._receivers: dict[str, Receive[Message]] = {}
+        before_gst = section.before_gst
+        self._latency_before = (
+            load_latency(before_gst.latency) if before_gst and before_gst.latency else None
+        )
+        self._receivers: dict[str, OnArrival[_Message]] = {}
         self._channels: dict[tuple[str, str], Channel] = {}
         self._broadcast_channels: dict[str, tuple[tuple[str, ...], tuple[Channel, ...]]] = {}
 
-    def connect(self, instance: str, receive: Receive[Message]) -> None:
+    def connect(self, instance: str, receive: OnArrival[_Message]) -> None:
         """Let an instance (a hospital, or its twin at the same place) send and receive."""
         if instance in self._receivers:
             raise SimulationError(f"expected an instance that is not connected: '{instance}'")
@@ -80,7 +82,7 @@ class RoutedNetwork(Generic[Message]):
         self,
         sender: str,
         receiver: str,
-        message: Message,
+        message: _Message,
         size_bytes: int,
         slot: int | None = None,
     ) -> None:
@@ -96,7 +98,7 @@ class RoutedNetwork(Generic[Message]):
         self,
         sender: str,
         receivers: tuple[str, ...],
-        message: Message,
+        message: _Message,
         size_bytes: int,
         slot: int | None = None,
     ) -> None:
@@ -119,8 +121,8 @@ class RoutedNetwork(Generic[Message]):
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """Return the traffic so far, sorted by sender and receiver."""
-        sent = {pair: channel.traffic() for pair, channel in sorted(self._channels.items())}
-        return {pair: traffic for pair, traffic in sent.items() if traffic.message_count}
+        by_pair = {pair: channel.traffic() for pair, channel in sorted(self._channels.items())}
+        return {pair: traffic for pair, traffic in by_pair.items() if traffic.message_count}
 
     def worst_loss(self) -> float:
         """Return the highest probability, over all pairs, that a message is never delivered."""
@@ -131,15 +133,19 @@ class RoutedNetwork(Generic[Message]):
         return sum(self.traffic().values(), start=Traffic())
 
     def _open(self, sender: str, receiver: str) -> Channel:
+        """Create the channel from one instance to another, when it is first used."""
         if sender == receiver:
             raise SimulationError(f"expected another receiver: '{sender}' sends to itself")
         for instance in (sender, receiver):
             if instance not in self._receivers:
                 raise SimulationError(f"expected a connected instance: '{instance}' is not")
+
         # A hospital and its twin stand at one place: no link lies between them.
         ends = hospital_of(sender), hospital_of(receiver)
         route = self._routes.between(*ends)
         receive = self._receivers[receiver]
+
+        # A pair whose messages are only delayed gets a simpler channel, which is faster.
         channel: Channel
         if self._is_reliable(sender, receiver, route):
             latencies = [latency_over(self._graph, link) for link in route]
@@ -160,7 +166,8 @@ class RoutedNetwork(Generic[Message]):
 
     def _is_reliable(self, sender: str, receiver: str, route: Route) -> bool:
         """Whether the messages of a pair are only delayed."""
-        section, faults = self._section, self._disturbances
+        section = self._section
+        faults = self._disturbances
         edges = [self._graph.edges[link] for link in route]
         return not (
             section.duplication_ppm
@@ -182,57 +189,64 @@ class RoutedNetwork(Generic[Message]):
         latencies = [latency_over(self._graph, link) for link in route]
         # A later route must not repeat the random numbers of the first.
         labels = (sender, receiver, str(since_us)) if since_us else (sender, receiver)
-        section, faults = self._section, self._disturbances
+        section = self._section
+        faults = self._disturbances
         edges = [self._graph.edges[link] for link in route]
-        limits = [edge["bandwidth_bits_per_s"] for edge in edges if edge["bandwidth_bits_per_s"]]
+        bandwidths = [
+            edge["bandwidth_bits_per_s"] for edge in edges if edge["bandwidth_bits_per_s"]
+        ]
         losses = [edge["loss_ppm"] for edge in edges]
-        before = section.before_gst
-        if before is not None and before.loss_ppm is not None:
-            losses_before = [before.loss_ppm] * len(route)
+
+        # Until the global stabilisation time (GST), links may have other losses and latencies.
+        before_gst = section.before_gst
+        if before_gst is not None and before_gst.loss_ppm is not None:
+            losses_before = [before_gst.loss_ppm] * len(route)
         else:
             losses_before = losses
         latency_before = self._latency_before
         latencies_before = latencies if latency_before is None else [latency_before] * len(route)
 
-        def over(purpose: str, path: Sequence[LinkLatency] = latencies) -> Iterator[float]:
+        def draw_delays(purpose: str, path: Sequence[LinkLatency] = latencies) -> Iterator[float]:
             return delays_over(path, self._stream(purpose, *labels))
 
-        def deciding(purpose: str) -> Iterator[float]:
+        def draw_chances(purpose: str) -> Iterator[float]:
             return draw_uniform(self._stream(purpose, *labels))
 
-        holding = [each for each in faults.partitions if not each.drop]
+        holding_partitions = [partition for partition in faults.partitions if not partition.drop]
         if self._detours is not None:
-            holding += self._detours.partitions((sender, receiver))
+            holding_partitions += self._detours.partitions((sender, receiver))
+        dropping_partitions = [partition for partition in faults.partitions if partition.drop]
         return Conditions(
-            delays=over("network"),
+            delays=draw_delays("network"),
             loads=tuple(
-                (MICROBITS * limits.count(limit), limit) for limit in dict.fromkeys(limits)
+                (MICROBITS * bandwidths.count(bandwidth), bandwidth)
+                for bandwidth in dict.fromkeys(bandwidths)
             ),
             uplink=self._uplinks.get(hospital_of(sender)),
             firewalls=firewalls_between(faults.firewalls, sender, receiver),
-            holds=cuts_between(holding, sender, receiver),
-            drops=cuts_between([p for p in faults.partitions if p.drop], sender, receiver),
+            holds=cuts_between(holding_partitions, sender, receiver),
+            drops=cuts_between(dropping_partitions, sender, receiver),
             extras=collect_extra_delays(faults.delays, sender),
             loss=_route_loss(losses),
-            loss_chances=deciding("network/loss"),
+            loss_chances=draw_chances("network/loss"),
             retransmit_us=section.retransmit_us,
             gst_us=section.gst_us or 0,
             loss_before=_route_loss(losses_before),
-            delays_before=over("network/before-gst", latencies_before),
+            delays_before=draw_delays("network/before-gst", latencies_before),
             duplication=section.duplication_ppm / PPM,
-            duplication_chances=deciding("network/duplication"),
-            copy_delays=over("network/copies"),
-            copy_delays_before=over("network/copies-before-gst", latencies_before),
+            duplication_chances=draw_chances("network/duplication"),
+            copy_delays=draw_delays("network/copies"),
+            copy_delays_before=draw_delays("network/copies-before-gst", latencies_before),
             reordering=section.reordering_ppm / PPM,
-            reordering_chances=deciding("network/reordering"),
-            second_delays=over("network/second-delays"),
+            reordering_chances=draw_chances("network/reordering"),
+            second_delays=draw_delays("network/second-delays"),
             in_order=section.order == "fifo",
         )
 
 
 def _route_loss(losses_ppm: Sequence[int]) -> float:
     """Return the probability that one of some links loses a message."""
-    passing = 1.0
+    arrival_chance = 1.0
     for loss_ppm in losses_ppm:
-        passing *= (PPM - loss_ppm) / PPM
-    return 1.0 - passing
+        arrival_chance *= (PPM - loss_ppm) / PPM
+    return 1.0 - arrival_chance
