@@ -40,7 +40,7 @@ class Chain:
         return self.reference.keys.launch_id
 
     @property
-    def founded(self) -> Genesis:
+    def genesis(self) -> Genesis:
         """The content of the genesis."""
         return self.reference.keys.founded
 

@@ -142,9 +142,9 @@ def _list_notes(chains: Chains, *, copies: bool) -> Iterator[str]:
     chain_ids = {each.chain_id for each in chains.by_id.values()}
     if chains.scope.anchored is None and len(chain_ids) > 1:
         yield _GENESES.format(len(chain_ids))
-    if copies and any(not each.founded.format.has_launch for each in chains.counting):
+    if copies and any(not chain.genesis.format.has_launch for chain in chains.counting):
         yield _NO_LAUNCH
-    elif copies and any(not each.founded.format.has_restarts for each in chains.counting):
+    elif copies and any(not chain.genesis.format.has_restarts for chain in chains.counting):
         yield _NO_RESTARTS
     if chains.scope.withheld:
         yield _WITHHELD

@@ -71,20 +71,21 @@ USUAL_LIMITS: Mapping[str, str] = {
     describe_stated(ALL_RESULTS): "false results beside the ledger",
 }
 """The limits of most audits, each with what it does not rule out in a few words."""
-_KINDS: Mapping[str, Callable[[Coverage], int | None]] = {
+_COVERAGE_GAPS: Mapping[str, Callable[[Coverage], int | None]] = {
     "No checkpoint covers {}. A change or truncation there would not be detected.": (
-        lambda covered: covered.checkpoint
+        lambda coverage: coverage.checkpoint
     ),
-    "The anchor does not cover {}.": lambda covered: covered.anchor,
-    "No checkpoint that satisfies the policy covers {}.": lambda covered: covered.policy,
+    "The anchor does not cover {}.": lambda coverage: coverage.anchor,
+    "No checkpoint that satisfies the policy covers {}.": lambda coverage: coverage.policy,
 }
+"""The sentence for each kind of gap, and how to read the number of blocks that are covered."""
 
 
 def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ...]:
     """Current and former members without a folder, sorted; a twin's folder does not count."""
-    members = {node for each in chains.counting for node in each.members}
-    present = set(map(replica_name, folders))
-    missing = (node for node in members if replica_name(node) not in present)
+    members = {node for chain in chains.counting for node in chain.members}
+    folder_names = set(map(replica_name, folders))
+    missing = (node for node in members if replica_name(node) not in folder_names)
     return tuple(sorted(missing, key=natural_sort_key))
 
 
@@ -94,16 +95,16 @@ def measure_coverage(
     """The number of a replica's blocks that each source covers; a contradiction is a finding."""
     if level < Level.L1:
         return Coverage()
-    signed = 0 if replica.latest is None else replica.latest.note.checkpoint.size
-    anchored = () if anchor is None else anchor.replicas
+    checkpoint_size = 0 if replica.latest is None else replica.latest.note.checkpoint.size
+    anchor_size = None
+    if anchor is not None:
+        sizes = (head.size for head in anchor.replicas if head.replica == replica.name)
+        anchor_size = next(sizes, 0)
+    meets_policy = policy is not None and find_policy_violation(replica, policy) is None
     return Coverage(
-        checkpoint=signed,
-        anchor=None
-        if anchor is None
-        else next((each.size for each in anchored if each.replica == replica.name), 0),
-        policy=None
-        if policy is None or find_policy_violation(replica, policy) is not None
-        else signed,
+        checkpoint=checkpoint_size,
+        anchor=anchor_size,
+        policy=checkpoint_size if meets_policy else None,
     )
 
 
@@ -129,59 +130,61 @@ def describe_gaps(
             f"There is no replica of {', '.join(missing)}. A fork in a missing replica would not be"
             " detected."
         )
-    for sentence, covered_of in _KINDS.items():
-        starts: dict[int, list[str]] = {}
+    for sentence, read_size in _COVERAGE_GAPS.items():
+        names_by_start: dict[int, list[str]] = {}
         for report in reports:
-            covered = covered_of(report.covered)
-            if covered is not None and covered < report.size:
-                starts.setdefault(covered, []).append(report.node)
-        for start, names in sorted(starts.items()):
+            covered_size = read_size(report.covered)
+            if covered_size is not None and covered_size < report.size:
+                names_by_start.setdefault(covered_size, []).append(report.node)
+        for start, names in sorted(names_by_start.items()):
             since = f" from height {start} on" if start else ""
             yield sentence.format(f"{', '.join(names)}{since}")
     yield from _report_copies(reports)
 
 
 def _report_copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
-    """Replicas that are byte-identical to another and have no checkpoint of their own.
+    """Name the replicas that are byte-identical to another and have no checkpoint of their own.
 
     Two hospitals may have the same bytes if both received the same votes, or one caught up from the
     other. Each has then signed its own log.
     """
-    holders: dict[str, list[ReplicaReport]] = {}
+    reports_by_root: dict[str, list[ReplicaReport]] = {}
     for report in reports:
         if report.size:
-            holders.setdefault(report.root, []).append(report)
-    for same in holders.values():
-        signed = [each.node for each in same if each.covered.checkpoint]
-        for each in same:
-            if each.covered.checkpoint == 0 and signed:
+            reports_by_root.setdefault(report.root, []).append(report)
+    for duplicates in reports_by_root.values():
+        signers = [report.node for report in duplicates if report.covered.checkpoint]
+        for duplicate in duplicates:
+            if duplicate.covered.checkpoint == 0 and signers:
                 yield (
-                    f"{each.node} is byte-identical to {signed[0]} and has no checkpoint. It may be"
-                    " a copy that replaces a deleted replica."
+                    f"{duplicate.node} is byte-identical to {signers[0]} and has no checkpoint."
+                    " It may be a copy that replaces a deleted replica."
                 )
 
 
-def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions) -> Iterator[str]:
-    """The limits of these checks, in sentences."""
-    founded = [each.founded for each in scan.chains.counting]
-    if any(each.keys == KEYS_FROM_SEED for each in founded):
+def not_ruled_out(target: AuditTarget, scan: ReplicaScan, options: AuditOptions) -> Iterator[str]:
+    """The kinds of fraud that an audit with these options cannot detect, in sentences."""
+    geneses = [chain.genesis for chain in scan.chains.counting]
+    if any(genesis.keys == KEYS_FROM_SEED for genesis in geneses):
         yield _SEED_KEYS
-    if any(each.keys == KEYS_FROM_SECRET for each in founded):
+    if any(genesis.keys == KEYS_FROM_SECRET for genesis in geneses):
         yield _OPERATOR_KEYS
-    if any(each.protocol == OWN for each in founded):
+    if any(genesis.protocol == OWN for genesis in geneses):
         yield _OWN_PROTOCOL
-    yield from _report_few_witnesses(scan.ours, options.level)
+    yield from _report_few_witnesses(scan.originals, options.level)
+
+    # The remaining limits depend on how the audit was called, so the auditor can lift them.
     if options.anchor is None:
         yield _NO_ANCHOR
     if Level.L0 < options.level < Level.L3:
         yield _NOT_CHECKED[options.level]
     if options.level < Level.L4:
         yield _NOT_JUDGED
-        if not subject.alone:
+        if not target.alone:
             yield describe_stated(ALL_RESULTS)
     elif options.level < Level.L5:
         yield _NOT_REPLAYED
-    if subject.alone:
+    if target.alone:
         yield _ALONE
 
 
@@ -189,7 +192,7 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
     """Why replicas are not known to reach their end block, in sentences."""
     if level is Level.L0:
         yield _NOT_CHECKED[level]
-    stopped: dict[int, list[str]] = {}
+    names_by_height: dict[int, list[str]] = {}
     for replica in scan.replicas:
         if replica.torn is not None:
             kind = "a damaged" if replica.torn.damaged else "an unfinished"
@@ -198,10 +201,10 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
                 " checkpoint covers. The cause may be a crash or a truncation."
             )
         elif replica.state is not None and not replica.state.ended:
-            stopped.setdefault(replica.state.height, []).append(replica.name)
+            names_by_height.setdefault(replica.state.height, []).append(replica.name)
         elif replica.tree.size == 0:
             yield f"{replica.name} contains no block."
-    for height, names in sorted(stopped.items()):
+    for height, names in sorted(names_by_height.items()):
         yield (
             f"There is no end block after height {height} in {', '.join(names)}. The cause may"
             " be a hospital that stayed offline, an unfinished run, or a truncated ledger."
@@ -213,8 +216,8 @@ def _report_few_witnesses(replicas: Sequence[ReplicaAudit], level: Level) -> Ite
 
     That changes no verdict: witnesses may be offline, and an owner cannot make them sign.
     """
-    states = (each.state for each in replicas if each.state is not None)
-    state = max(states, key=lambda each: each.height, default=None)
+    states = (replica.state for replica in replicas if replica.state is not None)
+    state = max(states, key=lambda state: state.height, default=None)
     if state is None or len(state.witnesses) == len(state.members.nodes):
         return
     yield (
@@ -222,14 +225,15 @@ def _report_few_witnesses(replicas: Sequence[ReplicaAudit], level: Level) -> Ite
         f"{len(state.members.nodes)} members: {', '.join(state.witnesses)}. With their help, a "
         "hospital could have shown different logs, or removed checkpoints."
     )
-    unwitnessed = [
-        each.name
-        for each in (replicas if level >= Level.L2 else ())
-        if each.state is not None and find_policy_violation(each, default_policy(each.state))
+    owners = [
+        replica.name
+        for replica in (replicas if level >= Level.L2 else ())
+        if replica.state is not None
+        and find_policy_violation(replica, default_policy(replica.state))
     ]
-    if unwitnessed:
+    if owners:
         yield (
-            f"Too few witnesses cosigned the newest checkpoint of {', '.join(unwitnessed)} to rule "
+            f"Too few witnesses cosigned the newest checkpoint of {', '.join(owners)} to rule "
             "out a second log; that takes more than two thirds of them."
         )
 
@@ -241,18 +245,20 @@ def report_withheld_checkpoints(replicas: Sequence[ReplicaAudit]) -> Iterator[st
     cosigns. That note is unsigned, so it makes an audit incomplete and convicts no hospital.
     """
     heads: dict[str, tuple[NodeId, int]] = {}
-    for each in replicas:
-        if each.state is not None:
-            origin = log_origin(each.state.chain_id, each.owner)
-            size = 0 if each.latest is None else each.latest.note.checkpoint.size
-            heads[origin] = each.owner, max(size, heads.get(origin, (each.owner, 0))[1])
-    later: dict[str, dict[NodeId, int]] = {}
-    for each in replicas:
+    for replica in replicas:
+        if replica.state is not None:
+            origin = log_origin(replica.state.chain_id, replica.owner)
+            size = 0 if replica.latest is None else replica.latest.note.checkpoint.size
+            heads[origin] = replica.owner, max(size, heads.get(origin, (replica.owner, 0))[1])
+
+    later_sizes: dict[str, dict[NodeId, int]] = {}
+    for replica in replicas:
         with suppress(StoreError, Violation):  # it is absent, or its damage is a finding
-            for origin, size in read_cosigned_sizes(each.directory / WITNESS_STATE_FILE).items():
+            for origin, size in read_cosigned_sizes(replica.directory / WITNESS_STATE_FILE).items():
                 if origin in heads and size > heads[origin][1]:
-                    later.setdefault(origin, {})[each.owner] = size
-    for origin, sizes in sorted(later.items()):
+                    later_sizes.setdefault(origin, {})[replica.owner] = size
+
+    for origin, sizes in sorted(later_sizes.items()):
         owner, size = heads[origin]
         yield (
             f"The newest checkpoint of {owner} covers {size} blocks, but "

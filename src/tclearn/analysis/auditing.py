@@ -29,8 +29,9 @@ class PlannedAudit:
     """Where level L5 trains."""
 
     def run(self, progress: Callable[[str, int, int], None] = lambda *_: None) -> AuditReport:
-        """Make the audit; `progress` receives the current task, the work done, and the total."""
-        done_bytes, total_bytes = 0, ledger_size(self.subject.replicas)
+        """Run the audit; `progress` receives the current task, the work done, and the total."""
+        done_bytes = 0
+        total_bytes = ledger_size(self.subject.replicas)
 
         def advance(size_bytes: int) -> None:
             nonlocal done_bytes
@@ -41,6 +42,8 @@ class PlannedAudit:
         report = audit_run(self.directory, self.options, advance)
         if self.options.level < Level.L4:
             return report
+
+        # The ledger's audit cannot score or train, so levels L4 and L5 add to its report.
         from .replay.audit import add_replay_findings
 
         return add_replay_findings(
@@ -80,29 +83,33 @@ def plan_audit(
         resume={} if resume_from is None else resume_points(resume_from),
         tolerance_ppm=None if tolerance is None else _parse_tolerance(tolerance),
     )
+
+    # An option that has no effect at this level is refused, or the user would rely on it.
     if tolerance is not None and options.level < Level.L5:
         raise LedgerError("--tolerance compares retrained models; add --level L5")
     if engine != DEFAULT_ENGINE and options.level < Level.L5:
         raise LedgerError("workers repeat the training; add --level L5, or use --threads")
+
+    # A wrong path is the user's mistake, and must not become a finding against the run.
     for path in copies:
         if not path.is_dir():
             raise StoreError(f"{path} is not the directory of a replica")
     if directory.suffix.lower() in (".yaml", ".yml") and not directory.is_dir():
-        run = command_line(["tclearn", "run", str(directory)])
-        raise StoreError(f"{directory} is a scenario; audit the folder of its run: {run}")
-    subject = identify_target(directory)
-    if subject.alone and options.level >= Level.L4:
+        command = command_line(["tclearn", "run", str(directory)])
+        raise StoreError(f"{directory} is a scenario; audit the folder of its run: {command}")
+    target = identify_target(directory)
+    if target.alone and options.level >= Level.L4:
         raise StoreError(
             f"{directory} is a single replica; level {options.level.name} needs the directory of "
             "the run"
         )
     return PlannedAudit(
-        directory=directory, subject=subject, options=options, data=data, engine=engine
+        directory=directory, subject=target, options=options, data=data, engine=engine
     )
 
 
 def _parse_tolerance(share: str | float) -> int:
-    """The millionths of a share; a whole step would accept a round without any training."""
+    """Parse a share of a step into millionths. 100 % would accept a round without training."""
     from tclearn.config.errors import ScenarioError
     from tclearn.config.schema.units import PPM, parse_fraction
 

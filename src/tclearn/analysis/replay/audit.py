@@ -62,7 +62,7 @@ def audit_by_replay(
 
     Args:
         run: The run directory.
-        level: How far to go.
+        level: "L4" or "L5".
         progress: Receives the current task, the work done, and the total.
         data: The data set of the run, if it has moved.
         anchored: The genesis that an anchor names, if there is one.
@@ -74,23 +74,25 @@ def audit_by_replay(
         ScenarioError: `data` is not the data set of the run.
         StoreError: When ``run`` is not a run directory, or there is no room for the replay.
     """
-    tally = ReplayReportBuilder()
-    groups = group_by_genesis(run, tally)
-    chain_ids = {each.name: group.chain_id for group in groups for each in group.replicas}
+    builder = ReplayReportBuilder()
+    groups = group_by_genesis(run, builder)
+    chain_ids = {replica.name: group.chain_id for group in groups for replica in group.replicas}
     scope = ConvictionScope(chain_ids, anchored)
+
+    # Each genesis commits to its own inputs, so each chain is recomputed separately.
     for group in groups:
         inputs = rebuild_group_inputs(
-            run, group, tally, data, alone=len(groups) == 1, tolerance_ppm=tolerance_ppm
+            run, group, builder, data, alone=len(groups) == 1, tolerance_ppm=tolerance_ppm
         )
         if inputs is None:
             continue
         try:
             _recompute(
-                run, group.replicas, inputs, level, scope, tally, progress, tolerance_ppm, engine
+                run, group.replicas, inputs, level, scope, builder, progress, tolerance_ppm, engine
             )
         except (ScenarioError, SimulationError, FlError) as error:  # own code, or unopened inputs
-            tally.leave(f"the recomputation stopped: {error}")
-    return tally.report()
+            builder.leave(f"the recomputation stopped: {error}")
+    return builder.report()
 
 
 def _recompute(
@@ -99,12 +101,12 @@ def _recompute(
     inputs: "RunInputs",
     level: ReplayLevel,
     scope: ConvictionScope,
-    tally: ReplayReportBuilder,
+    builder: ReplayReportBuilder,
     progress: Progress,
     tolerance_ppm: int | None,
     engine: EngineChoice,
 ) -> None:
-    """Follow the ledger; then simulate, if that can tell more."""
+    """Recompute the verdicts of one chain; at L5 also its training and, if possible, the run."""
     from tclearn.simulation.coalition.learning.step_trial import asks_for_step_limit
     from tclearn.simulation.runs.writing.worker_choice import open_workers
 
@@ -117,60 +119,65 @@ def _recompute(
     from .step_trial import repeat_step_trial
     from .uncompared import Uncompared, describe_uncompared
 
-    work = Recomputation(run, inputs, tally, Comparisons(inputs, tolerance_ppm))
-    revalidate(work, replicas, scope, progress)
-    check_test_scores(run, work.ends.values(), inputs, tally)
+    # Verdicts and test scores follow from the stored models, so they need no training.
+    recomputation = Recomputation(run, inputs, builder, Comparisons(inputs, tolerance_ppm))
+    revalidate(recomputation, replicas, scope, progress)
+    check_test_scores(run, recomputation.ends.values(), inputs, builder)
     if level == "L4":
         if asks_for_step_limit(inputs.scenario):
-            tally.limit(_NO_TRIAL)
-        work.conclude()
+            builder.limit(_NO_TRIAL)
+        recomputation.conclude()
         return
-    repeat_step_trial(inputs, tally, progress, is_tolerant=tolerance_ppm is not None)
+
+    # Retraining follows the ledger. Only a new simulation can also compare the timing.
+    repeat_step_trial(inputs, builder, progress, is_tolerant=tolerance_ppm is not None)
     with open_workers(engine, inputs.scenario, inputs.coalition, write_stderr) as workers:
-        declarations = retrain(work, replicas, scope, progress, workers)
-        work.conclude()
-        uncompared: Mapping[Uncompared, set[int]] = work.uncompared
-        if work.obstacle is None:
-            rerun(run, replicas, inputs, tally, progress, workers)
-            uncompared = {Uncompared.ATTACK: work.uncompared[Uncompared.ATTACK]}
+        declarations = retrain(recomputation, replicas, scope, progress, workers)
+        recomputation.conclude()
+        uncompared: Mapping[Uncompared, set[int]] = recomputation.uncompared
+        if recomputation.obstacle is None:
+            rerun(run, replicas, inputs, builder, progress, workers)
+            uncompared = {Uncompared.ATTACK: recomputation.uncompared[Uncompared.ATTACK]}
         else:
-            tally.limit(_NOT_SIMULATED.format(work.obstacle))
+            builder.limit(_NOT_SIMULATED.format(recomputation.obstacle))
+
+    # A value that was not compared must not pass for an equal one.
     for sentence in describe_uncompared(uncompared):
-        tally.limit(sentence)
-    for sentence in declarations.describe_gaps(is_simulated=work.obstacle is None):
-        tally.limit(sentence)
+        builder.limit(sentence)
+    for sentence in declarations.describe_gaps(is_simulated=recomputation.obstacle is None):
+        builder.limit(sentence)
 
 
-def group_by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
+def group_by_genesis(run: Path, builder: ReplayReportBuilder) -> list[ChainReplicas]:
     """Group the replicas of a run by their genesis, the group of the reference replica first."""
     groups: dict[Digest, ChainReplicas] = {}
     reference = choose_reference(run).directory
     for directory in replica_directories(run):
         match next(walk(directory), None):
             case None:
-                tally.leave(f"{directory.name}: contains no block")
+                builder.leave(f"{directory.name}: contains no block")
             case BrokenBlock(violation=violation):
                 reason = f"its genesis is invalid ({violation.code})"
-                tally.leave(f"{directory.name}: not replayed: {reason}")
+                builder.leave(f"{directory.name}: not replayed: {reason}")
             case ChainStep(block=block, after=state):
                 group = groups.setdefault(state.launch_id, ChainReplicas(state.chain_id, block))
                 group.replicas.append(directory)
-    return sorted(groups.values(), key=lambda each: reference not in each.replicas)
+    return sorted(groups.values(), key=lambda group: reference not in group.replicas)
 
 
-def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
+def main_group(run: Path, builder: ReplayReportBuilder) -> ChainReplicas | None:
     """The replicas that a replay is compared with; the others are reported as unchecked."""
-    groups = group_by_genesis(run, tally)
+    groups = group_by_genesis(run, builder)
     for group in groups[1:]:
-        names = ", ".join(each.name for each in group.replicas)
-        tally.leave(f"{names}: not replayed: another genesis; see tclearn audit")
+        names = ", ".join(replica.name for replica in group.replicas)
+        builder.leave(f"{names}: not replayed: another genesis; see tclearn audit")
     return groups[0] if groups else None
 
 
 def rebuild_group_inputs(
     run: Path,
     group: ChainReplicas,
-    tally: ReplayReportBuilder,
+    builder: ReplayReportBuilder,
     data: Path | None,
     *,
     alone: bool,
@@ -179,49 +186,51 @@ def rebuild_group_inputs(
     """Rebuild the inputs that a genesis names, and report those that differ; None on failure."""
     from tclearn.simulation.runs.reading.inputs import rebuild
 
-    names = "the run" if alone else ", ".join(each.name for each in group.replicas)
+    names = "the run" if alone else ", ".join(folder.name for folder in group.replicas)
     replica = None if alone else group.replicas[0].name
 
-    def report(changed: Mapping[str, Violation]) -> None:
-        for file, each in changed.items():
-            tally.add(Finding(each.code, "L4", replica, 0, file, None, each.expected, each.found))
+    def report(violations: Mapping[str, Violation]) -> None:
+        for file, violation in violations.items():
+            mismatch = (violation.expected, violation.found)
+            builder.add(Finding(violation.code, "L4", replica, 0, file, None, *mismatch))
 
     try:
         inputs = rebuild(run, group.genesis, data)
     except IncomparableError as error:
         report(error.changed)
-        tally.leave(f"{names}: not revalidated or replayed: {error}")
+        builder.leave(f"{names}: not revalidated or replayed: {error}")
         return None
     report(inputs.changed)
     if tolerance_ppm is not None:
-        inputs = _tolerate_first_model(run, group.genesis, inputs, tolerance_ppm, tally)
+        inputs = _tolerate_first_model(run, group.genesis, inputs, tolerance_ppm, builder)
     for reason in inputs.unopened:
-        tally.leave(f"{names}: an input does not open its commitment: {reason}")
+        builder.leave(f"{names}: an input does not open its commitment: {reason}")
     return inputs
 
 
 def _tolerate_first_model(
-    run: Path, genesis: Block, inputs: "RunInputs", tolerance_ppm: int, tally: ReplayReportBuilder
+    run: Path, genesis: Block, inputs: "RunInputs", tolerance_ppm: int, builder: ReplayReportBuilder
 ) -> "RunInputs":
     """The inputs without the objection to a first model that is within the tolerance."""
     from .distance import measure_first_model
 
-    objection, named = inputs.other_first_model, model_of(genesis)
-    if objection is None or named is None:
+    objection = inputs.other_first_model
+    first_model = model_of(genesis)
+    if objection is None or first_model is None:
         return inputs
     coalition = inputs.coalition
     try:
-        stored = BlobStore(run / BLOBS_FOLDER).get(named.file)
-        share = measure_first_model(coalition.plan.model, coalition.first_model.file, stored)
+        model_bytes = BlobStore(run / BLOBS_FOLDER).get(first_model.file)
+        share = measure_first_model(coalition.plan.model, coalition.first_model.file, model_bytes)
     except (BlobError, WeightsError):
         return inputs
-    tally.add_distance(ModelDistance(0, share))
+    builder.add_distance(ModelDistance(0, share))
     if share > tolerance_ppm / PPM:
         return inputs
-    tally.note_tolerated()
+    builder.note_tolerated()
     return replace(
         inputs,
-        unopened=tuple(each for each in inputs.unopened if each != objection),
+        unopened=tuple(reason for reason in inputs.unopened if reason != objection),
         # It remains a possible cause of differences, so that a tolerance blames nobody.
         uncommitted=(*inputs.uncommitted, "a first model that is only within the tolerance"),
     )
@@ -237,26 +246,29 @@ def add_replay_findings(
 ) -> AuditReport:
     """Repeat the validations and trainings, and merge the findings into the report."""
     level: ReplayLevel = "L5" if options.level >= Level.L5 else "L4"
-    anchored = None if options.anchor is None else options.anchor.chain_id
-    replayed = audit_by_replay(run, level, progress, data, anchored, options.tolerance_ppm, engine)
+    anchored_id = None if options.anchor is None else options.anchor.chain_id
+    replay = audit_by_replay(run, level, progress, data, anchored_id, options.tolerance_ppm, engine)
     judgements = [report.judgement]
-    if replayed.unchecked:
+    if replay.unchecked:
         judgements.append(Judgement.INCOMPLETE)
-    if replayed.findings:
+    if replay.findings:
         judgements.append(Judgement.INVALID)
-    retrained = replayed.counters.trainings and not replayed.unchecked and not replayed.tolerated
-    open_points = (each for each in report.not_ruled_out if not retrained or each not in NEED_DATA)
-    counts = asdict(replayed.counters)
+
+    # A complete and exact retraining lifts the limits that came from auditing without the data.
+    is_retrained = replay.counters.trainings and not replay.unchecked and not replay.tolerated
+    limits = (limit for limit in report.not_ruled_out if not is_retrained or limit not in NEED_DATA)
+
+    counts = asdict(replay.counters)
     for name in ("trainings", "trainings_skipped"):
         if not counts[name]:
             del counts[name]
     return replace(
         report,
         judgement=worst(judgements),
-        findings=(*report.findings, *replayed.findings),
+        findings=(*report.findings, *replay.findings),
         replayed=counts,
-        distances=replayed.distances,
+        distances=replay.distances,
         tolerance_ppm=options.tolerance_ppm,
-        not_ruled_out=(*open_points, *replayed.limits, *replayed.unchecked),
-        gaps=(*report.gaps, *replayed.unchecked),
+        not_ruled_out=(*limits, *replay.limits, *replay.unchecked),
+        gaps=(*report.gaps, *replay.unchecked),
     )

@@ -23,7 +23,7 @@ from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_scores
 _SMOOTH_SCORES: Final = frozenset({"likelihood", "class-likelihood", "fit", "r2", "return"})
 """The scores that change only a little if the outputs of a model do."""
 _LAST_DIGITS_PPM: Final = 100
-"""The rounding of such a score, in millionths."""
+"""The rounding error of a smooth score, in millionths."""
 _ROUNDING_MAX_PPM: Final = 50_000
 """A larger difference is never excused, even if one tied row of a rare class can cause it."""
 _DISTURBANCE: Final = 1e-5
@@ -38,7 +38,7 @@ _REJECTIONS: Final[Mapping[Check, Reason]] = {
 
 
 class Gap(IntEnum):
-    """The size of a difference."""
+    """The size of the difference between a signed value and the recomputed one."""
 
     ROUNDING = 1
     """Rounding explains it, so a tolerance excuses it."""
@@ -56,7 +56,7 @@ class Assessment:
     accept: bool
     reason: str
     scores: tuple[tuple[str, int], ...] = ()
-    """Measurements behind it, in millionths, sorted by name."""
+    """The verdict's measurements, in millionths, sorted by name."""
 
     def __str__(self) -> str:
         scores = format_scores(self.scores)
@@ -74,8 +74,8 @@ def measure_rounding(spec: ModelSpec, weights: Weights, samples: Samples, score:
         return spec.task.score(score, tallies) or 0
 
     # The same disturbance in both directions turns every near tie at least once.
-    exact = score_with(0)
-    return max(abs(score_with(error) - exact) for error in (_DISTURBANCE, -_DISTURBANCE))
+    exact_score = score_with(0)
+    return max(abs(score_with(error) - exact_score) for error in (_DISTURBANCE, -_DISTURBANCE))
 
 
 def _disturb_outputs(
@@ -90,7 +90,7 @@ def _disturb_outputs(
 
 @dataclass(frozen=True, slots=True)
 class SetRounding:
-    """The rounding of the scores on one set."""
+    """The rounding error of a score on one data set."""
 
     score: str
     """The name of the score."""
@@ -127,36 +127,44 @@ def grade_verdict(
         sets: The rounding on G and on the signer's L.
         states_thresholds: Whether verdicts of this format have their thresholds.
     """
-    waived = frozenset[Check]()
-    expected = validate(waived)
-    reason = expected.reason
-    ours = dict(expected.scores)
+    waived_checks = frozenset[Check]()
+    verdict = validate(waived_checks)
+    reason = verdict.reason
+    own_scores = dict(verdict.scores)
     gaps = [Gap.ROUNDING]
+
+    # Rounding may have tipped a check. Follow the signer's outcome, and grade the move it needs.
     for check, rejection in _REJECTIONS.items():
         if (reason == rejection) == (recorded.reason == rejection):
             continue
-        if THRESHOLDS[check] not in ours:
+        if THRESHOLDS[check] not in own_scores:
             return Gap.LARGE
         # The outcomes differ, so the score must have crossed its threshold.
-        margin_ppm = ours[check] - ours[THRESHOLDS[check]]
+        margin_ppm = own_scores[check] - own_scores[THRESHOLDS[check]]
         gaps.append(sets[check].grade_move(margin_ppm + 1 if margin_ppm >= 0 else -margin_ppm))
         if recorded.reason == rejection:
             reason = rejection
             if check == "global":  # the signer has not scored L then
-                ours = {name: each for name, each in ours.items() if not name.startswith("local")}
+                names = [name for name in own_scores if not name.startswith("local")]
+                own_scores = {name: own_scores[name] for name in names}
         else:  # the signer went on to the later checks, which must be compared too
-            waived |= {check}
-            later = validate(waived)
-            reason = later.reason
-            ours |= dict(later.scores)
+            waived_checks |= {check}
+            later_verdict = validate(waived_checks)
+            reason = later_verdict.reason
+            own_scores |= dict(later_verdict.scores)
+
+    # After that, only the values may differ: rounding explains no other outcome or missing score.
     if not states_thresholds:
-        ours = {name: each for name, each in ours.items() if name not in THRESHOLDS.values()}
-    theirs = dict(recorded.scores)
-    has_our_outcome = (recorded.reason, recorded.accept) == (reason, reason == Reason.OK)
-    if not has_our_outcome or ours.keys() != theirs.keys():
+        own_scores = {
+            name: value for name, value in own_scores.items() if name not in THRESHOLDS.values()
+        }
+    signed_scores = dict(recorded.scores)
+    has_same_outcome = (recorded.reason, recorded.accept) == (reason, reason == Reason.OK)
+    if not has_same_outcome or own_scores.keys() != signed_scores.keys():
         return Gap.LARGE
-    differing = (name for name in ours if ours[name] != theirs[name])
-    gaps += (_grade_value(name, ours[name] - theirs[name], sets) for name in differing)
+    for name, score in own_scores.items():
+        if score != signed_scores[name]:
+            gaps.append(_grade_value(name, score - signed_scores[name], sets))
     return max(gaps)
 
 

@@ -34,19 +34,19 @@ from ..audit.verdict import state_verdict
 
 def audit_output(
     report: AuditReport,
-    place: ReportPaths,
+    paths: ReportPaths,
     evidence: Sequence[str] = (),
     page: Path | None = None,
     *,
     verbose: bool = False,
 ) -> Output:
     """Show an audit, with the evidence files and the report that were written."""
-    written = [] if page is None else [f"report {quote_word(str(page))}"]
-    data = _as_json(report, place) | {"evidence": list(evidence)}
-    return Output([*_parts(report, place, verbose=verbose), *written], data, report.exit_status)
+    page_lines = [] if page is None else [f"report {quote_word(str(page))}"]
+    data = _as_json(report, paths) | {"evidence": list(evidence)}
+    return Output([*_parts(report, paths, verbose=verbose), *page_lines], data, report.exit_status)
 
 
-def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
+def _as_json(report: AuditReport, paths: ReportPaths) -> dict[str, Any]:
     return {
         "verdict": report.judgement.value,
         "level": report.level.value,
@@ -65,43 +65,46 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
         ],
         "missing": list(report.missing),
         "culprits": [
-            _fault_json(each, place)
-            for each in list_proven_faults(report.findings, report.recorded)
+            _fault_json(fault, paths)
+            for fault in list_proven_faults(report.findings, report.recorded)
         ],
-        "excluded": [asdict(each) for each in report.excluded],
+        "excluded": [asdict(exclusion) for exclusion in report.excluded],
         "checked": asdict(report.counters),
         "consent": None if report.consent is None else asdict(report.consent),
         "replayed": report.replayed,
         "distances": [
-            {"height": each.height, "share": each.share if isfinite(each.share) else None}
-            for each in report.distances
+            {
+                "height": distance.height,
+                "share": distance.share if isfinite(distance.share) else None,
+            }
+            for distance in report.distances
         ],
         "tolerance": None if report.tolerance_ppm is None else report.tolerance_ppm / PPM,
         "not_ruled_out": list(report.not_ruled_out),
-        "invalid_because": [each.value for each in list_causes(report)],
+        "invalid_because": [cause.value for cause in list_causes(report)],
         "incomplete_because": list(report.incomplete_because),
         "passed_over": list(report.passed_over),
     }
 
 
-def _fault_json(fault: ProvenFault, place: ReportPaths) -> dict[str, Any]:
+def _fault_json(fault: ProvenFault, paths: ReportPaths) -> dict[str, Any]:
     names = ("node", "code", "heights", "evidence", "recorded", "proof", "judged_by")
-    return {name: getattr(fault, name) for name in names} | {"check": place.check(fault)}
+    return {name: getattr(fault, name) for name in names} | {"check": paths.check(fault)}
 
 
-def _parts(report: AuditReport, place: ReportPaths, *, verbose: bool) -> Iterator[Part]:
+def _parts(report: AuditReport, paths: ReportPaths, *, verbose: bool) -> Iterator[Part]:
     yield from _describe_replicas(report, verbose=verbose)
     yield from describe_checks(report)
-    for sentence in group_findings(report, place):
+    for sentence in group_findings(report, paths):
         yield bad("finding"), f" {sentence}"
     yield from ignored_files(report)
-    for title, rows_of in (
+    for title, list_charges in (
         ("proven faulty:", list_convictions),
         ("excluded by a quorum, without proof:", list_exclusions),
     ):
-        if charged := tuple(rows_of(report, place)):
+        if charges := tuple(list_charges(report, paths)):
             yield from ("", title)
-        for sentence, command in charged:
+        for sentence, command in charges:
             yield from (f"  - {sentence}", f"    {command}")
     if verbose:
         yield from _list_under("not ruled out by this audit:", report.limits)
@@ -114,32 +117,32 @@ def _parts(report: AuditReport, place: ReportPaths, *, verbose: bool) -> Iterato
 
 def _describe_replicas(report: AuditReport, *, verbose: bool) -> Iterator[Part]:
     """A table of the replicas, or one line if all are valid and end in the same block."""
-    head, *rows = coverage(report)
-    heads = {each.chain_head for each in report.replicas}
+    header, *rows = coverage(report)
+    heads = {replica.chain_head for replica in report.replicas}
     are_equal = len(heads) == 1 and None not in heads and len({row[1:] for row in rows}) == 1
     if verbose or not are_equal or report.replicas[0].judgement is not Judgement.VALID:
         yield Table(
-            head, [(node, _colour_judgement(result), *rest) for node, result, *rest in rows]
+            header, [(node, _colour_judgement(result), *cells) for node, result, *cells in rows]
         )
         yield ""
         return
-    first = head.index("blocks")
-    counts = zip(rows[0][first:], head[first:], strict=True)
+    first_column = header.index("blocks")
+    counts = zip(rows[0][first_column:], header[first_column:], strict=True)
     replicas = rows[0][0] if len(rows) == 1 else f"{len(rows)} replicas of the same chain"
-    yield f"{replicas}: {', '.join(f'{count} {what}' for count, what in counts)}"
+    yield f"{replicas}: {', '.join(f'{count} {heading}' for count, heading in counts)}"
 
 
 def _summarise_limits(limits: Sequence[str]) -> Iterator[str]:
-    """One line for the limits of most audits; those of this one alone keep their sentences."""
+    """Yield one line for all the usual limits of an audit, and a sentence for each other limit."""
     if limits:
-        usual = dict.fromkeys(USUAL_LIMITS[each] for each in limits if each in USUAL_LIMITS)
-        yield f"not ruled out: {'; '.join(usual)}".rstrip()
-        yield from (f"  - {each}" for each in limits if each not in USUAL_LIMITS)
+        phrases = dict.fromkeys(USUAL_LIMITS[limit] for limit in limits if limit in USUAL_LIMITS)
+        yield f"not ruled out: {'; '.join(phrases)}".rstrip()
+        yield from (f"  - {limit}" for limit in limits if limit not in USUAL_LIMITS)
 
 
 def _list_under(title: str, sentences: Sequence[str]) -> Iterator[str]:
     if sentences:
-        yield from ("", title, *(f"  - {each}" for each in sentences))
+        yield from ("", title, *(f"  - {sentence}" for sentence in sentences))
 
 
 def _colour_judgement(verdict: str, text: str | None = None) -> Span:
@@ -151,12 +154,12 @@ def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:
     """Show an anchor that was written, and how to use it."""
     rows = [
         (
-            each.replica,
-            str(each.size),
-            short_digest(each.root.hex()),
-            plural(len(each.note.cosignatures), "hospital"),
+            head.replica,
+            str(head.size),
+            short_digest(head.root.hex()),
+            plural(len(head.note.cosignatures), "hospital"),
         )
-        for each in anchor.replicas
+        for head in anchor.replicas
     ]
     facts = [
         ("anchor", f"{quote_word(str(path))}: keep it out of reach of the run's operator"),
@@ -173,14 +176,14 @@ def _anchor_json(anchor: Anchor, path: Path) -> dict[str, Any]:
         "chain_id": anchor.chain_id.hex(),
         "replicas": [
             {
-                "replica": unescape(each.replica),
-                "size": each.size,
-                "root": each.root.hex(),
-                "chain_head": each.chain_head.hex(),
-                "cosignatures": len(each.note.cosignatures),
-                "note_bytes": len(format_note(each.note)),
+                "replica": unescape(head.replica),
+                "size": head.size,
+                "root": head.root.hex(),
+                "chain_head": head.chain_head.hex(),
+                "cosignatures": len(head.note.cosignatures),
+                "note_bytes": len(format_note(head.note)),
             }
-            for each in anchor.replicas
+            for head in anchor.replicas
         ],
     }
 
