@@ -54,11 +54,11 @@ class BreakRun:
 
     scenario: Scenario
     has_failed: bool
-    """Whether it failed as the row says."""
+    """Whether the run showed the failure of its row."""
 
     @property
     def attacker_count(self) -> int:
-        """The number of its faulty hospitals."""
+        """The number of faulty hospitals in the run."""
         return len(faulty_hospitals(expand_faults(self.scenario).faults))
 
 
@@ -74,30 +74,31 @@ def run_ledger_break(
     Raises:
         StudyInterruptedError: `stopped` returned True.
     """
-    honest = set(members.keys["hospitals"]).difference(row.hospitals)
+    honest_names = set(members.keys["hospitals"]).difference(row.hospitals)
     attempts = list(_list_attempts(scenario, members, failure, row))
     for attempt in attempts:
         if stopped():
             raise StudyInterruptedError("stopped in the last runs")
-        if _SHOWS[failure](full_outcome(attempt), honest):
+        if _FAILURE_CHECKS[failure](full_outcome(attempt), honest_names):
             return BreakRun(attempt, has_failed=True)
     return BreakRun(attempts[0], has_failed=False)
 
 
 def design_model_break(scorer: Scorer, attack: Attack, seed_count: int) -> Scenario:
     """The measured run in which an attack did the most harm."""
-    honest = scorer.honest(range(seed_count))
-    (attacked,) = scorer.attacked([attack], range(seed_count))
-    drops = list_drops(honest, attacked)
-    worst = drops.index(max(drops))
+    honest_rows = scorer.honest(range(seed_count))
+    (attacked_rows,) = scorer.attacked([attack], range(seed_count))
+    drops = list_drops(honest_rows, attacked_rows)
+    worst_index = drops.index(max(drops))
 
-    before, after = (percent_of_one(mean_score([rows[worst]])) for rows in (honest, attacked))
+    honest_score = percent_of_one(mean_score([honest_rows[worst_index]]))
+    attacked_score = percent_of_one(mean_score([attacked_rows[worst_index]]))
     description = (
-        f"The model scores {after} on T, and {before} without these faults: "
+        f"The model scores {attacked_score} on T, and {honest_score} without these faults: "
         f"the largest drop in {plural(seed_count, 'seed')}."
     )
     task = attack.apply_to(scorer.control.task)
-    scenario = build_scenario(task, replication_seed(task.seed, worst))
+    scenario = build_scenario(task, replication_seed(task.seed, worst_index))
     return scenario.model_copy(update={"description": description})
 
 
@@ -109,6 +110,8 @@ def _list_attempts(
     faults = fill_fault(_FAULTS.get(row.attack, {}), attackers)
     if failure == "fork":
         attackers, faults = _plan_fork(members, attackers)
+
+    # Full runs are slow, so each has only the rounds that its failure needs.
     rounds = 1
     if row.attack == ACTIVE_ATTACK:
         # The liars count their own true votes and decide, so they must not pass the block on.
@@ -125,11 +128,12 @@ def _list_attempts(
     if failure != "halt":
         yield from runs
         return
+
     # A short time limit must not pass for a halt. The stand-in always has an hour.
     runs = [run for run in runs if run.time_limit_us >= 2 * _HEAL_US]
     # The trial's seed draws the same random graph, and so the same relays.
-    further = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
-    for seed in dict.fromkeys((scenario.seed, row.seed or scenario.seed, *further)):
+    further_seeds = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
+    for seed in dict.fromkeys((scenario.seed, row.seed or scenario.seed, *further_seeds)):
         yield runs[0].model_copy(update={"seed": seed})
     yield from runs[1:]
 
@@ -153,16 +157,14 @@ def _divide_votes(members: Members, liars: tuple[NodeId, ...]) -> list[dict[str,
     """
     sets = _read_sets(members)
     _leader, *followers = sorted(sets, key=natural_sort_key)
-    apart: list[NodeId] = []
+    outsiders: list[NodeId] = []
     for name in followers:
-        if name not in liars and greatest_quorum(sets.keys() - {*apart, name}, sets):
-            apart.append(name)
-    groups = [[name for name in sets if name not in apart], apart]
-    return (
-        [{"kind": "partition", "groups": groups, "heal": format_duration(_HEAL_US)}]
-        if apart
-        else []
-    )
+        if name not in liars and greatest_quorum(sets.keys() - {*outsiders, name}, sets):
+            outsiders.append(name)
+    if not outsiders:
+        return []
+    groups = [[name for name in sets if name not in outsiders], outsiders]
+    return [{"kind": "partition", "groups": groups, "heal": format_duration(_HEAL_US)}]
 
 
 def _read_sets(members: Members) -> QuorumSets:
@@ -170,36 +172,36 @@ def _read_sets(members: Members) -> QuorumSets:
     return declared_quorum_sets(protocol, members.keys["hospitals"])
 
 
-def _shows_halt(outcome: Outcome, honest: Set[str]) -> bool:
-    return any(row.instance in honest and not row.ended for row in outcome.instances)
+def _shows_halt(outcome: Outcome, honest_names: Set[str]) -> bool:
+    return any(row.instance in honest_names and not row.ended for row in outcome.instances)
 
 
-def _shows_refusal(outcome: Outcome, honest: Set[str]) -> bool:
-    has_liars = len(honest) < len(outcome.instances)
-    was_wanted = {True} in _collect_verdicts(outcome, honest).values()
+def _shows_refusal(outcome: Outcome, honest_names: Set[str]) -> bool:
+    has_liars = len(honest_names) < len(outcome.instances)
+    was_wanted = {True} in _collect_verdicts(outcome, honest_names).values()
     return not outcome.accepted_count and (was_wanted or not has_liars)
 
 
-def _shows_adoption(outcome: Outcome, honest: Set[str]) -> bool:
-    verdicts = _collect_verdicts(outcome, honest)
-    accepted = (row.height for row in outcome.rounds if row.type is RecordType.ACCEPTED)
-    return any(verdicts.get(height) == {False} for height in accepted)
+def _shows_adoption(outcome: Outcome, honest_names: Set[str]) -> bool:
+    verdicts = _collect_verdicts(outcome, honest_names)
+    accepted_heights = (row.height for row in outcome.rounds if row.type is RecordType.ACCEPTED)
+    return any(verdicts.get(height) == {False} for height in accepted_heights)
 
 
-def _shows_fork(outcome: Outcome, _honest: Set[str]) -> bool:
+def _shows_fork(outcome: Outcome, _honest_names: Set[str]) -> bool:
     return outcome.findings[Invariant.AGREEMENT].status is Status.VIOLATED
 
 
-def _collect_verdicts(outcome: Outcome, honest: Set[str]) -> dict[int, set[bool]]:
+def _collect_verdicts(outcome: Outcome, honest_names: Set[str]) -> dict[int, set[bool]]:
     """The distinct verdicts of the honest hospitals, by slot."""
     verdicts = defaultdict(set)
     for verdict in outcome.verdicts:
-        if verdict.instance in honest:
+        if verdict.instance in honest_names:
             verdicts[verdict.slot].add(verdict.accept)
     return verdicts
 
 
-_SHOWS: Final[Mapping[str, Callable[[Outcome, Set[str]], bool]]] = {
+_FAILURE_CHECKS: Final[Mapping[str, Callable[[Outcome, Set[str]], bool]]] = {
     "halt": _shows_halt,
     "reject": _shows_refusal,
     "accept": _shows_adoption,

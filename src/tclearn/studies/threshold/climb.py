@@ -75,9 +75,10 @@ class Climb:
         return self._seed_steps[0]
 
     def reach_margin(self) -> Iterator[None]:
-        """Go on to the first drop beyond the margin, and yield whenever `drops` are new."""
+        """Add attackers until a drop exceeds the margin; yield whenever `drops` is up to date."""
         while True:
             if len(self._seed_steps) > 1 and any(map(self._needs_seeds, self.drops)):
+                # All drops have the same seeds, so all are measured again.
                 del self._seed_steps[0]
                 self._keep_drops(0)
             elif self.drops and self.drops[-1].value > self._scorer.margin:
@@ -94,13 +95,13 @@ class Climb:
                     yield
 
     def pass_margin(self, count: int) -> None:
-        """Go on to `count` attackers, unless fewer ruin the model."""
+        """Add attackers beyond the margin, up to `count`, unless fewer ruin the model."""
         while len(self.drops) < count and self.drops[-1].value <= self._scorer.margin + COLLAPSE:
             self._add_drop(CONFIDENCE)
 
     def _needs_seeds(self, drop: ScoreDrop) -> bool:
-        is_hasty = self.seed_count < TOLERATED_SEEDS_MIN and drop.value <= self._scorer.margin
-        return drop.searched and (is_hasty or not drop.decided)
+        is_early = self.seed_count < TOLERATED_SEEDS_MIN and drop.value <= self._scorer.margin
+        return drop.searched and (is_early or not drop.decided)
 
     def _keep_drops(self, count: int) -> None:
         del self.attacks[count:]
@@ -125,13 +126,13 @@ class Climb:
         attack = max(drops, key=lambda plan: (not drops[plan].untested, drops[plan].value))
 
         # These attackers can play either plan, and all that fewer can: any doubt is theirs too.
-        worst = drops[attack]
-        if worst.value <= scorer.margin:
-            options = *self.drops, *drops.values()
-            is_tolerated = all(drop.decided and drop.value <= scorer.margin for drop in options)
-            worst = replace(worst, decided=is_tolerated)
+        worst_drop = drops[attack]
+        if worst_drop.value <= scorer.margin:
+            all_drops = *self.drops, *drops.values()
+            is_tolerated = all(drop.decided and drop.value <= scorer.margin for drop in all_drops)
+            worst_drop = replace(worst_drop, decided=is_tolerated)
         self.attacks.append(attack)
-        self.drops.append(worst)
+        self.drops.append(worst_drop)
 
     def _choose(self, count: int) -> Choice:
         cost = estimate_cost(self._scorer.control.task, quick=self._quick)

@@ -41,8 +41,8 @@ _FIRST_LOOK_SEEDS: Final = 10
 
 
 @dataclass(frozen=True, slots=True)
-class _Defended:
-    """A defence under the worst of its attacks, on the seeds of the choice."""
+class _DefenceScore:
+    """The score of a defence under its worst attack, on the seeds that choose among defences."""
 
     purpose: str
     scorer: Scorer
@@ -60,41 +60,47 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
     """
     if needs_masks(scorer.scenario, attack.name):
         return None
+
+    # All trials are listed before any runs, so that the progress has a total.
     choice_seeds = search_seeds(min(seed_count, CHOICE_SEEDS))
-    tried = []
-    adaptive = (Attack.alike(Role(name), attack.hospitals) for name in ADAPTIVE)
-    candidates = dict.fromkeys((attack, *adaptive))
+    adaptive_plans = (Attack.alike(Role(name), attack.hospitals) for name in ADAPTIVE)
+    candidates = dict.fromkeys((attack, *adaptive_plans))
     trials = [
-        (purpose, defended, [each for each in candidates if fits(each, defended.scenario)])
-        for purpose, defended in _list_fitting(scorer)
+        (purpose, trial_scorer, [plan for plan in candidates if fits(plan, trial_scorer.scenario)])
+        for purpose, trial_scorer in _list_fitting(scorer)
     ]
     run_count = seed_count + len(choice_seeds) * sum(len(attacks) for *_, attacks in trials)
     run_cost = max(attack.cost, ADAPTIVE_COST) + overhead_of(scorer.control.task)
     scorer.meter.begin_step(run_count * run_cost)
-    for purpose, defended, attacks in trials:
+
+    # Attackers adapt, so a defence is only as good as its lowest score.
+    defences = []
+    for purpose, trial_scorer, attacks in trials:
         scorer.meter.working(f"defending with {purpose}")
-        scores = [mean_score(rows) for rows in defended.attacked(attacks, choice_seeds)]
-        worst = attacks[scores.index(min(scores))]
-        tried.append(_Defended(purpose, defended, worst, min(scores)))
-    if not tried:
+        scores = [mean_score(rows) for rows in trial_scorer.attacked(attacks, choice_seeds)]
+        worst_attack = attacks[scores.index(min(scores))]
+        defences.append(_DefenceScore(purpose, trial_scorer, worst_attack, min(scores)))
+    if not defences:
         return None
-    best = max(tried, key=lambda each: each.score)
-    scorer.meter.working(f"the gain of {best.purpose}")
+
+    # The seeds that chose the winner flatter it, so its gain is measured on others.
+    winner = max(defences, key=lambda defence: defence.score)
+    scorer.meter.working(f"the gain of {winner.purpose}")
     for count in (min(seed_count, _FIRST_LOOK_SEEDS), seed_count):
-        (before,) = scorer.attacked([attack], range(count))
-        (after,) = best.scorer.attacked([best.attack], range(count))
-        gain = compare_scores(after, before)
+        (undefended_rows,) = scorer.attacked([attack], range(count))
+        (defended_rows,) = winner.scorer.attacked([winner.attack], range(count))
+        gain = compare_scores(defended_rows, undefended_rows)
         if gain.low_here is not None and gain.low_here <= 0:
             break  # advice needs the much wider interval for other patients to be above zero
-        if (compare_scores(after, before, EARLY_CONFIDENCE).low or 0) > 0:
+        if (compare_scores(defended_rows, undefended_rows, EARLY_CONFIDENCE).low or 0) > 0:
             break
     return DefenceTrial(
-        tried=tuple(each.purpose for each in tried),
-        best=best.purpose,
-        settings=list_defences(scorer.scenario)[best.purpose],
-        attack=best.attack.name,
-        before=mean_score(before),
-        after=mean_score(after),
+        tried=tuple(defence.purpose for defence in defences),
+        best=winner.purpose,
+        settings=list_defences(scorer.scenario)[winner.purpose],
+        attack=winner.attack.name,
+        before=mean_score(undefended_rows),
+        after=mean_score(defended_rows),
         low=gain.low,
         high=gain.high,
     )
@@ -111,8 +117,8 @@ def find_masking_settings(scenario: Scenario) -> tuple[str, ...] | None:
     settings = ("protection.aggregation=masking",)
     if protection.keys() & _KEYS_OF_ENCRYPTION:
         # A setting cannot remove a key, so it replaces the whole section.
-        kept = {key: protection[key] for key in protection if key not in _KEYS_OF_ENCRYPTION}
-        settings = (f"protection={json.dumps({**kept, 'aggregation': 'masking'})}",)
+        section = {key: protection[key] for key in protection if key not in _KEYS_OF_ENCRYPTION}
+        settings = (f"protection={json.dumps({**section, 'aggregation': 'masking'})}",)
     return None if change_scenario(scenario, settings) is None else settings
 
 
@@ -130,16 +136,16 @@ def list_defences(scenario: Scenario) -> dict[str, tuple[str, ...]]:
 def _list_fitting(scorer: Scorer) -> Iterator[tuple[str, Scorer]]:
     """Yield the defences that the scenario allows and does not have yet, each only once."""
     task = scorer.control.task
-    seen: list[Scenario] = []
+    variants: list[Scenario] = []
     for purpose, settings in list_defences(scorer.scenario).items():
-        changed = change_scenario(scorer.scenario, settings)
-        if changed is None or changed in seen:
+        variant = change_scenario(scorer.scenario, settings)
+        if variant is None or variant in variants:
             continue
-        if find_idle(changed, [setting.partition("=")[0] for setting in settings]):
+        if find_idle(variant, [setting.partition("=")[0] for setting in settings]):
             continue  # it cannot act, so it must not count as tried
-        seen.append(changed)
+        variants.append(variant)
         try:
-            control = plan_control(changed)
+            control = plan_control(variant)
         except ScenarioError:  # the data do not allow it
             continue
         # Full runs with proofs would take longer than the whole measurement before them.

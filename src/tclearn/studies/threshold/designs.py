@@ -38,10 +38,10 @@ LEDGER_FAULTS: Final[Mapping[str, Mapping[str, str]]] = {
 _SPARE_TIMEOUTS: Final = 8
 _TIMEOUTS: Final = ("proposal_timeout", "vote_timeout", "round_timeout", "catch_up")
 _TIME_LIMIT_MIN_US: Final = 3_600_000_000
-_OF_GST: Final = ("gst", "before_gst")
-_NOT_INHERITED: Final = ("scenario", "description", "seed", "faults", "expect")
-_AFTER_ONE_ROUND: Final = ("notices", "withdraw", "screening")
-_OF_FULL_RUNS: Final = (
+_GST_KEYS: Final = ("gst", "before_gst")
+_UNINHERITED_KEYS: Final = ("scenario", "description", "seed", "faults", "expect")
+_LATER_ROUND_KEYS: Final = ("notices", "withdraw", "screening")
+_FULL_RUN_KEYS: Final = (
     "network",
     "protection",
     "recall",
@@ -54,36 +54,37 @@ _OF_FULL_RUNS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class RunTiming:
-    """How long the hospitals of a full run wait, in the words of a scenario file."""
+    """How long the hospitals of a full run wait, in the notation of a scenario file."""
 
     timeouts: Mapping[str, str] = field(default_factory=dict)
-    """By their keys under `protocol`."""
+    """The timeouts, by their keys under `protocol`."""
     time_limit: str = "1 h"
     suffices: bool = True
     """Whether messages arrive within the timeouts once the network is stable."""
 
 
-def read_timing(honest: Scenario) -> RunTiming:
+def read_timing(honest_scenario: Scenario) -> RunTiming:
     """The timeouts that a run fits to its training, its model and its network."""
-    coalition = bootstrap(honest)
-    fitted = extend_timeouts(honest, coalition)
-    limit_us = max(fitted.time_limit_us, _TIME_LIMIT_MIN_US)
-    tree = resolve_scenario(fitted.model_copy(update={"time_limit_us": limit_us}))
+    coalition = bootstrap(honest_scenario)
+    fitted_scenario = extend_timeouts(honest_scenario, coalition)
+    limit_us = max(fitted_scenario.time_limit_us, _TIME_LIMIT_MIN_US)
+    tree = resolve_scenario(fitted_scenario.model_copy(update={"time_limit_us": limit_us}))
+    untimely_setting = find_untimely_setting(honest_scenario, coalition)
     return RunTiming(
         timeouts={key: tree["protocol"][key] for key in _TIMEOUTS},
         time_limit=tree["time_limit"],
-        suffices=find_untimely_setting(honest, coalition) in (None, "network.gst", "time_limit"),
+        suffices=untimely_setting in (None, "network.gst", "time_limit"),
     )
 
 
 def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
-    """Check a designed study.
+    """Check the content of a generated study file, and build its cells.
 
     Raises:
         ScenarioError: The scenario cannot be studied.
     """
-    planned = plan(source.parse(as_yaml(tree), f"{tree['study']}.yaml"))
-    return replace(planned, notes=(), left_out=())  # no user has chosen the keys of a design
+    study_plan = plan(source.parse(as_yaml(tree), f"{tree['study']}.yaml"))
+    return replace(study_plan, notes=(), left_out=())  # no user has chosen the keys of a design
 
 
 def plan_control(scenario: Scenario, margin: str = "3 %") -> Cell:
@@ -93,7 +94,9 @@ def plan_control(scenario: Scenario, margin: str = "3 %") -> Cell:
 
 def design_stand_in(scenario: Scenario) -> Scenario:
     """Reduce a scenario to its data, training and rules for updates, which need no full run."""
-    tree = {k: v for k, v in _strip_scenario(scenario).items() if k not in _OF_FULL_RUNS}
+    tree = {
+        key: value for key, value in _strip_scenario(scenario).items() if key not in _FULL_RUN_KEYS
+    }
     tree["protocol"] = {"quarantine_after": scenario.protocol.quarantine_after}
     if scenario.proof is not None:
         tree["proof"].pop("adaptive", None)
@@ -109,16 +112,16 @@ def change_scenario(scenario: Scenario, settings: Sequence[str]) -> Scenario | N
     """The honest scenario with other settings; None if it refuses them, or they change nothing."""
     text = resolved_yaml(design_honest(scenario))
     try:
-        changed = parse(text, scenario.name, overrides=settings)
+        variant = parse(text, scenario.name, overrides=settings)
     except ScenarioError:
         return None
-    return None if resolved_yaml(changed) == text else changed
+    return None if resolved_yaml(variant) == text else variant
 
 
 def design_ledger_study(
     scenario: Scenario, memberships: Sequence[Members], timing: RunTiming | None = None
 ) -> dict[str, Any]:
-    """Halt, reject, accept and fork: one slot of agreement, by the most harmful members."""
+    """The study in which the most harmful members halt, mislead or fork one slot of consensus."""
     timing = timing or RunTiming()
 
     def keys_of(members: Members) -> dict[str, Any]:
@@ -129,11 +132,11 @@ def design_ledger_study(
         return {**keys, "network": _stabilise(keys["network"])}
 
     sweep: dict[str, Any] = {}
-    if [tuple(each.keys["hospitals"]) for each in memberships] != [scenario.hospitals]:
+    if [tuple(members.keys["hospitals"]) for members in memberships] != [scenario.hospitals]:
         sweep[MEMBERS_AXIS] = {members.name: keys_of(members) for members in memberships}
     sweep["failure"] = _design_failures(scenario, timing)  # last, as it changes their networks
     halts = [name for name in ("halt", "cut") if name in sweep["failure"]]
-    halt_runs = max(runs_for_termination(len(each.keys["hospitals"])) for each in memberships)
+    halt_runs = max(runs_for_termination(len(members.keys["hospitals"])) for members in memberships)
     return {
         "study": "ledger",
         "description": f"Faulty hospitals that halt, mislead or fork {scenario.name}.",
@@ -150,16 +153,16 @@ def design_ledger_study(
 def _design_failures(scenario: Scenario, timing: RunTiming) -> dict[str, dict[str, Any]]:
     """The settings of each failure in the ledger's study."""
 
-    def attack(failure: str, of: str) -> dict[str, Any]:
+    def attack(failure: str, measure: str) -> dict[str, Any]:
         faulty = {"fault": dict(LEDGER_FAULTS[failure]), "placement": "targeted"}
-        return {"faulty": faulty, "question.of": of}
+        return {"faulty": faulty, "question.of": measure}
 
     def halt(failure: str) -> dict[str, Any]:
         network = resolve_scenario(scenario)["network"]
-        unstable = {f"network.{key}": network[key] for key in _OF_GST if key in network}
+        gst_settings = {f"network.{key}": network[key] for key in _GST_KEYS if key in network}
         # Timeouts that are too short must grow many times, and a run has until its limit for that.
         deadline = {"question.spare_timeouts": _SPARE_TIMEOUTS} if timing.suffices else {}
-        return {**attack(failure, "termination"), **unstable, **deadline}
+        return {**attack(failure, "termination"), **gst_settings, **deadline}
 
     failures = {
         "halt": halt("halt"),
@@ -175,29 +178,32 @@ def _design_failures(scenario: Scenario, timing: RunTiming) -> dict[str, dict[st
 def design_model_study(
     scenario: Scenario, attacks: Sequence[Attack], margin: str, seeds: int
 ) -> dict[str, Any]:
-    """The score on T without attackers, and under one attack for each of their numbers."""
-    tree, honest = _strip_scenario(scenario), design_honest(scenario)
-    is_timely = _is_timely(honest)
+    """The study of the score on T: without attackers, and under one attack for each number."""
+    tree = _strip_scenario(scenario)
+    honest_scenario = design_honest(scenario)
+    is_timely = _is_timely(honest_scenario)
     if is_timely:
         tree["signature"] = "Ed25519"  # quicker; no model depends on it
+
+    # Each attack was found for particular hospitals, so its cell fixes their names and number.
     cells = {
-        f"{each.name} by {len(each.hospitals)}": {
+        f"{attack.name} by {len(attack.hospitals)}": {
             "faulty": {
-                "fault": each.fault,
-                "placement": list(each.hospitals),
-                "count": [len(each.hospitals)],
+                "fault": attack.fault,
+                "placement": list(attack.hospitals),
+                "count": [len(attack.hospitals)],
             }
         }
-        for each in attacks
+        for attack in attacks
     }
-    nobody = {"faulty": {"fault": Role("sign-flip").faults[0], "count": [0]}}
+    control_cell = {"faulty": {"fault": Role("sign-flip").faults[0], "count": [0]}}
     return {
         "study": "model",
         "description": f"Poisoning hospitals that spoil the model of {scenario.name}.",
-        "fidelity": "learning" if is_timely and not unsupported_reason(honest) else "full",
+        "fidelity": "learning" if is_timely and not unsupported_reason(honest_scenario) else "full",
         "seed": scenario.seed,
         "scenario": tree,
-        "sweep": {"attack": cells or {"none": nobody}},
+        "sweep": {"attack": cells or {"none": control_cell}},
         "faulty": {"count": [0]},
         "question": {
             "kind": "threshold",
@@ -231,35 +237,39 @@ def design_short_runs(
     The scenario's data may be for other hospitals, and its defences may keep a bad model from the
     vote. On a network that stabilises late, all rounds run first, and then a few after GST.
     """
-    learnings: dict[str, Mapping[str, Any]] = {}
+    learning_setups: dict[str, Mapping[str, Any]] = {}
     if tuple(members.keys["hospitals"]) == scenario.hospitals:
         tree = _strip_scenario(scenario)
-        learnings[""] = {key: tree[key] for key in tree if key not in _AFTER_ONE_ROUND}
+        learning_setups[""] = {key: tree[key] for key in tree if key not in _LATER_ROUND_KEYS}
     stand_in = {"model": {"kind": "logistic"}, "training": {"baselines": "none"}}
-    learnings[" The default data and training replace the scenario's."] = stand_in
+    learning_setups[" The default data and training replace the scenario's."] = stand_in
 
     periods: dict[str, Mapping[str, Any]] = {"": {"rounds": rounds}}
     if scenario.network.gst_us is not None:
-        stable = {"rounds": rounds, "network": _stabilise(members.keys["network"])}
-        periods = {"": {"rounds": max(rounds, scenario.rounds)}, " It begins after GST.": stable}
+        stable_period = {"rounds": rounds, "network": _stabilise(members.keys["network"])}
+        periods = {
+            "": {"rounds": max(rounds, scenario.rounds)},
+            " It begins after GST.": stable_period,
+        }
 
-    for learning_remark, learning in learnings.items():
+    for learning_remark, learning in learning_setups.items():
         for period_remark, period in periods.items():
-            words = {"description": description + learning_remark + period_remark}
-            keys = {**words, **learning, **members.keys, **period, "faults": list(faults)}
+            heading = {"description": description + learning_remark + period_remark}
+            keys = {**heading, **learning, **members.keys, **period, "faults": list(faults)}
             with suppress(ScenarioError):  # a setting may need more rounds
                 yield _parse(keys, scenario)
 
 
 def _stabilise(network: Mapping[str, Any]) -> dict[str, Any]:
     """The network as it is after its global stabilisation time (GST)."""
-    return {key: value for key, value in network.items() if key not in _OF_GST}
+    return {key: value for key, value in network.items() if key not in _GST_KEYS}
 
 
 def _strip_scenario(scenario: Scenario) -> dict[str, Any]:
+    """The keys of a scenario that a derived one inherits, with the baselines switched off."""
     tree = resolve_scenario(scenario)
     tree["training"]["baselines"] = "none"
-    return {key: value for key, value in tree.items() if key not in _NOT_INHERITED}
+    return {key: value for key, value in tree.items() if key not in _UNINHERITED_KEYS}
 
 
 def _parse(tree: Mapping[str, Any], origin: Scenario) -> Scenario:

@@ -29,24 +29,28 @@ TOLERATED_SEEDS_MIN: Final = 10
 _ROUNDING: Final = 2 / PPM
 """The most by which rounding to millionths makes two equal drops differ."""
 
-_Groups: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]]
+_GroupReader: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]]
 """Reads the score of each site, or of each class, from the row of a run."""
 
 
 def measure_drop(
     scorer: Scorer, choice: Choice, seed_count: int, confidence: float = CONFIDENCE
 ) -> ScoreDrop:
-    """Measure an attack. An interval of `confidence` decides it; the stated ones have 95 %."""
+    """Measure an attack's drop. It is decided at `confidence`, and reported with 95 % intervals."""
     seeds = range(seed_count)
-    honest = scorer.honest(seeds)
-    attacked, framed = scorer.attacked([choice.attack, choice.framing], seeds)
+    honest_rows = scorer.honest(seeds)
+    attacked_rows, framing_rows = scorer.attacked([choice.attack, choice.framing], seeds)
+
+    # On these seeds, the most harmful plan may also be the one that frames the most.
     framing = choice.framing
-    if count_quarantines(attacked) >= count_quarantines(framed):
-        framing, framed = choice.attack, attacked
-    drop = compare_scores(honest, attacked)
-    site = _measure_worst_group(honest, attacked, _read_sites)
+    if count_quarantines(attacked_rows) >= count_quarantines(framing_rows):
+        framing = choice.attack
+        framing_rows = attacked_rows
+
+    drop = compare_scores(honest_rows, attacked_rows)
+    site = _measure_worst_group(honest_rows, attacked_rows, _read_sites)
     if site is not None:
-        patients = fmean(row[SITE_PATIENTS].get(site.name, 0) for row in honest)
+        patients = fmean(row[SITE_PATIENTS].get(site.name, 0) for row in honest_rows)
         site = replace(site, patients=round(patients))
     return ScoreDrop(
         attack=choice.attack.name,
@@ -54,62 +58,72 @@ def measure_drop(
         value=drop.value,
         low=drop.low,
         high=drop.high,
-        decided=_is_decided(honest, attacked, scorer.margin, confidence),
+        decided=_is_decided(honest_rows, attacked_rows, scorer.margin, confidence),
         low_here=drop.low_here,
         high_here=drop.high_here,
-        runs_over_margin=sum(each > scorer.margin for each in list_drops(honest, attacked)),
+        runs_over_margin=sum(
+            run_drop > scorer.margin for run_drop in list_drops(honest_rows, attacked_rows)
+        ),
         untested=scorer.is_untested(choice.attack, seeds),
-        worst_class=_measure_worst_class(honest, attacked, drop.value),
+        worst_class=_measure_worst_class(honest_rows, attacked_rows, drop.value),
         worst_site=site,
         faults=choice.attack.faults,
-        quarantined_honest=count_quarantines(framed),
-        quarantine_faults=framing.faults if count_quarantines(framed) else (),
+        quarantined_honest=count_quarantines(framing_rows),
+        quarantine_faults=framing.faults if count_quarantines(framing_rows) else (),
         plans=choice.plan_count,
         searched=choice.is_searched,
     )
 
 
-def _is_decided(honest: Rows, attacked: Rows, margin: float, confidence: float) -> bool:
+def _is_decided(honest_rows: Rows, attacked_rows: Rows, margin: float, confidence: float) -> bool:
     """Whether the runs tell on which side of the margin the drop lies on these data."""
-    if least_drop(honest, attacked) > margin + COLLAPSE:
+    if least_drop(honest_rows, attacked_rows) > margin + COLLAPSE:
         return True
-    is_constant = len(set(list_drops(honest, attacked))) == 1
-    if is_constant and len(honest) >= TOLERATED_SEEDS_MIN:
+    is_constant = len(set(list_drops(honest_rows, attacked_rows))) == 1
+    if is_constant and len(honest_rows) >= TOLERATED_SEEDS_MIN:
         return True
-    drop = compare_scores(honest, attacked, confidence)
+    drop = compare_scores(honest_rows, attacked_rows, confidence)
     # Generated data have only the interval for other patients.
-    low, high = (drop.low, drop.high) if drop.low_here is None else (drop.low_here, drop.high_here)
+    low = drop.low if drop.low_here is None else drop.low_here
+    high = drop.high if drop.low_here is None else drop.high_here
     return low is not None and high is not None and (low > margin or high <= margin)
 
 
-def _measure_worst_class(honest: Rows, attacked: Rows, whole_drop: float) -> GroupDrop | None:
+def _measure_worst_class(
+    honest_rows: Rows, attacked_rows: Rows, whole_drop: float
+) -> GroupDrop | None:
     """The class that lost most; None if no recall shows the whole drop, as may be with an AUROC."""
-    worst = _measure_worst_group(honest, attacked, _read_classes)
-    if worst is None or worst.value < whole_drop - _ROUNDING:
+    class_drop = _measure_worst_group(honest_rows, attacked_rows, _read_classes)
+    if class_drop is None or class_drop.value < whole_drop - _ROUNDING:
         return None
-    return replace(worst, value=max(worst.value, whole_drop))
+    return replace(class_drop, value=max(class_drop.value, whole_drop))
 
 
-def _measure_worst_group(honest: Rows, attacked: Rows, read: _Groups) -> GroupDrop | None:
+def _measure_worst_group(
+    honest_rows: Rows, attacked_rows: Rows, read_scores: _GroupReader
+) -> GroupDrop | None:
     """The drop of the site or class that lost most."""
-    by_group = _list_group_drops(honest, attacked, read)
-    if not by_group:
+    drops_by_group = _list_group_drops(honest_rows, attacked_rows, read_scores)
+    if not drops_by_group:
         return None
-    name = max(by_group, key=lambda each: fmean(by_group[each]))
-    drops = by_group[name]
+    name = max(drops_by_group, key=lambda group: fmean(drops_by_group[group]))
+    drops = drops_by_group[name]
     # These runs also chose the group, so the interval must hold for all at once (Bonferroni).
-    confidence = 1 - (1 - CONFIDENCE) / len(by_group)
+    confidence = 1 - (1 - CONFIDENCE) / len(drops_by_group)
     low, high = to_fractions(mean_interval(drops, confidence) if len(drops) > 1 else None)
     return GroupDrop(name=name, value=fmean(drops) / PPM, low=low, high=high)
 
 
-def _list_group_drops(honest: Rows, attacked: Rows, read: _Groups) -> dict[str, list[int]]:
+def _list_group_drops(
+    honest_rows: Rows, attacked_rows: Rows, read_scores: _GroupReader
+) -> dict[str, list[int]]:
     """The drops of each group in millionths, for the seeds in which it has a score."""
     drops: dict[str, list[int]] = {}
-    for before, after in zip(map(read, honest), map(read, attacked), strict=True):
-        for name, score in before.items():
-            if score is not None and (remaining := after.get(name)) is not None:
-                drops.setdefault(name, []).append(score - remaining)
+    for honest_row, attacked_row in zip(honest_rows, attacked_rows, strict=True):
+        attacked_scores = read_scores(attacked_row)
+        for name, score in read_scores(honest_row).items():
+            if score is not None and (attacked_score := attacked_scores.get(name)) is not None:
+                drops.setdefault(name, []).append(score - attacked_score)
     return drops
 
 

@@ -1,4 +1,4 @@
-"""Halt, reject, accept and fork: each the least threshold of any membership of a scenario."""
+"""The thresholds of halt, reject, accept and fork; each is the lowest over all memberships."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -57,7 +57,7 @@ def read_ledger_thresholds(
     Raises:
         StudyInterruptedError: `stopped` returned True.
     """
-    by_failure: dict[str, list[Tolerance]] = {}
+    rows_by_failure: dict[str, list[Tolerance]] = {}
     for family, threshold in zip(plan.families, facts.thresholds, strict=True):
         failure = str(family.axes["failure"])
         tolerance = _read_threshold(family, threshold, facts)
@@ -66,65 +66,70 @@ def read_ledger_thresholds(
         if failure == "halt" and not facts.provisional:
             tolerance = _add_active_attackers(family, tolerance, stopped)
         if failure == "cut":  # it follows the halt of the same members
-            by_failure["halt"].append(_add_cut(family, by_failure["halt"].pop(), tolerance))
+            halts = rows_by_failure["halt"]
+            halts[-1] = _add_cut(family, halts[-1], tolerance)
         else:
-            by_failure.setdefault(failure, []).append(tolerance)
-    return {name: _take_least(each) for name, each in by_failure.items()}
+            rows_by_failure.setdefault(failure, []).append(tolerance)
+    return {name: _take_least(rows) for name, rows in rows_by_failure.items()}
 
 
 def find_quorum_change(scenario: Scenario, weakest: Tolerance) -> QuorumChange | None:
-    """The first change with which every failure of the ledger takes more hospitals than this one.
+    """The first change with which every failure of the ledger takes more hospitals than `weakest`.
 
     Theory gives the numbers, and the search for a halt by liars must find none below them.
     """
     for purpose, settings in _CHANGES:
-        changed = change_scenario(scenario, settings)
-        if changed is None:
+        variant = change_scenario(scenario, settings)
+        if variant is None:
             continue
-        families = plan_study(design_ledger_study(changed, list_memberships(changed))).families
+        families = plan_study(design_ledger_study(variant, list_memberships(variant))).families
         brackets = [family_theory(family) for family in families]
         if None in brackets:
             continue
-        fewest = min((e.broken for e in brackets if e and e.broken is not None), default=0)
-        if fewest <= (weakest.breaks or 0):
+        counts = [bracket.broken for bracket in brackets if bracket and bracket.broken is not None]
+        break_count = min(counts, default=0)
+        if break_count <= (weakest.breaks or 0):
             continue
-        halts = [_search_halt(e, fewest - 1) for e in families if e.axes["failure"] == "halt"]
+        halt_families = [family for family in families if family.axes["failure"] == "halt"]
+        searches = [_search_halt(family, break_count - 1) for family in halt_families]
         # A protocol that promises nothing while attackers go on is no remedy against them.
-        is_no_remedy = weakest.attack == ACTIVE_ATTACK and any(each.note for each in halts)
-        if not is_no_remedy and not any(each.reason for each in halts):
-            return QuorumChange(purpose=purpose, settings=settings, breaks=fewest)
+        is_no_remedy = weakest.attack == ACTIVE_ATTACK and any(search.note for search in searches)
+        if not is_no_remedy and not any(search.reason for search in searches):
+            return QuorumChange(purpose=purpose, settings=settings, breaks=break_count)
     return None
 
 
 def _add_cut(family: Family, halt: Tolerance, cut: Tolerance) -> Tolerance:
     """Lower the row `halt` if it takes fewer hospitals whose relays fail with them."""
-    least = _take_least([halt, cut])
-    if least.attack != ATTACKS["cut"]:
-        return least
+    weakest_row = _take_least([halt, cut])
+    if weakest_row.attack != ATTACKS["cut"]:
+        return weakest_row
     crashed = tuple(map(NodeId, cut.hospitals))
-    undecided = list_undecided(family.task, crashed, cut.seed or family.task.seed)
-    do_others_decide = len(crashed) + len(undecided) < family.size
-    victims = join_names(undecided) if do_others_decide else "all others"
-    lowered = replace(
-        least, stops_all=halt.stops_all, stranded=undecided if do_others_decide else ()
+    stranded_hospitals = list_undecided(family.task, crashed, cut.seed or family.task.seed)
+    do_others_decide = len(crashed) + len(stranded_hospitals) < family.size
+    victims = join_names(stranded_hospitals) if do_others_decide else "all others"
+    row = replace(
+        weakest_row,
+        stops_all=halt.stops_all,
+        stranded=stranded_hospitals if do_others_decide else (),
     )
-    return lowered.with_note(f"the crash of {join_names(crashed)} cuts off {victims}")
+    return row.with_note(f"the crash of {join_names(crashed)} cuts off {victims}")
 
 
 def _add_active_attackers(
     family: Family, silence: Tolerance, stopped: Callable[[], bool]
 ) -> Tolerance:
     """Lower the threshold of silence if fewer hospitals that keep lying halt the ledger."""
-    halted = silence
+    row = silence
     for count in range(silence.tolerated or 0, 0, -1):
         search = _search_halt(family, count, stopped)
         if stopped():
             raise StudyInterruptedError("stopped while searching for a halt")
         if search.reason is None:
-            return halted if halted is not silence else _note_search(silence, search, count)
+            return row if row is not silence else _note_search(silence, search, count)
         # Theory concerns silence, so it stays in the row only if silence has refuted it.
         is_refuted = silence.agrees is False
-        halted = replace(
+        row = replace(
             silence,
             tolerated=count - 1,
             breaks=count,
@@ -136,11 +141,11 @@ def _add_active_attackers(
             case=search.case,
             stranded=(),
         )
-    return halted
+    return row
 
 
 def _note_search(silence: Tolerance, search: HaltSearch, count: int) -> Tolerance:
-    """Say how far attackers that go on were tried, if they did not halt the ledger."""
+    """Add a note on the extent of a search in which persistent liars did not halt the ledger."""
     scope = search.note
     if search.runs and not scope:
         liars = plural(count, "attacker")
@@ -158,41 +163,46 @@ def _search_halt(
     )
 
 
-def _take_least(memberships: list[Tolerance]) -> Tolerance:
+def _take_least(rows: list[Tolerance]) -> Tolerance:
     """The threshold of the weakest membership, which is only as certain as all the others."""
-    least = min(memberships, key=lambda each: inf if each.breaks is None else each.breaks)
-    doubtful = [each for each in memberships if each.provisional]
+    weakest_row = min(rows, key=lambda row: inf if row.breaks is None else row.breaks)
+    provisional_rows = [row for row in rows if row.provisional]
     return replace(
-        least,
-        agrees=False if any(each.agrees is False for each in memberships) else least.agrees,
-        decided=all(each.decided for each in memberships),
-        provisional=bool(doubtful),
-        note=least.note or next((each.note for each in doubtful), ""),
+        weakest_row,
+        agrees=False if any(row.agrees is False for row in rows) else weakest_row.agrees,
+        decided=all(row.decided for row in rows),
+        provisional=bool(provisional_rows),
+        note=weakest_row.note or next((row.note for row in provisional_rows), ""),
     )
 
 
 def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFacts) -> Tolerance:
+    """Convert the threshold of one family of the ledger's study into a row of the result."""
     failure = str(family.axes["failure"])
-    broken = threshold.broken
+    break_count = threshold.broken
     is_open = bool(threshold.provisional) or not threshold.decided
     note = (threshold.provisional or threshold.note) if is_open else ""
     if failure == "accept" and _only_stalls(facts, family, threshold):
         note = "with them no model was decided, good or bad"
+
     # Runs with an idle attack are not counted. With fewer attackers they had no candidate either.
-    is_untested = broken is None and not all(probe["replications"] for probe in threshold.probes)
+    probes = threshold.probes
+    is_untested = break_count is None and not all(probe["replications"] for probe in probes)
     if is_untested:
         note = "not tested: no candidate was decided in time; try longer timeouts"
-    firsts = (probe.get("first") for probe in threshold.probes if probe["faulty"] == broken)
-    first = next(firsts, None)
-    seed = None if first is None else replication_seed(family.task.seed, first)
+
+    # The attackers may depend on the seed, so the row names those of the first run that failed.
+    first_failures = (probe.get("first") for probe in probes if probe["faulty"] == break_count)
+    first_failure = next(first_failures, None)
+    seed = None if first_failure is None else replication_seed(family.task.seed, first_failure)
     return Tolerance(
         tolerated=None if is_untested else threshold.held,
-        breaks=broken,
+        breaks=break_count,
         theory=None if threshold.theory_interval is None else threshold.theory_interval[1],
         agrees=threshold.agrees,
-        hospitals=_name_attackers(family, broken, seed) if broken else (),
+        hospitals=_name_attackers(family, break_count, seed) if break_count else (),
         seed=seed,
-        attack=ATTACKS[failure] if broken else None,
+        attack=ATTACKS[failure] if break_count else None,
         decided=threshold.decided,
         provisional=is_open,
         note=note,
@@ -210,7 +220,8 @@ def _name_attackers(family: Family, count: int, seed: int | None = None) -> tupl
 
 def _only_stalls(facts: StudyFacts, family: Family, threshold: ThresholdResult) -> bool:
     """Whether the runs that broke a judgement decided nothing, instead of deciding wrongly."""
-    broken = family.cell(threshold.broken).id
+    cell_id = family.cell(threshold.broken).id
     return any(
-        cell.id == broken and not cell.measures["judgement"].get("violated") for cell in facts.cells
+        cell.id == cell_id and not cell.measures["judgement"].get("violated")
+        for cell in facts.cells
     )

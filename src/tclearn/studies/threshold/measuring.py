@@ -62,7 +62,7 @@ _AGREEMENT_COST: Final = 0.002
 
 
 @dataclass(slots=True)
-class _Findings:
+class _Measurement:
     """The result so far, which is what an interrupted measurement keeps."""
 
     result: FaultTolerance
@@ -82,8 +82,8 @@ class _Findings:
 class _LedgerProgress(Progress):
     """Passes on the current attack, and the thresholds of each early pass."""
 
-    def __init__(self, findings: _Findings, meter: WorkMeter, plan: StudyPlan) -> None:
-        self._findings = findings
+    def __init__(self, measurement: _Measurement, meter: WorkMeter, plan: StudyPlan) -> None:
+        self._measurement = measurement
         self._meter = meter
         self._plan = plan
 
@@ -94,7 +94,7 @@ class _LedgerProgress(Progress):
         self._meter.advance(count * _AGREEMENT_COST * len(cell.task.scenario.hospitals) ** 2)
 
     def provisional(self, facts: StudyFacts) -> None:
-        self._findings.add(read_ledger_thresholds(self._plan, facts))
+        self._measurement.add(read_ledger_thresholds(self._plan, facts))
 
 
 class _VoteProgress(Progress):
@@ -120,17 +120,17 @@ class _Folder:
     def run_study(
         self,
         tree: Mapping[str, Any],
-        planned: StudyPlan,
+        study_plan: StudyPlan,
         engine: Engine,
         progress: Progress,
         *,
         quick: bool = False,
     ) -> StudyResults:
         """Write a study's file, and its results beside it."""
-        name = planned.study.name
+        name = study_plan.study.name
         self.directory.write(f"{name}.yaml", as_yaml(tree).encode())
         return run_study(
-            planned,
+            study_plan,
             self.directory.path / name,
             quick=quick,
             engine=engine,
@@ -167,51 +167,61 @@ def measure_tolerance(
         ScenarioError: The scenario cannot be studied.
         StoreError: The directory holds something, or cannot be written.
     """
+    # Bad arguments are refused before anything runs or is written.
     progress = progress or ToleranceProgress()
     if seeds is not None and not 1 <= seeds <= SEEDS_MAX:
         raise StudyError(f"--seeds: expected 1 to {SEEDS_MAX}, found {seeds}")
     margin = _parse_margin(margin)
     control = plan_control(scenario, margin)
-    place = STUDIES_FOLDER / f"{scenario.name}-threshold"
-    directory = ResultDirectory(out) if out else ResultDirectory.next_free(place)
+    default_path = STUDIES_FOLDER / f"{scenario.name}-threshold"
+    directory = ResultDirectory(out) if out else ResultDirectory.next_free(default_path)
     directory.check_free()
+
+    # Quorums change when hospitals join or leave, so the ledger is studied for each membership.
     progress.working("the members of each round")
-    honest = design_honest(scenario)
-    memberships = list_memberships(honest)
-    ledger_tree = design_ledger_study(scenario, memberships, read_timing(honest))
-    ledger = plan_study(ledger_tree)
+    honest_scenario = design_honest(scenario)
+    memberships = list_memberships(honest_scenario)
+    ledger_tree = design_ledger_study(scenario, memberships, read_timing(honest_scenario))
+    ledger_plan = plan_study(ledger_tree)
     meter = WorkMeter(progress)
     search_count = count_tolerated(len(scenario.hospitals)) + 1 / 2
     model_cost = search_count * estimate_cost(control.task, quick=quick)
-    meter.begin_step(_estimate_ledger_cost(ledger, quick=quick), model_cost)
+    meter.begin_step(_estimate_ledger_cost(ledger_plan, quick=quick), model_cost)
 
     folder = _Folder(directory, stopped)
-    empty = FaultTolerance(scenario=scenario, path=directory.path)
-    findings = _Findings(replace(empty, extent="quick") if quick else empty, progress)
+    empty_result = FaultTolerance(scenario=scenario, path=directory.path)
+    if quick:
+        empty_result = replace(empty_result, extent="quick")
+    measurement = _Measurement(empty_result, progress)
     try:
         with open_engine("local", workers, None, control.task.fidelity) as engine:
             with directory.writing():
                 directory.path.mkdir(parents=True, exist_ok=True)
-            early = _LedgerProgress(findings, meter, ledger)
-            facts = folder.run_study(ledger_tree, ledger, engine, early, quick=quick).facts
+
+            # The ledger comes first, because its thresholds limit the search against the model.
+            ledger_progress = _LedgerProgress(measurement, meter, ledger_plan)
+            study = folder.run_study(ledger_tree, ledger_plan, engine, ledger_progress, quick=quick)
             progress.working("a halt by hospitals that keep lying")
-            ledger_rows = read_ledger_thresholds(ledger, facts, stopped)
-            _add_ledger(findings, ledger_rows, memberships)
-            if ledger_rows["reject"].breaks == 0 and not full_outcome(honest).accepted_count:
+            ledger_rows = read_ledger_thresholds(ledger_plan, study.facts, stopped)
+            _add_ledger(measurement, ledger_rows, memberships)
+            always_rejects = ledger_rows["reject"].breaks == 0
+            if always_rejects and not full_outcome(honest_scenario).accepted_count:
                 # Nothing is learned even without attackers, so none of them could do harm.
-                findings.add({"model": UNMEASURED})
+                measurement.add({"model": UNMEASURED})
             else:
                 scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
-                _add_model(findings, folder, scorer, margin, seeds)
+                _add_model(measurement, folder, scorer, margin, seeds)
+
+        # The ledger's rows come from consensus alone, so full runs have to confirm them.
         if not quick:
-            _add_quorum_change(findings)
+            _add_quorum_change(measurement)
             for failure in ledger_rows:
-                _add_ledger_break(findings, folder, memberships, failure)
+                _add_ledger_break(measurement, folder, memberships, failure)
     except StudyInterruptedError:
-        if not findings.result.thresholds:
+        if not measurement.result.thresholds:
             raise
-        return _as_stopped(findings.result, control)
-    return findings.result
+        return _as_stopped(measurement.result, control)
+    return measurement.result
 
 
 def _as_stopped(result: FaultTolerance, control: Cell) -> FaultTolerance:
@@ -224,40 +234,41 @@ def _as_stopped(result: FaultTolerance, control: Cell) -> FaultTolerance:
 
 
 def _add_ledger(
-    findings: _Findings, rows: Mapping[str, Tolerance], memberships: Sequence[Members]
+    measurement: _Measurement, rows: Mapping[str, Tolerance], memberships: Sequence[Members]
 ) -> None:
-    scenario = findings.result.scenario
-    untried = describe_untried(scenario)
+    scenario = measurement.result.scenario
+    untried_note = describe_untried(scenario)
     sizes = {members.name: len(members.keys["hospitals"]) for members in memberships}
-    noted = {
-        name: replace(row.with_note(untried), member_count=sizes.get(row.members))
+    noted_rows = {
+        name: replace(row.with_note(untried_note), member_count=sizes.get(row.members))
         for name, row in rows.items()
     }
-    revealing = min(map(count_revealing, memberships)) if scenario.hides_updates else None
-    findings.add(noted, revealing_colluders=revealing)
+    colluder_count = min(map(count_revealing, memberships)) if scenario.hides_updates else None
+    measurement.add(noted_rows, revealing_colluders=colluder_count)
 
 
-def _add_quorum_change(findings: _Findings) -> None:
-    result = findings.result
-    weakest = [result.thresholds[name] for name in result.weakest if name != "model"]
-    if weakest and result.thresholds["reject"].breaks != 0:  # no quorums help late candidates
-        findings.progress.working("other quorums")
-        findings.add(quorum_change=find_quorum_change(result.scenario, weakest[0]))
+def _add_quorum_change(measurement: _Measurement) -> None:
+    result = measurement.result
+    weakest_rows = [result.thresholds[name] for name in result.weakest if name != "model"]
+    if weakest_rows and result.thresholds["reject"].breaks != 0:  # no quorums help late candidates
+        measurement.progress.working("other quorums")
+        measurement.add(quorum_change=find_quorum_change(result.scenario, weakest_rows[0]))
 
 
 def _add_ledger_break(
-    findings: _Findings, folder: _Folder, memberships: Sequence[Members], failure: str
+    measurement: _Measurement, folder: _Folder, memberships: Sequence[Members], failure: str
 ) -> None:
     """Keep the scenario that shows a row's failure; that of a fork also runs, and is audited."""
-    findings.progress.working(f"'{failure}' in a full run")
-    result = findings.result
+    measurement.progress.working(f"'{failure}' in a full run")
+    result = measurement.result
     row = result.thresholds[failure]
     if row.breaks is None:
         return
-    members = next((each for each in memberships if each.name == row.members), memberships[0])
+    matches = (members for members in memberships if members.name == row.members)
+    members = next(matches, memberships[0])
     run = run_ledger_break(result.scenario, members, failure, row, folder.stopped)
     if failure == "fork":
-        findings.add(fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
+        measurement.add(fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
     if run.has_failed and run.attacker_count > row.breaks:
         row = row.with_note(
             f"with {row.breaks} lying about quorum sets, SCP alone forks; blocks are certified by "
@@ -267,60 +278,64 @@ def _add_ledger_break(
         row = folder.keep_break(failure, row, run.scenario)
     elif failure != "fork":  # whose run says so
         row = row.with_note("only agreement alone has shown this; the full runs did not fail")
-    findings.add({failure: row})
+    measurement.add({failure: row})
 
 
-def _estimate_ledger_cost(ledger: StudyPlan, *, quick: bool) -> float:
+def _estimate_ledger_cost(ledger_plan: StudyPlan, *, quick: bool) -> float:
     """The rough cost of the ledger's study, in plain training runs."""
     pair_count = 0
-    for family in ledger.families:
+    for family in ledger_plan.families:
         run_count = QUICK_PASSES[-1] if quick else choose_stopping_rule(family).most
         pair_count += run_count * probes_max(0, family.size - 1) * family.size**2
     return _AGREEMENT_COST * pair_count
 
 
 def _add_model(
-    findings: _Findings, folder: _Folder, scorer: Scorer, margin: str, seeds: int | None
+    measurement: _Measurement, folder: _Folder, scorer: Scorer, margin: str, seeds: int | None
 ) -> None:
     """Add the row `model`, the best defence if it breaks before the ledger, and the real votes."""
-    scenario = findings.result.scenario
-    quick = findings.result.extent == "quick"
-    breaks = [row.breaks for row in findings.result.thresholds.values() if row.breaks is not None]
+    scenario = measurement.result.scenario
+    quick = measurement.result.extent == "quick"
+    rows = measurement.result.thresholds.values()
+    breaks = [row.breaks for row in rows if row.breaks is not None]
     model = find_model_threshold(
         scorer,
         seeds,
         scenario.faults,
         ledger_tolerated=min(breaks, default=len(scenario.hospitals)) - 1,
         quick=quick,
-        on_drop=findings.add_model,
+        on_drop=measurement.add_model,
     )
-    findings.add_model(model)
+    measurement.add_model(model)
 
     # The engine remembers these runs; the study stores them, for its page and for repeating them.
     tree = design_model_study(scenario, model.attacks, margin, model.scores.seeds)
     folder.run_study(tree, plan_study(tree), scorer.engine, Progress())
     if model.tolerance.breaks is not None:
-        broken = design_model_break(scorer, model.attacks[-1], model.scores.seeds)
-        findings.add({"model": folder.keep_break("model", model.tolerance, broken)})
+        break_scenario = design_model_break(scorer, model.attacks[-1], model.scores.seeds)
+        measurement.add({"model": folder.keep_break("model", model.tolerance, break_scenario)})
     if quick:
         return
 
-    if findings.result.weakest == ("model",):
-        findings.add(defence=try_defences(scorer, model.attacks[-1], seeds or GAIN_SEEDS))
-    votes = VoteStudy(findings.result, scorer, seeds)
+    # A defence raises the coalition's threshold only if the model alone breaks first.
+    if measurement.result.weakest == ("model",):
+        measurement.add(defence=try_defences(scorer, model.attacks[-1], seeds or GAIN_SEEDS))
+
+    # The rows `reject` and `accept` assume unanimous honest verdicts; real ones may differ.
+    votes = VoteStudy(measurement.result, scorer, seeds)
     tree = votes.design()
-    planned = plan_study(tree)
-    progress = _VoteProgress(scorer.meter, planned, tree["replications"])
-    findings.add(votes=votes.read(folder.run_study(tree, planned, scorer.engine, progress)))
+    study_plan = plan_study(tree)
+    progress = _VoteProgress(scorer.meter, study_plan, tree["replications"])
+    measurement.add(votes=votes.read(folder.run_study(tree, study_plan, scorer.engine, progress)))
 
 
 def _parse_margin(margin: str | float) -> str:
     """Read points such as ``3``, ``2,5`` or ``3 %``, and return them as a study file has them."""
-    typed = re.fullmatch(r"\s*(\d{1,2}(?:[.,]\d{1,4})?)\s*(?:%|points?)?\s*", str(margin), re.ASCII)
-    if typed is None:
+    match = re.fullmatch(r"\s*(\d{1,2}(?:[.,]\d{1,4})?)\s*(?:%|points?)?\s*", str(margin), re.ASCII)
+    if match is None:
         actual = sanitise_input(str(margin))
         raise StudyError(f"--margin: expected points from 0 to 99, such as 3, found '{actual}'")
-    return f"{typed[1].replace(',', '.')} %"
+    return f"{match[1].replace(',', '.')} %"
 
 
 def _run_fork(scenario: Scenario, path: Path) -> ForkRun:
@@ -333,5 +348,5 @@ def _run_fork(scenario: Scenario, path: Path) -> ForkRun:
     return ForkRun(
         path=path,
         forked=any(finding.code == Code.FORK for finding in findings),
-        culprits=tuple(each for each in scenario.hospitals if each in culprits),
+        culprits=tuple(hospital for hospital in scenario.hospitals if hospital in culprits),
     )

@@ -20,7 +20,7 @@ _SHOWS_MAX: Final = 5
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanSpace:
-    """The choices of a number of attackers."""
+    """The plans that a fixed number of attackers can follow in a scenario."""
 
     count: int
     """The number of attackers."""
@@ -44,21 +44,21 @@ class PlanSpace:
     @property
     def first_leaders(self) -> tuple[NodeId, ...]:
         """The attackers that lead the first rounds, where the model has no score to keep."""
-        return self.take(self.leaders)
+        return self.fill_team(self.leaders)
 
     @property
     def last_leaders(self) -> tuple[NodeId, ...]:
         """The attackers that lead the last rounds, whose harm no later round repairs."""
-        return self.take(self.leaders[::-1])
+        return self.fill_team(self.leaders[::-1])
 
     @property
     def placements(self) -> tuple[tuple[NodeId, ...], ...]:
         """The last leaders, the first ones, and the first one with the last ones."""
-        both_ends = self.take((*self.leaders[:1], *self.leaders[::-1]))
+        both_ends = self.fill_team((*self.leaders[:1], *self.leaders[::-1]))
         return self.last_leaders, self.first_leaders, both_ends
 
     def list_alike(self, level_count: int) -> Iterator[Attack]:
-        """Yield plans in which the first leaders share a role, for so many strengths of each."""
+        """Yield plans in which the first leaders share a role, each at `level_count` strengths."""
         for role in self._list_roles(level_count, self.rng.random()):
             hidings = () if role.name in PARTIAL else (self._draw_hiding(), self._draw_hiding())
             for hiding in (None, *hidings):
@@ -67,19 +67,22 @@ class PlanSpace:
     def list_pairs(self, level_count: int, shift: float) -> Iterator[Attack]:
         """Yield a plan for each pair of roles, divided among two or more first leaders."""
         # The variants of the partial attacks would triple the number of pairs.
-        whole = [each for each in self._list_roles(level_count, shift) if each.name not in PARTIAL]
-        for pair in combinations(whole, 2):
+        whole_roles = [
+            role for role in self._list_roles(level_count, shift) if role.name not in PARTIAL
+        ]
+        for pair in combinations(whole_roles, 2):
             hiding = self.rng.choice((None, self._draw_hiding()))
-            one, other = (replace(each, hiding=hiding) for each in self.rng.sample(pair, 2))
+            role_pair = [replace(role, hiding=hiding) for role in self.rng.sample(pair, 2)]
             split = self.rng.randrange(1, self.count)
-            roles = [one] * split + [other] * (self.count - split)
+            roles = [role_pair[0]] * split + [role_pair[1]] * (self.count - split)
             yield Attack.assign(self.first_leaders, roles)
 
     def list_hidings(self) -> Iterator[Attack]:
         """Yield each way in which the first leaders can hide, beside extreme updates of theirs."""
-        names = [e.name for e in self.roles if e.name in STRENGTH_KEYS and e.name not in PARTIAL]
+        role_names = (role.name for role in self.roles)
+        names = [name for name in role_names if name in STRENGTH_KEYS and name not in PARTIAL]
         counts = range(1, min(_SHOWS_MAX, len(self.hospitals) - self.count) + 1)
-        hidings = [Hiding(shows, order) for order in _ORDERS for shows in counts]
+        hidings = [Hiding(shown_count, order) for order in _ORDERS for shown_count in counts]
         for name, strength, hiding in product(names, (STRENGTH_MIN, STRENGTH_MAX), hidings):
             yield Attack.alike(Role(name, strength, hiding=hiding), self.first_leaders)
 
@@ -89,58 +92,63 @@ class PlanSpace:
         if rng.random() < 1 / 6:
             hospitals = rng.choice((*self.placements, self.hospitals))
             return Attack.assign(rng.sample(hospitals, self.count), plan.roles)
-        chosen = rng.randrange(self.count)
-        changes = self._draw_changes(plan.roles[chosen], plan)
-        places = rng.choice(([chosen], range(self.count)))
+        attacker_index = rng.randrange(self.count)
+        changes = self._draw_changes(plan.roles[attacker_index], plan)
+        indices = rng.choice(([attacker_index], range(self.count)))
         roles = [
-            replace(role, **changes) if place in places else role
-            for place, role in enumerate(plan.roles)
+            replace(role, **changes) if index in indices else role
+            for index, role in enumerate(plan.roles)
         ]
         return Attack.assign(plan.hospitals, roles)
 
     def resize(self, plan: Attack) -> Attack:
         """Cut a plan to this number of attackers, or let last leaders join it in its last role."""
-        added = [plan.roles[-1]] * (self.count - len(plan.roles))
-        hospitals = self.take((*plan.hospitals, *self.leaders[::-1]))
-        return Attack.assign(hospitals, (*plan.roles[: self.count], *added))
+        added_roles = [plan.roles[-1]] * (self.count - len(plan.roles))
+        hospitals = self.fill_team((*plan.hospitals, *self.leaders[::-1]))
+        return Attack.assign(hospitals, (*plan.roles[: self.count], *added_roles))
 
     def adopt(self, plan: Attack, origin: "PlanSpace") -> Attack:
         """Give each role of another space's plan to the hospital that has the same turn here."""
-        turns = (dict.fromkeys((*each.leaders, *each.hospitals)) for each in (origin, self))
+        turns = (dict.fromkeys((*space.leaders, *space.hospitals)) for space in (origin, self))
         counterparts = dict(zip(*turns, strict=True))
-        return Attack.assign([counterparts[each] for each in plan.hospitals], plan.roles)
+        return Attack.assign([counterparts[hospital] for hospital in plan.hospitals], plan.roles)
 
-    def take(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
+    def fill_team(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
         """A team of the first preferred hospitals, filled up with others."""
         return tuple(dict.fromkeys((*preferred, *self.hospitals)))[: self.count]
 
     def _list_roles(self, level_count: int, shift: float) -> list[Role]:
         """Each attack at strengths on a logarithmic grid, shifted by a fraction of its step."""
-        places = [(level + shift) / level_count for level in range(level_count)]
-        grid = [_round(STRENGTH_MIN * (STRENGTH_MAX / STRENGTH_MIN) ** each) for each in places]
-        scalable = [each for each in self.roles if each.name in STRENGTH_KEYS]
-        scaled = [replace(role, strength=each) for role in scalable for each in grid]
-        return list(dict.fromkeys((*scaled, *(e for e in self.roles if e not in scalable))))
+        exponents = [(level + shift) / level_count for level in range(level_count)]
+        ratio = STRENGTH_MAX / STRENGTH_MIN
+        grid = [_round(STRENGTH_MIN * ratio**exponent) for exponent in exponents]
+        scalable_roles = [role for role in self.roles if role.name in STRENGTH_KEYS]
+        roles = [replace(role, strength=strength) for role in scalable_roles for strength in grid]
+        roles += [role for role in self.roles if role not in scalable_roles]
+        return list(dict.fromkeys(roles))
 
     def _draw_hiding(self) -> Hiding | None:
         if not self.may_hide:
             return None
         # Small numbers are likelier, since each shown update then changes the most.
         honest_count = len(self.hospitals) - self.count
-        shows = int((honest_count + 1) ** self.rng.random()) - 1
-        return Hiding(shows, self.rng.choice(_ORDERS))
+        shown_count = int((honest_count + 1) ** self.rng.random()) - 1
+        return Hiding(shown_count, self.rng.choice(_ORDERS))
 
     def _draw_changes(self, role: Role, plan: Attack) -> dict[str, Any]:
         """New values for one choice of a role."""
         rng = self.rng
         verdicts = ["accept", "honest", *(["reject"] if self.may_reject else [])]
-        models = [rng.choice(self._list_roles(2, rng.random())), rng.choice(plan.roles)]
+        variants = [rng.choice(self._list_roles(2, rng.random())), rng.choice(plan.roles)]
         if role.name in STRENGTH_KEYS:
             factors = (10 ** rng.gauss(0, decades) for decades in (0.2, 0.6))
             strength = role.strength or 1
-            models += [replace(role, strength=_round(strength * each)) for each in factors]
+            variants += [replace(role, strength=_round(strength * factor)) for factor in factors]
         options: list[dict[str, Any]] = [
-            *({"name": e.name, "strength": e.strength, "settings": e.settings} for e in models),
+            *(
+                {"name": variant.name, "strength": variant.strength, "settings": variant.settings}
+                for variant in variants
+            ),
             {"first_round": rng.randint(1, len(self.leaders))},
             {"verdict": rng.choice(verdicts)},
             {"hiding": self._draw_hiding()},

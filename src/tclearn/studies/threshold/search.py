@@ -45,10 +45,10 @@ from .population import Population, blame, low_score, quarantine, rank
 from .scoring import COLLAPSE, Scorer, least_drop, list_drops, search_seeds
 from .withholding import SECOND_LOOK_SEEDS, choose_withholding, list_withholdings
 
-_OBVIOUS: Final = 0.05
+_OBVIOUS_DIFFERENCE: Final = 0.05
 """A difference of scores that is worth more runs, or that makes them needless."""
-_FINAL_TIMES: Final = (1, 2, 4)
-"""The multiples of its first seeds to which an open final grows."""
+_FINAL_FACTORS: Final = (1, 2, 4)
+"""The factors by which the number of seeds grows while a final is undecided."""
 _PAIR_LEVELS: Final = 4
 """The strengths of each attack in one screen of pairs."""
 _BROOD_COST: Final = 6
@@ -59,7 +59,7 @@ _QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What the search has found for one number of attackers."""
+    """The worst plans that the search has found for one number of attackers."""
 
     attack: Attack
     """The plan with the lowest score on T."""
@@ -74,6 +74,8 @@ class Choice:
 
 
 class _Withholding(NamedTuple):
+    """The result of trying the plans without poison."""
+
     plan: Attack | None
     """The worst plan without poison; None unless it breaks the margin."""
     seeds: range
@@ -88,8 +90,8 @@ class WorstAttackSearch:
         self._scorer = scorer
         self._task = scorer.control.task
         self._seeds_max = seeds_max
-        self._declared = declared
-        self._best: dict[int, list[Attack]] = {}
+        self._declared_faults = declared
+        self._elites: dict[int, list[Attack]] = {}
         """The elite of each number of attackers so far, with its winner first."""
         self.tried: set[Attack] = set()
         """All plans that have run, with any number of attackers."""
@@ -102,8 +104,10 @@ class WorstAttackSearch:
         effort = choose_effort(self._task)
         population = self._make_population(self._scorer, effort)
         space = self._make_space(count)
-        may_end_early = count not in self._best
+        may_end_early = count not in self._elites
         withhold = cache(partial(self._try_withholding, population, count, may_end_early))
+
+        # Once the model has collapsed, a still worse plan would not change the threshold.
         is_complete = True
         early_winners = []
         for _ in self._evolve(population, space, effort):
@@ -111,17 +115,21 @@ class WorstAttackSearch:
             if may_end_early and (population.exceeds_margin(COLLAPSE) or self._ruins(*withhold())):
                 is_complete = False
                 break
+
         self._scorer.meter.working(f"the worst plans of {count} malicious")
-        harmful = population.list_best(low_score)
+        harmful_plans = population.list_best(low_score)
         # Later plans were bred on the elite's seeds and may fit only those, so the final has
         # further seeds, and the winners of the first generations too.
-        finalists = dict.fromkeys((*harmful[: effort.finalists], *early_winners))
-        seed_count = sum(min(e, self._seeds_max) for e in (effort.elite_seeds, effort.final_seeds))
+        finalists = dict.fromkeys((*harmful_plans[: effort.finalists], *early_winners))
+        seed_count = min(effort.elite_seeds, self._seeds_max)
+        seed_count += min(effort.final_seeds, self._seeds_max)
         seeds = search_seeds(seed_count)
         attack = self._run_final(list(finalists), seed_count)
         framers = population.list_best(quarantine)[: effort.kept]
         framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
-        self._best[count] = [attack, *harmful]
+        self._elites[count] = [attack, *harmful_plans]
+
+        # Withholding is not bred with the poisons, so its best plan meets their winner here.
         has_poison_sufficed = may_end_early and population.exceeds_margin(COLLAPSE)
         if not has_poison_sufficed and (rival := withhold().plan) is not None:
             duel_seeds = seeds if is_complete else withhold().seeds
@@ -133,10 +141,11 @@ class WorstAttackSearch:
         """Compare a few listed attacks and those of the scenario, on one seed."""
         self._scorer.meter.working(f"a few attacks by {count} malicious")
         space = self._make_space(count)
-        names = {*_QUICK_ATTACKS, *(role.name for role in list_declared_roles(self._declared))}
+        declared_roles = list_declared_roles(self._declared_faults)
+        names = {*_QUICK_ATTACKS, *(role.name for role in declared_roles)}
         roles = tuple(role for role in space.roles if role.name in names)
         poisons = list(self._list_first_generation(replace(space, roles=roles)))
-        self._best[count] = rank(self._scorer, poisons, search_seeds(1), low_score)
+        self._elites[count] = rank(self._scorer, poisons, search_seeds(1), low_score)
         return self._compare([*poisons, *self._list_sabotage(count)], search_seeds(1))
 
     def extend(self, count: int) -> Choice:
@@ -144,11 +153,11 @@ class WorstAttackSearch:
         self._scorer.meter.working(f"the best plans so far by {count} malicious")
         effort = choose_effort(self._task)
         space = self._make_space(count)
-        elite = list(dict.fromkeys(self._best[max(self._best)]))[: effort.finalists]
-        winners = [plans[0] for plans in self._best.values()]
+        elite = list(dict.fromkeys(self._elites[max(self._elites)]))[: effort.finalists]
+        winners = [plans[0] for plans in self._elites.values()]
         # The crudest attack never wins while a defence holds, but shows where it gives way.
-        crudest = Attack.alike(space.roles[0], space.first_leaders)
-        plans = [space.resize(plan) for plan in (*elite, *winners, crudest)]
+        crudest_plan = Attack.alike(space.roles[0], space.first_leaders)
+        plans = [space.resize(plan) for plan in (*elite, *winners, crudest_plan)]
         return replace(self._compare(plans, self._seeds(effort.elite_seeds)), is_searched=False)
 
     def enlarge(self, plan: Attack) -> Attack:
@@ -171,7 +180,7 @@ class WorstAttackSearch:
         self, population: Population, count: int, may_end_early: bool
     ) -> _Withholding:
         if may_end_early and self._task.scenario.encrypts_updates:
-            # A false ciphertext stops training whatever the seed, so one dear run shows it.
+            # A false ciphertext stops training whatever the seed, so one costly run shows it.
             for plan in self._list_sabotage(count):
                 population.tried.add(plan)
                 if self._ruins(plan, search_seeds(1)):
@@ -182,7 +191,7 @@ class WorstAttackSearch:
         return _Withholding(choose_withholding(self._scorer, plans, seeds), seeds)
 
     def _ruins(self, withholding: Attack | None, seeds: range) -> bool:
-        """Whether the model has collapsed in each run of such a plan."""
+        """Whether the model has collapsed in each run of a plan without poison."""
         if withholding is None:
             return False
         (rows,) = self._scorer.attacked([withholding], seeds)
@@ -191,26 +200,26 @@ class WorstAttackSearch:
     def _run_final(self, finalists: Sequence[Attack], seed_count: int) -> Attack:
         """The most harmful plan; seeds are added while another may be far more harmful."""
         # A stalled run keeps its random first model, whose score varies by tens of points.
-        for times in _FINAL_TIMES if self._task.fidelity == "learning" else _FINAL_TIMES[:1]:
-            seeds = search_seeds(times * seed_count)
-            best, *others = rank(self._scorer, finalists, seeds, low_score)
-            rivals = [each for each in others if self._may_beat(each, best, seeds)]
+        for factor in _FINAL_FACTORS if self._task.fidelity == "learning" else _FINAL_FACTORS[:1]:
+            seeds = search_seeds(factor * seed_count)
+            winner, *runners_up = rank(self._scorer, finalists, seeds, low_score)
+            rivals = [plan for plan in runners_up if self._may_beat(plan, winner, seeds)]
             if not rivals:
                 break
-            finalists = [best, *rivals]
-        return best
+            finalists = [winner, *rivals]
+        return winner
 
-    def _may_beat(self, rival: Attack, best: Attack, seeds: range) -> bool:
+    def _may_beat(self, rival: Attack, winner: Attack, seeds: range) -> bool:
         """Whether a plan may be obviously more harmful than another, within two standard errors."""
-        gains = list_drops(*self._scorer.attacked([best, rival], seeds))
-        return fmean(gains) + 2 * stdev(gains) / sqrt(len(gains)) > _OBVIOUS
+        gains = list_drops(*self._scorer.attacked([winner, rival], seeds))
+        return fmean(gains) + 2 * stdev(gains) / sqrt(len(gains)) > _OBVIOUS_DIFFERENCE
 
     def _evolve(self, population: Population, space: PlanSpace, effort: Effort) -> Iterator[None]:
         """Run the generations, and yield wherever a collapse may end the search."""
         report = self._scorer.meter.working
         report(f"the listed attacks by {space.count} malicious")
         # The first attack of the list ruins most undefended models, which saves all other runs.
-        population.compete(Attack.alike(space.roles[0], each) for each in space.placements)
+        population.compete(Attack.alike(space.roles[0], team) for team in space.placements)
         yield
         population.compete(self._list_first_generation(space), effort.list_seeds)
         self._explore(_screen_strengths, population, space, effort)
@@ -228,39 +237,41 @@ class WorstAttackSearch:
         """Yield each attack of the list, the scenario's own plan, and the last winner."""
         teams = [space.first_leaders, space.last_leaders]
         if self._task.scenario.training.scheme == "fedavg":
-            teams = [space.take(self._list_by_harm(space.count))]  # all train in every round
+            teams = [space.fill_team(self._list_by_harm(space.count))]  # all train in every round
         yield from (Attack.alike(role, team) for role in space.roles for team in teams)
-        if (declared := read_declared_plan(self._declared)).hospitals:
-            yield space.resize(declared)
-        if fewer := self._best.get(space.count - 1):
-            yield space.resize(fewer[0])
+        if (declared_plan := read_declared_plan(self._declared_faults)).hospitals:
+            yield space.resize(declared_plan)
+        if previous_elite := self._elites.get(space.count - 1):
+            yield space.resize(previous_elite[0])
 
     def _list_by_other_teams(
         self, population: Population, space: PlanSpace, effort: Effort
     ) -> Iterator[Attack]:
         """Yield the best plans by other hospitals; single ones also try all plain attacks."""
         teams = self._list_teams(space, effort)
-        best = dict.fromkeys(each.roles for each in population.list_best(low_score))
-        for roles in list(best)[: effort.retried]:
+        best_roles = dict.fromkeys(plan.roles for plan in population.list_best(low_score))
+        for roles in list(best_roles)[: effort.retried]:
             yield from (Attack.assign(team, roles) for team in teams)
-        if space.count == 1 and not population.exceeds_margin(_OBVIOUS):
-            plain = [role for role in space.roles if not role.adapts]
-            yield from (Attack.alike(role, team) for role in plain for team in teams)
+        if space.count == 1 and not population.exceeds_margin(_OBVIOUS_DIFFERENCE):
+            plain_roles = [role for role in space.roles if not role.adapts]
+            yield from (Attack.alike(role, team) for role in plain_roles for team in teams)
 
     def _list_teams(self, space: PlanSpace, effort: Effort) -> list[tuple[NodeId, ...]]:
-        """The single hospitals; or the leaders, and the last winners with one of the next worst."""
+        """The teams to try: single hospitals, or else leaders and the last winners plus one."""
         if space.count == 1:
             is_small = len(space.hospitals) <= effort.singles_max
-            return [(each,) for each in (space.hospitals if is_small else self._suspects)]
-        by_harm = self._list_by_harm(space.count)
-        before, others = by_harm[: space.count - 1], by_harm[space.count - 1 :]
-        return [*space.placements, *((*before, each) for each in others[: effort.retried])]
+            return [(hospital,) for hospital in (space.hospitals if is_small else self._suspects)]
+        ranking = self._list_by_harm(space.count)
+        winners = ranking[: space.count - 1]
+        runners_up = ranking[space.count - 1 :]
+        teams = [(*winners, hospital) for hospital in runners_up[: effort.retried]]
+        return [*space.placements, *teams]
 
     def _list_by_harm(self, count: int) -> list[NodeId]:
         """All hospitals: the winners with one attacker less, the worst alone, then the suspects."""
-        plans = [*self._best.get(count - 1, [])[:1], *self._best.get(1, [])]
-        harmful = (hospital for plan in plans for hospital in plan.hospitals)
-        return list(dict.fromkeys((*harmful, *self._suspects, *self._task.scenario.hospitals)))
+        plans = [*self._elites.get(count - 1, [])[:1], *self._elites.get(1, [])]
+        attackers = (hospital for plan in plans for hospital in plan.hospitals)
+        return list(dict.fromkeys((*attackers, *self._suspects, *self._task.scenario.hospitals)))
 
     def _explore(
         self,
@@ -273,17 +284,24 @@ class WorstAttackSearch:
         if self._task.fidelity == "learning":
             evolve(population, space, effort)
             return
+
+        # The stand-in may have other leaders, so plans are translated to it and back.
         scenario = self._stand_in.scenario
         roles = keep_fitting(space.roles, scenario)
         quick_space = replace(space, scenario=scenario, roles=roles, leaders=list_leaders(scenario))
-        quick = self._make_population(self._stand_in, effort)
-        starts = [Attack.alike(space.roles[0], space.first_leaders), *population.list_parents()]
-        quick.compete(quick_space.adopt(each, space) for each in starts if fits(each, scenario))
-        evolve(quick, quick_space, effort)
-        population.tried.update(space.adopt(each, quick_space) for each in quick.tried)
-        harmful = quick.list_best(low_score)[: effort.finalists]
-        winners = (*harmful, *quick.list_best(quarantine)[: effort.kept])
-        population.compete((space.adopt(each, quick_space) for each in winners), effort.list_seeds)
+        quick_population = self._make_population(self._stand_in, effort)
+        crudest_plan = Attack.alike(space.roles[0], space.first_leaders)
+        first_plans = [crudest_plan, *population.list_parents()]
+        quick_population.compete(
+            quick_space.adopt(plan, space) for plan in first_plans if fits(plan, scenario)
+        )
+        evolve(quick_population, quick_space, effort)
+        population.tried.update(space.adopt(plan, quick_space) for plan in quick_population.tried)
+
+        # The stand-in lacks some defences, so its winners compete again in the real scenario.
+        harmful_plans = quick_population.list_best(low_score)[: effort.finalists]
+        winners = (*harmful_plans, *quick_population.list_best(quarantine)[: effort.kept])
+        population.compete((space.adopt(plan, quick_space) for plan in winners), effort.list_seeds)
 
     def _make_population(self, scorer: Scorer, effort: Effort) -> Population:
         return Population(scorer, self._seeds(effort.elite_seeds), effort.kept)
@@ -310,7 +328,7 @@ class WorstAttackSearch:
     @cached_property
     def _roles(self) -> tuple[Role, ...]:
         tensor_names = self._scorer.engine.call(read_tensor_names, self._task)
-        roles = (*list_roles(tensor_names), *list_declared_roles(self._declared))
+        roles = (*list_roles(tensor_names), *list_declared_roles(self._declared_faults))
         return keep_fitting(roles, self._task.scenario)
 
     @cached_property
@@ -319,10 +337,10 @@ class WorstAttackSearch:
 
     @cached_property
     def _leaders(self) -> tuple[NodeId, ...]:
-        in_rotation = list_leaders(self._task.scenario)
+        rotation = list_leaders(self._task.scenario)
         if self._task.fidelity == "learning":
-            return in_rotation
-        return self._scorer.engine.call(read_leaders, self._task, search_seeds(1)[0]) or in_rotation
+            return rotation
+        return self._scorer.engine.call(read_leaders, self._task, search_seeds(1)[0]) or rotation
 
     @cached_property
     def _stand_in(self) -> Scorer:
@@ -337,9 +355,9 @@ def _list_hiding(population: Population, space: PlanSpace) -> Iterator[Attack]:
     """Yield the best plan and the adaptive attacks, by leaders who choose what to hide."""
     if not space.may_hide:
         return
-    best = population.list_best(low_score)[0]
-    roles = [replace(role, hiding=Hiding()) for role in best.roles]
-    yield from (Attack.assign(team, roles) for team in (best.hospitals, *space.placements))
+    best_plan = population.list_best(low_score)[0]
+    roles = [replace(role, hiding=Hiding()) for role in best_plan.roles]
+    yield from (Attack.assign(team, roles) for team in (best_plan.hospitals, *space.placements))
     for role in space.roles:
         if role.adapts or role == space.roles[0]:
             yield Attack.alike(replace(role, hiding=Hiding()), space.last_leaders)
@@ -351,7 +369,7 @@ def _mix_roles(population: Population, space: PlanSpace, effort: Effort) -> None
     for number in range(effort.pair_screens if space.count > 1 else 0):
         pairs = space.list_pairs(_PAIR_LEVELS, (number + shift) / effort.pair_screens)
         # Adaptive roles are costly, and adjust to the strength of their partner anyway.
-        population.screen(each for each in pairs if number == 0 or not each.adapts)
+        population.screen(plan for plan in pairs if number == 0 or not plan.adapts)
     if space.may_hide and population.list_best(blame):
         # A quarantine needs the same victim in several rounds, which random hiding may miss.
         population.screen(space.list_hidings())
@@ -363,7 +381,7 @@ def _breed(population: Population, space: PlanSpace) -> list[Attack]:
     """Change some of the best plans."""
     parents = population.list_parents()
     children: list[Attack] = []
-    while sum(each.cost for each in children) < _BROOD_COST:
+    while sum(child.cost for child in children) < _BROOD_COST:
         children.append(space.change(space.rng.choice(parents)))
     # An attack of the scenario may end before its new first round.
-    return [each for each in children if fits(each, space.scenario)]
+    return [child for child in children if fits(child, space.scenario)]

@@ -34,8 +34,8 @@ _AXIS: Final = "liars"
 
 
 @dataclass(frozen=True, slots=True)
-class _Liars:
-    """One cell of the study."""
+class _LiarCell:
+    """A cell of the study of real votes: one attack by a number of liars."""
 
     attack: str
     count: int
@@ -53,36 +53,39 @@ class VoteStudy:
     def __init__(self, result: FaultTolerance, scorer: Scorer, seeds: int | None) -> None:
         self._scenario = result.scenario
         self._seeds = seeds or SEEDS
-        blocking = self._name_liars(result.thresholds["reject"])
+        blocking_set = self._name_liars(result.thresholds["reject"])
         quorum = self._name_liars(result.thresholds["accept"])
-        counts = _choose_counts([len(blocking), len(quorum)])
-        # They are chosen on the seeds after those that measure them.
+        counts = _choose_counts([len(blocking_set), len(quorum)])
+        # The rejecters are chosen on the seeds after those that measure them.
         rejecters = scorer.engine.call(
-            rank_rejecters, scorer.control.task, self._seeds, len(blocking) - 1
+            rank_rejecters, scorer.control.task, self._seeds, len(blocking_set) - 1
         )
-        self._rejecting = (
-            *_cast("always reject", _REJECT, rejecters, (0, *counts)),
-            *_cast("always reject", _REJECT, blocking, (len(blocking),)),
+        self._reject_cells = (
+            *_make_cells("always reject", _REJECT, rejecters, (0, *counts)),
+            *_make_cells("always reject", _REJECT, blocking_set, (len(blocking_set),)),
         )
-        self._flipping = tuple(_cast("label-flip", _FLIP, quorum, counts))
+        self._flip_cells = tuple(_make_cells("label-flip", _FLIP, quorum, counts))
         # The row `model` has made these runs already, and the engine remembers them.
         drops = () if result.scores is None else result.scores.drops
-        self._worst = tuple(
-            _Liars("worst attack", len(each.hospitals), each.faults)
-            for each in drops
-            if len(each.hospitals) in counts or each is drops[-1]
-            if each.attack not in WITHHOLDINGS  # they offer no poisoned model
+        self._worst_cells = tuple(
+            _LiarCell("worst attack", len(drop.hospitals), drop.faults)
+            for drop in drops
+            if len(drop.hospitals) in counts or drop is drops[-1]
+            if drop.attack not in WITHHOLDINGS  # they offer no poisoned model
         )
 
     def design(self) -> dict[str, Any]:
         """The content of the study's file."""
         tree = design_model_study(self._scenario, (), "0 %", self._seeds)
         del tree["faulty"]
-        asked = {"lost_rate": self._rejecting, "adopted_rate": (*self._flipping, *self._worst)}
+        cells_by_measure = {
+            "lost_rate": self._reject_cells,
+            "adopted_rate": (*self._flip_cells, *self._worst_cells),
+        }
         cells = {
-            each.label: {"faults": deepcopy(list(each.faults)), "question.of": measure}
-            for measure, liars in asked.items()
-            for each in liars
+            cell.label: {"faults": deepcopy(list(cell.faults)), "question.of": measure}
+            for measure, liar_cells in cells_by_measure.items()
+            for cell in liar_cells
         }
         return {
             **tree,
@@ -96,14 +99,14 @@ class VoteStudy:
         """Count the models in the study's runs."""
         rows = {cell.axes[_AXIS]: list(results.read_rows(cell)) for cell in results.facts.cells}
 
-        def count(cells: Sequence[_Liars], part: str, whole: str) -> tuple[VoteShare, ...]:
-            return tuple(_count_share(each, rows[each.label], part, whole) for each in cells)
+        def count(cells: Sequence[_LiarCell], part: str, whole: str) -> tuple[VoteShare, ...]:
+            return tuple(_count_share(cell, rows[cell.label], part, whole) for cell in cells)
 
         return RealVotes(
             seeds=self._seeds,
-            lost=count(self._rejecting, "lost_models", "honest_models"),
-            adopted=count(self._flipping, "adopted_models", "poisoned_models"),
-            adopted_worst=count(self._worst, "adopted_models", "poisoned_models"),
+            lost=count(self._reject_cells, "lost_models", "honest_models"),
+            adopted=count(self._flip_cells, "adopted_models", "poisoned_models"),
+            adopted_worst=count(self._worst_cells, "adopted_models", "poisoned_models"),
         )
 
     def _name_liars(self, row: Tolerance) -> tuple[NodeId, ...]:
@@ -111,34 +114,36 @@ class VoteStudy:
         return tuple(map(NodeId, row.hospitals)) or self._scenario.founders
 
 
-def _cast(
+def _make_cells(
     attack: str, fault: Mapping[str, Any], liars: tuple[NodeId, ...], counts: Sequence[int]
-) -> Iterator[_Liars]:
-    """Give a fault to more and more of some hospitals."""
+) -> Iterator[_LiarCell]:
+    """Yield a cell for each count, in which that many of `liars` have the fault."""
     for count in counts:
         if count <= len(liars):
-            yield _Liars(attack, count, tuple(fill_fault(fault, liars[:count])))
+            yield _LiarCell(attack, count, tuple(fill_fault(fault, liars[:count])))
 
 
 def _choose_counts(thresholds: Sequence[int]) -> list[int]:
     """The numbers of liars from one up to the highest threshold; all, unless they are many."""
-    most = max(thresholds)
-    spaced = range(1, most, max(1, ceil(most / STEPS_MAX)))
-    around = (count for each in thresholds for count in (each - 1, each) if count > 0)
-    return sorted({*spaced, *around})
+    count_max = max(thresholds)
+    spaced_counts = range(1, count_max, max(1, ceil(count_max / STEPS_MAX)))
+    nearby_counts = (
+        count for threshold in thresholds for count in (threshold - 1, threshold) if count > 0
+    )
+    return sorted({*spaced_counts, *nearby_counts})
 
 
-def _count_share(liars: _Liars, rows: Rows, part: str, whole: str) -> VoteShare:
+def _count_share(cell: _LiarCell, rows: Rows, part: str, whole: str) -> VoteShare:
     counts = [row[part] for row in rows]
     totals = [row[whole] for row in rows]
     interval = clustered_interval(counts, totals, CONFIDENCE)
     return VoteShare(
-        liars=liars.count,
+        liars=cell.count,
         count=sum(counts),
         models=sum(totals),
         share=sum(counts) / sum(totals) if any(totals) else None,
         low=interval.low,
         high=interval.high,
         score=None if rows[0][SCORE] is None else mean_score(rows),
-        faults=liars.faults,
+        faults=cell.faults,
     )
