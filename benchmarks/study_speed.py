@@ -27,8 +27,8 @@ from tclearn.studies.execution.cell import replications
 from tclearn.studies.execution.work import list_sources, start_job
 
 def time_batch(job):
-    batch, start_s = job.take(ahead=True), time.process_time()
-    job.give(batch.number, replications(job.cell.task, batch.first, batch.count).lines)
+    batch, start_s = job.next_batch(ahead=True), time.process_time()
+    job.add_result(batch.number, replications(job.cell.task, batch.first, batch.count).lines)
     return time.process_time() - start_s
 
 study = plan(load("two-thirds", sys.argv[1:]))

@@ -104,7 +104,7 @@ def run(study: StudyPlan, engine: Engine, path: Path) -> dict[str, Any]:
     """Carry a study out in a directory, or go on with it; the results."""
     identity = compute_identity(study)
     with StudyDirectory(path) as directory:
-        directory.take()
+        directory.lock()
         assert execute_plan(study, directory, identity, engine, Nobody(), lambda: False)
         return summarise(study, directory, identity).to_json()
 

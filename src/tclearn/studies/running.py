@@ -222,7 +222,7 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
         if stored is None:
             continue
         if stored.get("identity") == record.identity:
-            directory.take()
+            directory.lock()
             return directory
         if revisable is None and not set(record.tasks).isdisjoint(read_task_digests(stored)):
             revisable = directory
@@ -232,7 +232,7 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
             f"{_restart(out, record.repeat)}"
         )
     if revisable is not None:
-        revisable.take()
+        revisable.lock()
         return revisable
     raise StudyError(
         refusal

@@ -38,24 +38,26 @@ def rates_job(*overrides: str) -> Job:
 
 def test_batches_are_looked_at_in_order_and_the_last_is_shorter() -> None:
     job = rates_job("replications=10")
-    batches = [job.take(ahead=False) for _ in range(4)]
+    batches = [job.next_batch(ahead=False) for _ in range(4)]
     assert [(each.first, each.count) for each in batches if each] == [(0, 4), (4, 4), (8, 2)]
-    job.give(2, lines(8, "hh"))
-    job.give(1, lines(4, "hhhv"))
+    job.add_result(2, lines(8, "hh"))
+    job.add_result(1, lines(4, "hhhv"))
     assert (job.count, job.done) == (0, False)
-    job.give(0, lines(0, "hhhh"))
+    job.add_result(0, lines(0, "hhhh"))
     assert (job.successes, job.count, job.done) == (9, 10, True)
     assert len(job.lines()) == 10
 
 
 def test_a_precision_stops_at_the_first_batch_that_is_enough() -> None:
     job = rates_job("replications={precision: 20 %, at_least: 8, at_most: 100}")
-    assert [job.take(ahead=False), job.take(ahead=False), job.take(ahead=False)][2] is None
-    assert job.take(ahead=True) is not None
-    job.give(2, lines(8, "hhhh"))
-    job.give(0, lines(0, "hhhh"))
+    assert [job.next_batch(ahead=False), job.next_batch(ahead=False), job.next_batch(ahead=False)][
+        2
+    ] is None
+    assert job.next_batch(ahead=True) is not None
+    job.add_result(2, lines(8, "hhhh"))
+    job.add_result(0, lines(0, "hhhh"))
     assert not job.done
-    job.give(1, lines(4, "hhhh"))
+    job.add_result(1, lines(4, "hhhh"))
     # The interval of 12 held in 12 is 33 % wide, that of 8 in 8 is 44 %.
     assert (job.done, job.count) == (True, 12)
 
@@ -64,7 +66,7 @@ def test_what_is_kept_of_an_earlier_run_counts_by_whole_batches() -> None:
     job = rates_job("replications=10")
     kept = dict(enumerate(lines(0, "hhhhhh")))
     assert job.recover(kept) == 4
-    batch = job.take(ahead=False)
+    batch = job.next_batch(ahead=False)
     assert batch is not None
     assert (batch.first, batch.count) == (4, 4)
 
@@ -78,7 +80,7 @@ def test_a_search_halves_and_stops_where_a_probe_is_not_decided() -> None:
         assert cell is not None
         job = start_job(search, cell, study.study.batch)
         for number in range(10):
-            job.give(number, lines(3 * number, (statuses * 30)[3 * number : 3 * number + 3]))
+            job.add_result(number, lines(3 * number, (statuses * 30)[3 * number : 3 * number + 3]))
         search.learn(job)
         return cell.task.faulty
 

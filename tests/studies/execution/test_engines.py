@@ -113,7 +113,7 @@ def test_a_study_that_was_stopped_goes_on_with_what_it_has(
     study = planned(RATES)
     identity = compute_identity(study)
     with closing(Shuffled(1, 0)) as first, StudyDirectory(tmp_path) as directory:
-        directory.take()
+        directory.lock()
         stopped = not execute_plan(
             study, directory, identity, first, Nobody(), lambda: first.computed >= 4 * after
         )
@@ -174,10 +174,10 @@ def lost(engine: LocalEngine) -> Future[BatchResult]:
 
 def test_two_processes_never_write_one_study(tmp_path: Path) -> None:
     with StudyDirectory(tmp_path) as first:
-        first.take()
+        first.lock()
         with pytest.raises(StoreError, match="is being written by another process; wait for it"):
-            StudyDirectory(tmp_path).take()
-    StudyDirectory(tmp_path).take()
+            StudyDirectory(tmp_path).lock()
+    StudyDirectory(tmp_path).lock()
 
 
 @pytest.mark.parametrize(
@@ -294,7 +294,7 @@ def test_a_cluster_that_loses_a_worker_gives_the_same_bytes(
     ):
         assert engine.capacity == 4
         with StudyDirectory(tmp_path) as directory:
-            directory.take()
+            directory.lock()
             killer = Killer(worker)
             identity = compute_identity(study)
             assert execute_plan(study, directory, identity, engine, killer, lambda: False)
@@ -312,7 +312,7 @@ def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
         open_engine("dask", None, address, "protocol") as engine,
         StudyDirectory(tmp_path) as directory,
     ):
-        directory.take()
+        directory.lock()
         with pytest.raises(WorkersLost, match=f"^the scheduler {address} was lost"):
             execute_plan(
                 study, directory, compute_identity(study), engine, Killer(scheduler), lambda: False

@@ -19,7 +19,9 @@ Axes = Mapping[str, Sequence[Label]]
 
 
 def check_expectations(
-    expected: Sequence[Expectation], axes: Sequence[tuple[str, Sequence[Label]]], file: StudyFile
+    expectations: Sequence[Expectation],
+    axes: Sequence[tuple[str, Sequence[Label]]],
+    file: StudyFile,
 ) -> None:
     """Check that a study's expectations name only axes, values and measures that exist.
 
@@ -29,30 +31,32 @@ def check_expectations(
         StudyError: An axis, a value or a measure does not exist.
     """
     labels_by_axis = dict(axes)
-    for index, each in enumerate(expected):
-        for path, sentence in _breaks(("expect", index), each, labels_by_axis, file):
+    for index, expectation in enumerate(expectations):
+        for path, sentence in _find_problems(("expect", index), expectation, labels_by_axis, file):
             place = file.document.place(path)
             raise StudyError(f"{place}: {dotted(path)}: {sentence}")
 
 
-def _breaks(path: YamlPath, each: Expectation, axes: Axes, file: StudyFile) -> Iterator[Problem]:
-    if isinstance(each.thresholds, ThresholdClaim):
-        without = {name: values for name, values in axes.items() if name != FAULTY_AXIS}
-        where: YamlPath = (*path, "thresholds", "where")
-        yield from _breaks_in_where(where, each.thresholds.where, without, file)
-    yield from _breaks_in_where((*path, "where"), each.where, axes, file)
-    yield from _breaks_in_measure((*path, "of"), each.of, file)
+def _find_problems(
+    path: YamlPath, expectation: Expectation, axes: Axes, file: StudyFile
+) -> Iterator[Problem]:
+    if isinstance(expectation.thresholds, ThresholdClaim):
+        family_axes = {name: values for name, values in axes.items() if name != FAULTY_AXIS}
+        where_path: YamlPath = (*path, "thresholds", "where")
+        yield from _find_axis_problems(where_path, expectation.thresholds.where, family_axes, file)
+    yield from _find_axis_problems((*path, "where"), expectation.where, axes, file)
+    yield from _find_measure_problems((*path, "of"), expectation.of, file)
     for key in ("less_than", "more_than"):
-        other = getattr(each, key)
-        if other is not None:
-            yield from _breaks_in_where((*path, key, "where"), other.where, axes, file)
-            yield from _breaks_in_measure((*path, key, "of"), other.of, file)
+        reference = getattr(expectation, key)
+        if reference is not None:
+            yield from _find_axis_problems((*path, key, "where"), reference.where, axes, file)
+            yield from _find_measure_problems((*path, key, "of"), reference.of, file)
 
 
-def _breaks_in_where(
+def _find_axis_problems(
     path: YamlPath, where: Mapping[str, Any], axes: Axes, file: StudyFile
 ) -> Iterator[Problem]:
-    for axis, wanted in where.items():
+    for axis, selection in where.items():
         if axis not in axes:
             advice = suggest_known(axis, axes) if axes else "the study has none"
             yield (*path, axis), f"no axis; {advice}"
@@ -60,17 +64,19 @@ def _breaks_in_where(
         place: YamlPath = ("faulty",) if axis == FAULTY_AXIS else ("sweep", axis)
         if file.document.set_on_command_line(place):
             continue
-        for value in wanted if isinstance(wanted, tuple) else (wanted,):
+        for value in selection if isinstance(selection, tuple) else (selection,):
             if value not in axes[axis]:
-                has = ", ".join(map(str, axes[axis][:8]))
+                labels = ", ".join(map(str, axes[axis][:8]))
                 yield (
                     (*path, axis),
-                    f"no value of the axis: {sanitise_input(str(value))}; it has {has}",
+                    f"no value of the axis: {sanitise_input(str(value))}; it has {labels}",
                 )
 
 
-def _breaks_in_measure(path: YamlPath, of: str | None, file: StudyFile) -> Iterator[Problem]:
+def _find_measure_problems(
+    path: YamlPath, measure: str | None, file: StudyFile
+) -> Iterator[Problem]:
     measures = measures_of(file.study.fidelity)
-    if of is not None and of not in measures:
-        what = "unknown measure" if of not in MEASURES else "no measure of this fidelity"
-        yield path, f"{what}: '{sanitise_input(of)}'; {suggest_known(of, measures)}"
+    if measure is not None and measure not in measures:
+        problem = "unknown measure" if measure not in MEASURES else "no measure of this fidelity"
+        yield path, f"{problem}: '{sanitise_input(measure)}'; {suggest_known(measure, measures)}"

@@ -66,16 +66,20 @@ def plan(file: StudyFile) -> StudyPlan:
     Raises:
         ScenarioError: A cell is invalid; the message has one line for each problem.
     """
+    # These checks are cheap, whereas building a family may load its data.
     _check_roots(file)
     _check_size(file, count_of(file.axes), "combinations of axes")
-    read = _reader(file)
+
+    read = _make_reader(file)
     families = []
     notes = SettingNotes(file)
     for number, points in enumerate(combinations(file.axes), 1):
         combination = Combination(file, points, read)
         families.append(combination.family(number))
         notes.add(families[-1].task.scenario, *combination.documents)
-    _check_apart(file, families)
+
+    # Families that are valid alone must also fit into one study.
+    _check_distinct(file, families)
     _check_rivals(file, families)
     kinds = {family.question.kind for family in families}
     if len(kinds) > 1:
@@ -85,9 +89,11 @@ def plan(file: StudyFile) -> StudyPlan:
         )
     kind = kinds.pop()
     if kind != "threshold" or families[0].question.search == "every":
-        _check_size(file, sum(len(each.counts or (0,)) for each in families), "cells")
+        _check_size(file, sum(len(family.counts or (0,)) for family in families), "cells")
+
+    # Expectations may name numbers of faulty hospitals, which only the families know.
     axes = [(axis.name, axis.labels) for axis in file.axes]
-    counts = sorted({count for each in families for count in each.counts or ()})
+    counts = sorted({count for family in families for count in family.counts or ()})
     if counts:
         axes.append((FAULTY_AXIS, tuple(counts)))
     check_expectations(file.study.expect, axes, file)
@@ -96,8 +102,8 @@ def plan(file: StudyFile) -> StudyPlan:
     )
 
 
-def _reader(file: StudyFile) -> "Read | None":
-    """A reader that loads each data set once for all cells; None for agreement alone."""
+def _make_reader(file: StudyFile) -> "Read | None":
+    """A reader that loads each data set once for all cells; None if only consensus runs."""
     if file.study.fidelity == "protocol":
         return None
     from tclearn.loading.data import make_caching_reader  # loads numpy
@@ -105,18 +111,18 @@ def _reader(file: StudyFile) -> "Read | None":
     return make_caching_reader()
 
 
-def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
+def _check_distinct(file: StudyFile, families: Sequence[Family]) -> None:
     """Check that no two combinations of axes are one and the same run."""
-    distinct: dict[str, Family] = {}
+    families_by_content: dict[str, Family] = {}
     for family in families:
         content = f"{family.task}{family.question}{family.counts}{family.names_placement}"
         # Only the file form of a scenario tells the timeout `auto` from a written one.
         content += family.task.scenario.model_dump_json()
-        first = distinct.setdefault(content, family)
-        if first is not family:
+        first_family = families_by_content.setdefault(content, family)
+        if first_family is not family:
             place = file.document.place(("sweep",))
             raise StudyError(
-                f"{place}: sweep: {name_cell(first.axes)} and {name_cell(family.axes)} "
+                f"{place}: sweep: {name_cell(first_family.axes)} and {name_cell(family.axes)} "
                 "are the same cells; "
                 "remove one, or let the axis set what differs"
             )
@@ -125,36 +131,37 @@ def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
 def _check_rivals(file: StudyFile, families: Sequence[Family]) -> None:
     """Check that all cells or none have a margin, and that rivals can share their control."""
     place = file.document.place(("question",))
-    with_margin = [each for each in families if each.question.margin_ppm is not None]
-    if 0 < len(with_margin) < len(families):
+    margin_families = [family for family in families if family.question.margin_ppm is not None]
+    if 0 < len(margin_families) < len(families):
         raise StudyError(f"{place}: question.margin: expected in all cells; write a study for each")
-    for first, *others in group_rivals(with_margin):
-        for other in others:
-            control = replace(other.task, fault=first.task.fault, placement=first.task.placement)
+    for first, *rivals in group_rivals(margin_families):
+        for rival in rivals:
+            control = replace(rival.task, fault=first.task.fault, placement=first.task.placement)
             control = replace(control, code=first.task.code)
-            if control != first.task or other.question != first.question:
+            if control != first.task or rival.question != first.question:
                 raise StudyError(
                     f"{place}: question.worst_over: with a margin, this axis may set only "
                     "'faulty.fault' and 'faulty.placement'"
                 )
 
 
-def _check_size(file: StudyFile, count: int, what: str) -> None:
+def _check_size(file: StudyFile, count: int, unit: str) -> None:
     if count > CELLS_MAX:
         place = file.document.place(("sweep",))
         raise StudyError(
-            f"{place}: sweep: expected at most {CELLS_MAX} {what}, found {count}; "
+            f"{place}: sweep: expected at most {CELLS_MAX} {unit}, found {count}; "
             "remove values or make it several studies"
         )
 
 
 def _check_roots(file: StudyFile) -> None:
+    """Check that each setting of an axis begins with a key of a scenario or a study."""
     roots = (*SCENARIO_KEYS, *OWN_KEYS)
     for setting in list_settings(file.axes):
-        first = setting.path.partition(".")[0]
-        if first not in roots:
-            where = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
-            advice = suggest_known(first, roots)
-            if first in KEY_SYNONYMS["replications"].split():
+        root = setting.path.partition(".")[0]
+        if root not in roots:
+            place = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
+            advice = suggest_known(root, roots)
+            if root in KEY_SYNONYMS["replications"].split():
                 advice = "write a line such as 'replications: 20' beside 'sweep'"
-            raise StudyError(f"{where}: unknown key '{first}'; {advice}")
+            raise StudyError(f"{place}: unknown key '{root}'; {advice}")

@@ -29,7 +29,7 @@ from .ranking import find_outranked
 
 
 def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | None:
-    lines = directory.done(cell, identity)
+    lines = directory.read_cell(cell, identity)
     return None if lines is None else [json.loads(line) for line in lines]
 
 
@@ -48,43 +48,56 @@ def summarise_rows(
     """Summarise the cells that have rows; with `runs_max`, as the result of an early pass."""
     cells: list[CellResult] = []
     thresholds: list[ThresholdResult] = []
-    breached: list[Breach] = []
-    idle: list[str] = []
+    breaches: list[Breach] = []
+    idle_remarks: list[str] = []
     first_cells: dict[bytes, str] = {}
     same_as: dict[str, str] = {}
     tallies = PropertyTallies()
-    untimely: Counter[str] = Counter()
-    planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
-    compared = Comparisons(planned, lambda cell: read_rows(cell) or ())
-    controls = {each.number: group[0] for group in group_rivals(plan.families) for each in group}
+    full_run_counts: Counter[str] = Counter()
+    planned_cells = (
+        [] if plan.searches else [cell for family in plan.families for cell in family.cells()]
+    )
+    comparisons = Comparisons(planned_cells, lambda cell: read_rows(cell) or ())
+    controls = {
+        family.number: group[0] for group in group_rivals(plan.families) for family in group
+    }
+
+    # A search leaves out most numbers of faulty hospitals, so a cell may have no rows.
     for family in plan.families:
         probes: dict[int, Rows] = {}
         for cell in family.cells():
             rows = read_rows(cell)
             if rows is None:
                 continue
-            cells.append(cell_result(cell, family, rows, compared.reference(cell)))
-            breached += find_breaches(cell, rows)
+            cells.append(cell_result(cell, family, rows, comparisons.reference(cell)))
+            breaches += find_breaches(cell, rows)
             tallies.add(cell, rows)
             digest = digest_results(rows, family.question, plan.study.fidelity)
-            first = first_cells.setdefault(digest, cell.id)
-            if first != cell.id:
-                same_as[cell.id] = first
-            if words := describe_idle(rows):
-                idle.append(f"{words} of cell {cell.id}")
-            untimely.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
+            first_id = first_cells.setdefault(digest, cell.id)
+            if first_id != cell.id:
+                same_as[cell.id] = first_id
+            if remark := describe_idle(rows):
+                idle_remarks.append(f"{remark} of cell {cell.id}")
+            full_run_counts.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
             if plan.searches:
                 probes[cell.task.faulty] = rows
+
+        # A threshold compares the cells of a family, which differ only in how many are faulty.
         if family.question.margin_ppm is not None:
             control = read_rows(controls[family.number].cell(0)) or ()
             thresholds.append(_with_placement(margin_result(family, probes, control), family.task))
         elif plan.searches:
-            counts = {each: count_probe(family, probes[each]) for each in probes}
+            counts = {faulty: count_probe(family, probes[faulty]) for faulty in probes}
             threshold = threshold_result(family, counts, tentative=runs_max is not None)
             threshold = add_lower_halts(threshold, family.task)
             thresholds.append(_with_placement(threshold, family.task))
+
+    # Rankings, notes and expectations read the facts, so they are added to them afterwards.
     question = _describe_question(plan)
-    measured = StudyFacts(
+    worst_cells = []
+    if question.worst_over is not None and not plan.searches:
+        worst_cells = comparisons.worst(question.worst_over)
+    facts = StudyFacts(
         study=plan.study.name,
         description=plan.study.description,
         fidelity=plan.study.fidelity,
@@ -92,36 +105,36 @@ def summarise_rows(
         as_expected=True,
         expectations=[],
         question=question,
-        worst=[]
-        if question.worst_over is None or plan.searches
-        else compared.worst(question.worst_over),
+        worst=worst_cells,
         axes=[AxisValues(name=name, values=list(values)) for name, values in plan.axes],
         cells=cells,
         thresholds=thresholds,
         fault_axes=[axis.name for axis in plan.file.axes if axis.sets_only_faults],
     )
-    if (outranked := find_outranked(measured, compared)) is not None:
-        measured = measured.model_copy(update={"outranked": outranked})
+    if (outranked := find_outranked(facts, comparisons)) is not None:
+        facts = facts.model_copy(update={"outranked": outranked})
     if same_as:
-        measured = measured.model_copy(update={"same_as": same_as})
+        facts = facts.model_copy(update={"same_as": same_as})
     if plan.left_out:
-        measured = measured.model_copy(update={"left_out": list(plan.left_out)})
-    notes = [*plan.notes, *note_unchanging_axes(measured)]
-    notes += [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]
-    notes += _note_untrained(measured)
+        facts = facts.model_copy(update={"left_out": list(plan.left_out)})
+    notes = [*plan.notes, *note_unchanging_axes(facts)]
+    notes += [*tallies.notes(), *_note_idle(idle_remarks), *_describe_full_runs(full_run_counts)]
+    notes += _note_untrained(facts)
     if notes:
-        measured = measured.model_copy(update={"notes": notes})
+        facts = facts.model_copy(update={"notes": notes})
     if runs_max is not None:
-        measured = _mark_provisional(measured, runs_max)
+        facts = _mark_provisional(facts, runs_max)
+
+    # An early pass has too few runs to refute an expectation.
     expectations = [
-        each
-        if each.met or each.skipped or runs_max is None
-        else each.model_copy(update={"undecided": True})
-        for each in judge_expectations(plan.study.expect, measured, compared.paired)
+        outcome
+        if outcome.met or outcome.skipped or runs_max is None
+        else outcome.model_copy(update={"undecided": True})
+        for outcome in judge_expectations(plan.study.expect, facts, comparisons.paired)
     ]
-    expectations += (*report_breaches(breached), *tallies.expectations())
-    as_expected = all(each.met for each in expectations if not each.skipped)
-    return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
+    expectations += (*report_breaches(breaches), *tallies.expectations())
+    as_expected = all(outcome.met for outcome in expectations if not outcome.skipped)
+    return facts.model_copy(update={"expectations": expectations, "as_expected": as_expected})
 
 
 def _with_placement(threshold: ThresholdResult, task: Task) -> ThresholdResult:
@@ -144,35 +157,37 @@ def _describe_full_runs(counts: Counter[str]) -> list[str]:
     ]
 
 
-def _note_idle(cells: Sequence[str]) -> Iterator[str]:
-    """Yield one note for the cells with idle faults, each of which is given in words."""
-    if cells:
-        others = f", and in runs of {plural(len(cells) - 1, 'more cell')}" if cells[1:] else ""
+def _note_idle(remarks: Sequence[str]) -> Iterator[str]:
+    """Yield one note on all faults that never acted, from a description for each cell."""
+    if remarks:
+        others = f", and in runs of {plural(len(remarks) - 1, 'more cell')}" if remarks[1:] else ""
         remedy = "try more rounds, or another faulty.placement"
-        yield f"Not every fault was tested: {cells[0]}{others}; {remedy}"
+        yield f"Not every fault was tested: {remarks[0]}{others}; {remedy}"
 
 
 def _note_untrained(results: StudyFacts) -> Iterator[str]:
     """Yield one note for the cells whose scores are those of the first model."""
-    scored = [cell for cell in results.cells if MEASURES[cell.estimate.of].measured_on]
-    untrained = [cell.axes for cell in scored if cell.measures.get("accepted", {}).get("max") == 0]
-    if untrained:
-        place = name_ties(untrained, [cell.axes for cell in results.cells], results.unit)
+    scored_cells = [cell for cell in results.cells if MEASURES[cell.estimate.of].measured_on]
+    untrained_axes = [
+        cell.axes for cell in scored_cells if cell.measures.get("accepted", {}).get("max") == 0
+    ]
+    if untrained_axes:
+        place = name_ties(untrained_axes, [cell.axes for cell in results.cells], results.unit)
         where = f" with {place}" if place else ""
         yield f"No model was accepted{where}; those scores are the first model's"
 
 
 def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:
     mark = {"provisional": f"at most {plural(runs_max, 'run')} with each number so far"}
-    thresholds = [each.model_copy(update=mark) for each in facts.thresholds]
+    thresholds = [threshold.model_copy(update=mark) for threshold in facts.thresholds]
     return facts.model_copy(update={**mark, "thresholds": thresholds})
 
 
 def _describe_question(plan: StudyPlan) -> QuestionAsked:
     question = plan.families[0].question
-    asked = QuestionAsked(
+    description = QuestionAsked(
         kind=question.kind,
-        of=question.of if len({each.question.of for each in plan.families}) == 1 else None,
+        of=question.of if len({family.question.of for family in plan.families}) == 1 else None,
         status=question.status,
         quantile=question.quantile,
         level=question.level,
@@ -183,5 +198,5 @@ def _describe_question(plan: StudyPlan) -> QuestionAsked:
         worst_over=question.worst_over,
     )
     if question.margin_ppm is None:
-        return asked
-    return asked.model_copy(update={"margin": question.margin_ppm / 1e6})
+        return description
+    return description.model_copy(update={"margin": question.margin_ppm / 1e6})

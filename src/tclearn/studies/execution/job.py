@@ -37,61 +37,73 @@ class Job:
         """The number of replications examined."""
         self.done = False
         """Whether the cell has enough replications."""
-        self._size = size
-        self._skipped = skipped
-        self._stored: dict[int, tuple[bytes, ...]] = {}
-        self._given = 0
-        self._looked = 0
+        self._batch_size = size
+        self._skipped_batch = skipped
+        self._partial_results: dict[int, tuple[bytes, ...]] = {}
+        """The stored first replications of incomplete batches, by batch number."""
+        self._issued_count = 0
+        """The number of batches that were handed out, or passed over as already computed."""
+        self._examined_count = 0
+        """The number of batches that the stopping rule has seen."""
         self._results: dict[int, tuple[bytes, ...]] = {}
 
-    def take(self, *, ahead: bool) -> Batch | None:
+    def next_batch(self, *, ahead: bool) -> Batch | None:
         """Return the next batch; with `ahead`, even one that may turn out to be unnecessary."""
         while True:
-            batch = self._batch(self._given)
+            batch = self._make_batch(self._issued_count)
             if self.done or batch is None:
                 return None
             if batch.number not in self._results:
                 break
-            self._given += 1  # it was kept from an earlier run
-        sure = batch.number == self._looked or batch.number * self._size < self.rule.least
-        if not (sure or ahead):
+            self._issued_count += 1  # it was kept from an earlier run
+
+        # The rule cannot stop before the batch that it waits for, nor below its minimum.
+        is_below_minimum = batch.number * self._batch_size < self.rule.least
+        is_needed = batch.number == self._examined_count or is_below_minimum
+        if not (is_needed or ahead):
             return None
-        self._given += 1
+        self._issued_count += 1
         return batch
 
-    def give(self, number: int, lines: tuple[bytes, ...]) -> None:
+    def add_result(self, number: int, lines: tuple[bytes, ...]) -> None:
         """Store the result of a batch, and examine every batch whose predecessors are in."""
-        self._results[number] = (*self._stored.pop(number, ()), *lines)
-        while not self.done and self._looked in self._results:
-            rows = [json.loads(line) for line in self._results[self._looked]]
-            self._looked += 1
+        self._results[number] = (*self._partial_results.pop(number, ()), *lines)
+        while not self.done and self._examined_count in self._results:
+            rows = [json.loads(line) for line in self._results[self._examined_count]]
+            self._examined_count += 1
             self.count += len(rows)
             self.successes += count_successes(rows, self.cell.question)
             self.done = self.rule.enough(self.successes, self.count)
 
-    def recover(self, stored: Mapping[int, bytes]) -> int:
+    def recover(self, stored_lines: Mapping[int, bytes]) -> int:
         """Reuse the replications of an earlier run; return how many are in complete batches."""
-        number = recovered = 0
-        while (batch := self._batch(number)) is not None:
-            lines = [stored.get(index) for index in range(batch.first, batch.first + batch.count)]
-            present = tuple(filter(None, takewhile(bool, lines)))
-            if len(present) == batch.count:
-                self.give(number, present)
-                recovered += batch.count
-            elif present:
-                self._stored[number] = present
+        number = 0
+        recovered_count = 0
+        while (batch := self._make_batch(number)) is not None:
+            lines = map(stored_lines.get, range(batch.first, batch.first + batch.count))
+            first_lines = tuple(filter(None, takewhile(bool, lines)))
+            if len(first_lines) == batch.count:
+                self.add_result(number, first_lines)
+                recovered_count += batch.count
+            elif first_lines:
+                self._partial_results[number] = first_lines
             number += 1
-        return recovered
+        return recovered_count
 
     def lines(self) -> tuple[bytes, ...]:
         """Return the examined replications as lines of JSON, in order."""
-        return tuple(line for number in range(self._looked) for line in self._results[number])
+        return tuple(
+            line for number in range(self._examined_count) for line in self._results[number]
+        )
 
     def rows(self) -> Rows:
         """Return the examined replications as parsed rows, in order."""
         return [json.loads(line) for line in self.lines()]
 
-    def _batch(self, number: int) -> Batch | None:
-        count = min(self._size, self.rule.most - number * self._size)
-        first = (number + (self._skipped is not None and number >= self._skipped)) * self._size
-        return Batch(number, first, count, len(self._stored.get(number, ()))) if count > 0 else None
+    def _make_batch(self, number: int) -> Batch | None:
+        count = min(self._batch_size, self.rule.most - number * self._batch_size)
+        if count <= 0:
+            return None
+        is_shifted = self._skipped_batch is not None and number >= self._skipped_batch
+        first = (number + is_shifted) * self._batch_size
+        return Batch(number, first, count, len(self._partial_results.get(number, ())))

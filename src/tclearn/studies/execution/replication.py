@@ -24,18 +24,20 @@ if TYPE_CHECKING:
 
 
 def protocol_row(trial: Trial) -> Row:
-    """Run agreement alone, and measure it."""
+    """Run consensus without training or ledger, and return its measures."""
     outcome = run_trial(trial)
     # Only declared faults can be idle. An adversary may plan more partitions than a run reaches.
-    timed = account_for_timed(trial.faults, outcome.end_us)
-    idle = count_idle_faults([*timed, *account_for_empty_slots(trial, outcome)])
-    return {**measure_trial(trial, outcome), **idle}
+    timed_faults = account_for_timed(trial.faults, outcome.end_us)
+    idle_counts = count_idle_faults([*timed_faults, *account_for_empty_slots(trial, outcome)])
+    return {**measure_trial(trial, outcome), **idle_counts}
 
 
 def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
     """The measures of a trial, in the order of `measures.MEASURES`."""
     readings = TrialReadings(trial, outcome)
-    row = {name: each.protocol(readings) for name, each in MEASURES.items() if each.protocol}
+    row = {
+        name: measure.protocol(readings) for name, measure in MEASURES.items() if measure.protocol
+    }
     return {**row, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
 
 
@@ -100,7 +102,7 @@ def _simulate(scenario: Scenario, coalition: "Coalition") -> "Outcome":
 
 
 def found_coalition(scenario: Scenario) -> "Coalition":
-    """Found a coalition, and try the user's code on it."""
+    """Set up the coalition of a scenario, and try the user's code on it."""
     from tclearn.simulation.coalition.bootstrap import bootstrap
     from tclearn.simulation.coalition.learning.own_code_trial import try_own_code
 

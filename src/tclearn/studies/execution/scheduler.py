@@ -43,7 +43,7 @@ class Progress:
 
 
 @dataclass(slots=True)
-class _Open:
+class _ActiveSource:
     """A cell or a threshold search that is in progress."""
 
     source: Source
@@ -53,10 +53,10 @@ class _Open:
 
 
 @dataclass(frozen=True, slots=True)
-class _Flight:
+class _Submission:
     """A batch that is being computed."""
 
-    owner: _Open
+    owner: _ActiveSource
     """The cell or search in progress to which the batch belongs."""
     job: Job
     """The job that issued the batch."""
@@ -104,8 +104,8 @@ class _Coordinator:
         self._versions = versions(plan.study.fidelity)
         self._runs_max = runs_max
         self._sources = list_sources(plan.families, early=runs_max is not None)
-        self._open: list[_Open] = []
-        self._flights: dict[Future[BatchResult], _Flight] = {}
+        self._active_sources: list[_ActiveSource] = []
+        self._submissions: dict[Future[BatchResult], _Submission] = {}
 
     def run(self, engine: Engine, stop: Callable[[], bool]) -> bool:
         while True:
@@ -113,7 +113,7 @@ class _Coordinator:
                 self._keep_finished()
                 return False
             self._fill(engine)
-            if not self._flights:
+            if not self._submissions:
                 return True
             self._gather(engine, POLL_S)
 
@@ -121,52 +121,54 @@ class _Coordinator:
         """Keep the workers busy, first with batches that are needed, then with speculative ones."""
         capacity = engine.capacity
         for ahead in (False, True):
-            while len(self._flights) < capacity:
-                next_batch = self._next(ahead=ahead)
+            while len(self._submissions) < capacity:
+                next_batch = self._next_batch(ahead=ahead)
                 if next_batch is None:
                     break
                 self._launch(engine, *next_batch)
 
-    def _launch(self, engine: Engine, owner: _Open, batch: Batch) -> None:
+    def _launch(self, engine: Engine, owner: _ActiveSource, batch: Batch) -> None:
         future = _submit(engine, owner.job.cell, batch)
-        self._flights[future] = _Flight(owner, owner.job, batch)
+        self._submissions[future] = _Submission(owner, owner.job, batch)
 
-    def _next(self, *, ahead: bool) -> tuple[_Open, Batch] | None:
+    def _next_batch(self, *, ahead: bool) -> tuple[_ActiveSource, Batch] | None:
         """Return the next batch of a job in progress, or else of a new source; None if all wait."""
-        for owner in self._open:
-            batch = owner.job.take(ahead=ahead)
+        for owner in self._active_sources:
+            batch = owner.job.next_batch(ahead=ahead)
             if batch is not None:
                 return owner, batch
         for source in self._sources:
-            opened = self._opened(source)
-            batch = None if opened is None else opened.job.take(ahead=True)
-            if opened is not None and batch is not None:
-                return opened, batch
+            new_owner = self._start_source(source)
+            if new_owner is None:
+                continue
+            batch = new_owner.job.next_batch(ahead=True)
+            if batch is not None:
+                return new_owner, batch
         return None
 
-    def _opened(self, source: Source) -> _Open | None:
+    def _start_source(self, source: Source) -> _ActiveSource | None:
         """Start on a source; None if the stored replications already complete it."""
         job = self._next_job(source)
         if job is None:
             return None
-        owner = _Open(source, job)
-        self._open.append(owner)
+        owner = _ActiveSource(source, job)
+        self._active_sources.append(owner)
         return owner
 
     def _next_job(self, source: Source) -> Job | None:
         """Return a source's next job that needs computing, after replaying its stored cells."""
         while (cell := source.next()) is not None:
             job = start_job(source, cell, self._plan.study.batch, self._runs_max)
-            done = self._directory.done(cell, self._identity)
-            stored = (
-                dict(enumerate(done))
-                if done is not None
-                else self._directory.part(cell, self._identity)
-            )
-            self._progress.replications(cell, job.recover(stored))
+            cell_lines = self._directory.read_cell(cell, self._identity)
+            if cell_lines is None:
+                stored_lines = self._directory.read_part(cell, self._identity)
+            else:
+                stored_lines = dict(enumerate(cell_lines))
+            recovered_count = job.recover(stored_lines)
+            self._progress.replications(cell, recovered_count)
             if not job.done:
                 return job
-            self._finish(source, job, written=done is not None)
+            self._finish(source, job, written=cell_lines is not None)
         self._progress.source(source)
         return None
 
@@ -178,52 +180,57 @@ class _Coordinator:
 
     def _gather(self, engine: Engine, timeout_s: float) -> None:
         """Wait up to `timeout_s` for a batch to finish, and process all that have."""
-        done, _ = wait(self._flights, timeout_s, FIRST_COMPLETED)
+        done_futures, _ = wait(self._submissions, timeout_s, FIRST_COMPLETED)
         # In the order in which they were launched, so that progress reads well.
-        for future in [each for each in self._flights if each in done]:
-            flight = self._flights.pop(future)
+        for future in [future for future in self._submissions if future in done_futures]:
+            submission = self._submissions.pop(future)
             if future.cancelled() or future.exception() is not None:
-                self._failed(engine, future, flight)
-            elif not flight.job.done:
-                self._take(flight, future.result())
+                self._handle_failure(engine, future, submission)
+            elif not submission.job.done:
+                self._accept_result(submission, future.result())
 
     def _keep_finished(self) -> None:
         """Save the batches that have finished, before the study stops."""
-        for future, flight in self._flights.items():
+        for future, submission in self._submissions.items():
             if future.done() and not future.cancelled() and future.exception() is None:
-                self._directory.keep(flight.job.cell, self._identity, future.result().lines)
+                self._directory.keep(submission.job.cell, self._identity, future.result().lines)
 
-    def _take(self, flight: _Flight, answer: BatchResult) -> None:
-        job = flight.job
+    def _accept_result(self, submission: _Submission, result: BatchResult) -> None:
+        """Store a batch, and move on to its source's next cell if this one is done."""
+        job = submission.job
         # A worker may have joined a cluster just now.
-        check_versions("a worker", answer.versions, self._versions)
-        self._directory.keep(job.cell, self._identity, answer.lines)
-        self._progress.replications(job.cell, flight.batch.count)
-        job.give(flight.batch.number, answer.lines)
+        check_versions("a worker", result.versions, self._versions)
+        self._directory.keep(job.cell, self._identity, result.lines)
+        self._progress.replications(job.cell, submission.batch.count)
+        job.add_result(submission.batch.number, result.lines)
         if not job.done:
             return
-        self._finish(flight.owner.source, job, written=False)
-        following = self._next_job(flight.owner.source)
-        if following is None:
-            self._open.remove(flight.owner)
+        self._finish(submission.owner.source, job, written=False)
+        next_job = self._next_job(submission.owner.source)
+        if next_job is None:
+            self._active_sources.remove(submission.owner)
         else:
-            flight.owner.job = following
+            submission.owner.job = next_job
 
-    def _failed(self, engine: Engine, future: "Future[BatchResult]", flight: _Flight) -> None:
+    def _handle_failure(
+        self, engine: Engine, future: "Future[BatchResult]", submission: _Submission
+    ) -> None:
+        """Submit a failed batch again if the engine can recover; otherwise raise its error."""
         if engine.survives(future):
-            if not flight.job.done:
-                self._flights[_submit(engine, flight.job.cell, flight.batch)] = flight
+            if not submission.job.done:
+                retry = _submit(engine, submission.job.cell, submission.batch)
+                self._submissions[retry] = submission
             return
-        if flight.job.done:
+        if submission.job.done:
             return  # it was computed ahead, and is not needed
         error = future.exception() or StudyError("a batch was cancelled")
-        cell = f"cell {flight.job.cell.id}"
-        if flight.job.cell.axes:
-            cell += f" ({name_cell(flight.job.cell.axes)})"
-        error.add_note(f"in {cell}, replications from {flight.batch.first} on")
+        cell = f"cell {submission.job.cell.id}"
+        if submission.job.cell.axes:
+            cell += f" ({name_cell(submission.job.cell.axes)})"
+        error.add_note(f"in {cell}, replications from {submission.batch.first} on")
         raise error
 
 
 def _submit(engine: Engine, cell: Cell, batch: Batch) -> "Future[BatchResult]":
-    skipped = batch.stored_count
-    return engine.submit(replications, cell.task, batch.first + skipped, batch.count - skipped)
+    first_index = batch.first + batch.stored_count
+    return engine.submit(replications, cell.task, first_index, batch.count - batch.stored_count)

@@ -37,34 +37,36 @@ def measure_run(
         if fidelity in measure.fidelities and (compute := measure.learning or measure.full)
     }
     curve = [outcome.first_score, *(score for _, score in readings.scores)]
-    idle = count_idle_faults(outcome.accounts.faults)
-    return {**row, CURVE: curve, **idle, **_measure_details(scenario, outcome, coalition)}
+    idle_counts = count_idle_faults(outcome.accounts.faults)
+    return {**row, CURVE: curve, **idle_counts, **_measure_details(scenario, outcome, coalition)}
 
 
 def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition) -> Row:
-    """The scores by class and by site, and what intervals need to know of T and G."""
+    """The scores by class and by site, and the facts about T and G that intervals need."""
     sets = describe_sets(scenario, coalition.cohort)
     details: dict[str, Value] = {SAMPLING: sets}
-    on_test = outcome.on_test
-    if on_test is None:
+    test_result = outcome.on_test
+    if test_result is None:
         return details
-    details[RECALLS] = dict(on_test.recalls)
-    if on_test.rows is None:
+    details[RECALLS] = dict(test_result.recalls)
+    if test_result.rows is None:
         return details
+
+    # The jackknife and the scores of sites need the results of single rows.
     plan = coalition.plan
-    reported = reported_score(plan.model.task, plan.thresholds.score)
-    details[METRIC] = reported
+    score_name = reported_score(plan.model.task, plan.thresholds.score)
+    details[METRIC] = score_name
     if sets["T"]["origin"] == "given":
-        details[JACKKNIFE] = jackknife_test_set(scenario, coalition, on_test, reported)
+        details[JACKKNIFE] = jackknife_test_set(scenario, coalition, test_result, score_name)
         if plan.model.task.has_classes:
             sets["T"]["class_patients"] = count_class_patients(coalition.cohort.test_set)
-    return {**details, **_score_sites(on_test.rows, coalition.cohort, reported)}
+    return {**details, **_score_sites(test_result.rows, coalition.cohort, score_name)}
 
 
-def _score_sites(evaluation: Evaluation, cohort: Cohort, reported: Score) -> Row:
+def _score_sites(evaluation: Evaluation, cohort: Cohort, score_name: Score) -> Row:
     """The scores on each site's rows of T, such as `test_auroc.north`, and each site's size."""
     sites = {site: rows for site, rows in group_by_site(cohort) if site is not None}
-    metrics = {"test_score": Metric(reported, reported)}
+    metrics = {"test_score": Metric(score_name, score_name)}
     if "auroc" in evaluation.tallies:
         metrics["test_auroc"] = Metric("auroc", "auroc")
     scores = {

@@ -48,4 +48,4 @@ def find_measure(name: str | None) -> Measure:
 
 def measures_of(fidelity: Fidelity) -> tuple[str, ...]:
     """The names of the measures that a fidelity computes, in the order of a row."""
-    return tuple(name for name, each in MEASURES.items() if fidelity in each.fidelities)
+    return tuple(name for name, measure in MEASURES.items() if fidelity in measure.fidelities)

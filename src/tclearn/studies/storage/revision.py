@@ -66,7 +66,7 @@ def revise(
                 continue
             former = replace(family, number=numbers[digest])
             for cell, former_cell in zip(family.cells(), former.cells(), strict=True):
-                lines = earlier.saved(former_cell, str(summary.get("identity")))
+                lines = earlier.read_saved(former_cell, str(summary.get("identity")))
                 if lines:
                     directory.keep(cell, identity, lines)
 

@@ -74,7 +74,7 @@ class StudyDirectory(ResultDirectory):
     def __exit__(self, *_: object) -> None:
         self.release()
 
-    def take(self) -> None:
+    def lock(self) -> None:
         """Create the directory if necessary, and lock it against other processes.
 
         Raises:
@@ -86,11 +86,11 @@ class StudyDirectory(ResultDirectory):
             file = self.path / LOCK_FILE
             self._lock = system.open_descriptor(file, os.O_RDWR | os.O_CREAT, FILE_MODE)
             try:
-                is_ours = system.try_lock(self._lock)
+                has_lock = system.try_lock(self._lock)
             except OSError:
                 self.release()
                 raise
-            if not is_ours:
+            if not has_lock:
                 self.release()
                 raise StoreError(
                     f"{self.path} is being written by another process; wait for it, or {REMEDY}"
@@ -126,7 +126,7 @@ class StudyDirectory(ResultDirectory):
         """
         self.write(f"{CELLS_FOLDER}/{cell.id}.jsonl", header(cell, identity) + b"".join(lines))
         with suppress(OSError):
-            self._part(cell).unlink(missing_ok=True)
+            self._part_path(cell).unlink(missing_ok=True)
 
     def keep(self, cell: Cell, identity: str, lines: Sequence[bytes]) -> None:
         """Append replications to the file of an unfinished cell in ``parts``.
@@ -134,11 +134,11 @@ class StudyDirectory(ResultDirectory):
         Raises:
             StoreError: They cannot be written.
         """
-        with self.writing(), self._part(cell).open("ab") as file:
-            first = b"" if file.tell() else header(cell, identity)
-            file.write(first + b"".join(lines))
+        with self.writing(), self._part_path(cell).open("ab") as file:
+            header_line = b"" if file.tell() else header(cell, identity)
+            file.write(header_line + b"".join(lines))
 
-    def done(self, cell: Cell, identity: str) -> tuple[bytes, ...] | None:
+    def read_cell(self, cell: Cell, identity: str) -> tuple[bytes, ...] | None:
         """The lines of a cell that is done; None if it is not.
 
         Raises:
@@ -148,13 +148,13 @@ class StudyDirectory(ResultDirectory):
         data = _read(path)
         if data is None:
             return None
-        first, *lines = data.splitlines(keepends=True) or [b""]
-        sound = first == header(cell, identity)
-        if not sound or not all(_is_replica(cell, at, line) for at, line in enumerate(lines)):
+        header_line, *lines = data.splitlines(keepends=True) or [b""]
+        line_checks = (_is_replication(cell, index, line) for index, line in enumerate(lines))
+        if header_line != header(cell, identity) or not all(line_checks):
             raise StoreError(f"{path} is damaged; remove it, and --resume computes it again")
         return tuple(lines)
 
-    def part(self, cell: Cell, identity: str) -> dict[int, bytes]:
+    def read_part(self, cell: Cell, identity: str) -> dict[int, bytes]:
         """The finished lines of an unfinished cell, by replication.
 
         A torn last line is removed from the file, so that nothing is appended to half a line.
@@ -162,33 +162,33 @@ class StudyDirectory(ResultDirectory):
         Raises:
             StoreError: It cannot be read or rewritten.
         """
-        path = self._part(cell)
+        path = self._part_path(cell)
         data = _read(path)
         if data is None:
             return {}
-        first, *rest = data.splitlines(keepends=True) or [b""]
+        header_line, *lines = data.splitlines(keepends=True) or [b""]
         lines_by_index: dict[int, bytes] = {}
-        if first == header(cell, identity):
-            for line in rest:
-                index = _index(line)
-                if index is not None and _is_replica(cell, index, line):
+        if header_line == header(cell, identity):
+            for line in lines:
+                index = _parse_index(line)
+                if index is not None and _is_replication(cell, index, line):
                     lines_by_index[index] = line
-        whole = header(cell, identity) + b"".join(lines_by_index.values())
-        if whole != data:
-            self.write(f"{PARTS_FOLDER}/{path.name}", whole)
+        intact_data = header(cell, identity) + b"".join(lines_by_index.values())
+        if intact_data != data:
+            self.write(f"{PARTS_FOLDER}/{path.name}", intact_data)
         return lines_by_index
 
-    def saved(self, cell: Cell, identity: str) -> list[bytes]:
-        """The sound lines of a cell, whether it is done or not; no file is changed.
+    def read_saved(self, cell: Cell, identity: str) -> list[bytes]:
+        """The undamaged lines of a cell, whether it is done or not; no file is changed.
 
         Raises:
             StoreError: It cannot be read.
         """
-        data = _read(self.cells / f"{cell.id}.jsonl") or _read(self._part(cell)) or b""
-        first, *lines = data.splitlines(keepends=True) or [b""]
-        if (_row(first) or {}).get("identity") != identity:
+        data = _read(self.cells / f"{cell.id}.jsonl") or _read(self._part_path(cell)) or b""
+        header_line, *lines = data.splitlines(keepends=True) or [b""]
+        if (_parse_row(header_line) or {}).get("identity") != identity:
             return []
-        return [line for line in lines if _index(line) is not None]
+        return [line for line in lines if _parse_index(line) is not None]
 
     def tidy(self) -> None:
         """Remove the parts of a finished study: early passes may have probed other cells."""
@@ -197,7 +197,7 @@ class StudyDirectory(ResultDirectory):
                 path.unlink()
             self.parts.rmdir()
 
-    def _part(self, cell: Cell) -> Path:
+    def _part_path(self, cell: Cell) -> Path:
         return self.parts / f"{cell.id}.jsonl"
 
 
@@ -219,14 +219,14 @@ def new_directory(out: Path | None, parent: Path, study: str) -> StudyDirectory:
         StudyDirectory(out) if out else StudyDirectory.next_free(default_path(parent, study))
     )
     directory.check_free()
-    directory.take()
+    directory.lock()
     return directory
 
 
 def find_study_directories(out: Path | None, parent: Path, study: str) -> Iterator[StudyDirectory]:
     """Yield the directories in which a study may be resumed, the highest number first."""
-    numbered = iter_numbered_paths(default_path(parent, study))
-    paths = [out] if out else list(takewhile(Path.exists, numbered))
+    numbered_paths = iter_numbered_paths(default_path(parent, study))
+    paths = [out] if out else list(takewhile(Path.exists, numbered_paths))
     return map(StudyDirectory, reversed(paths))
 
 
@@ -266,20 +266,20 @@ def _read(path: Path, size_max: int = CELL_SIZE_MAX) -> bytes | None:
     return data
 
 
-def _index(line: bytes) -> int | None:
-    row = _row(line)
+def _parse_index(line: bytes) -> int | None:
+    row = _parse_row(line)
     index = None if row is None else row.get("replication")
     return index if isinstance(index, int) and not isinstance(index, bool) else None
 
 
-def _is_replica(cell: Cell, index: int, line: bytes) -> bool:
-    row = _row(line)
+def _is_replication(cell: Cell, index: int, line: bytes) -> bool:
+    row = _parse_row(line)
     if row is None or index < 0 or row.get("replication") != index:
         return False
     return row.get("seed") == replication_seed(cell.task.seed, index)
 
 
-def _row(line: bytes) -> dict[str, Any] | None:
+def _parse_row(line: bytes) -> dict[str, Any] | None:
     if not line.endswith(b"\n"):
         return None
     try:
