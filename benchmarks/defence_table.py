@@ -25,7 +25,7 @@ from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
 from tclearn.studies.threshold.remembering import RememberingEngine
 from tclearn.studies.threshold.result import ScoreDrop
 from tclearn.studies.threshold.scoring import Scorer, mean_score, search_seeds
-from tclearn.studies.threshold.search import Choice, WorstAttackSearch
+from tclearn.studies.threshold.search import AttackChoice, WorstAttackSearch
 
 SCENARIO: Final = """
 scenario: defences
@@ -72,7 +72,7 @@ class _PoisonSearch(WorstAttackSearch):
         return []
 
 
-def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None) -> Choice:
+def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None) -> AttackChoice:
     """The worst plan of `count` attackers, or `only` their worst poison, sabotage or one tactic."""
     search = (_PoisonSearch if only == "poison" else WorstAttackSearch)(scorer, seed_count)
     if only in (None, "poison"):
@@ -83,7 +83,7 @@ def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None)
     if not plans:
         raise SystemExit(f"--only {only} does not fit this defence")
     worst = rank(scorer, plans, search_seeds(seed_count), low_score)[0]
-    return Choice(worst, worst, len(plans))
+    return AttackChoice(worst, worst, len(plans))
 
 
 def make_scorer(scenario: Scenario, engine: Engine) -> Scorer:

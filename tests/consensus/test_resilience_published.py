@@ -15,8 +15,8 @@ import pytest
 from tclearn.analysis.quorums.files import read_organisations, read_trust_file
 from tclearn.analysis.quorums.graph import ORGANISATION, TrustGraph
 from tclearn.consensus.quorums.analysis import (
-    Family,
     Fbas,
+    SetFamily,
     all_quorums,
     analyse_groups,
     core,
@@ -89,14 +89,14 @@ def sets_at(fbas: Fbas, places: list[list[Any]]) -> set[Nodes]:
     return {nodes_at(fbas, each) for each in places}
 
 
-def listed(family: Family) -> set[Nodes]:
+def listed(family: SetFamily) -> set[Nodes]:
     sets = list(family)
     assert family.complete
     assert len(sets) == len(set(sets)) == family.count
     return set(sets)
 
 
-def sizes(family: Family) -> tuple[int | None, int | None]:
+def sizes(family: SetFamily) -> tuple[int | None, int | None]:
     assert family.complete
     return family.size_min, family.size_max
 

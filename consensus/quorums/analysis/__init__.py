@@ -4,7 +4,7 @@ Build an ``Fbas`` from the quorum sets, then ask whether two disjoint quorums ex
 (``disjoint_quorums``), which sets can agree alone (``minimal_quorums``), which halt the rest by
 crashing (``minimal_blocking_sets``), and which split it if they are Byzantine
 (``minimal_splitting_sets``). Families are given as orbits of interchangeable nodes with exact
-counts. Every search checks a ``Deadline``; on expiry a ``Family`` is marked incomplete, and a
+counts. Every search checks a ``Deadline``; on expiry a ``SetFamily`` is marked incomplete, and a
 ``Minimum`` has proven bounds. All answers are exact; solvers (extra ``solvers``) only make them
 faster.
 
@@ -26,18 +26,18 @@ from .intersection import disjoint_quorums
 from .minimum import Minimum
 from .quorums import all_quorums, minimal_quorums, minimum_quorum, top_tier
 from .splitting import minimal_splitting_sets, minimum_splitting_set
-from .symmetry import Choice, Family, Orbit
+from .symmetry import Choice, Orbit, SetFamily
 
 __all__ = [
     "Choice",
     "ClosedForm",
     "Deadline",
     "Engine",
-    "Family",
     "Fbas",
     "GroupAnalysis",
     "Minimum",
     "Orbit",
+    "SetFamily",
     "SolverMissingError",
     "UndecidedError",
     "all_quorums",

@@ -19,13 +19,13 @@ from .graph import core
 from .hitting import minimum_blocking_by_sat
 from .minimum import Minimum, find_minimum
 from .quorums import Classes, shrink_quorum
-from .symmetry import Family, class_thresholds, collect_family, prefix
+from .symmetry import SetFamily, class_thresholds, collect_family, prefix
 
 _WORK_MAX = 400_000
 """The most levels of quorum sets examined to find any blocking set, about half a second."""
 
 
-def minimal_blocking_sets(fbas: Fbas, deadline: Deadline = never) -> Family:
+def minimal_blocking_sets(fbas: Fbas, deadline: Deadline = never) -> SetFamily:
     """All minimal blocking sets.
 
     In a network without a quorum, the only minimal blocking set is empty.

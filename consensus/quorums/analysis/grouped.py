@@ -16,18 +16,18 @@ from .errors import UndecidedError
 from .fbas import Fbas, Level, TrustStructure, bits, closure, simplify
 from .graph import core
 from .splitting import contains_splitting
-from .symmetry import Choice, Family, Orbit
+from .symmetry import Choice, Orbit, SetFamily
 
 
 @dataclass(frozen=True, slots=True)
 class GroupAnalysis:
     """The minimal sets of groups."""
 
-    quorums: Family
+    quorums: SetFamily
     """Groups that can agree without other nodes."""
-    blocking: Family
+    blocking: SetFamily
     """Groups that halt the rest by crashing together."""
-    splitting: Family
+    splitting: SetFamily
     """Groups that can split the rest if they are Byzantine."""
 
 
@@ -48,7 +48,7 @@ def analyse_groups(
             masks[groups[node]] = masks.get(groups[node], 0) | 1 << place
     search = _Search(trust, masks, deadline)
     if not trust.members:
-        return GroupAnalysis(Family(()), Family((Orbit(()),)), Family(()))
+        return GroupAnalysis(SetFamily(()), SetFamily((Orbit(()),)), SetFamily(()))
     return GroupAnalysis(
         search.family(lambda nodes: closure(trust, nodes) != 0),
         search.family(lambda nodes: not closure(trust, trust.members & ~nodes)),
@@ -64,7 +64,7 @@ class _Search:
         self._deadline = deadline
         self._classes = _classes(trust, masks, deadline)
 
-    def family(self, holds: Callable[[int], bool]) -> Family:
+    def family(self, holds: Callable[[int], bool]) -> SetFamily:
         """The minimal sets."""
         orbits: list[Orbit] = []
         complete = True
@@ -73,7 +73,7 @@ class _Search:
         except UndecidedError:
             complete = False
         orbits.sort(key=lambda orbit: (orbit.size, [choice.nodes for choice in orbit.choices]))
-        return Family(tuple(orbits), complete)
+        return SetFamily(tuple(orbits), complete)
 
     def _minimal(self, holds: Callable[[int], bool]) -> Iterator[tuple[int, ...]]:
         """Decide class after class how many groups of it are taken."""

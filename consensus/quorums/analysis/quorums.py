@@ -16,7 +16,7 @@ from .errors import UndecidedError
 from .fbas import Fbas, Level, TrustStructure, closure, is_satisfied, named_nodes, restrict
 from .graph import quorum_components
 from .minimum import NONE, Minimum, find_minimum
-from .symmetry import Family, Orbit, collect_family, find_symmetry_classes, prefix, useful_counts
+from .symmetry import Orbit, SetFamily, collect_family, find_symmetry_classes, prefix, useful_counts
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class Classes:
         return cls(parts, tuple(takes))
 
 
-def minimal_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
+def minimal_quorums(fbas: Fbas, deadline: Deadline = never) -> SetFamily:
     """All minimal quorums: quorums that contain no smaller one.
 
     Args:
@@ -53,7 +53,7 @@ def minimal_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
         family = collect_family(fbas, classes.parts, minimal_quorum_masks(trust, classes, deadline))
         orbits.extend(family.orbits)
         complete = complete and family.complete
-    return Family(tuple(sorted(orbits, key=lambda orbit: orbit.size)), complete)
+    return SetFamily(tuple(sorted(orbits, key=lambda orbit: orbit.size)), complete)
 
 
 def minimum_quorum(fbas: Fbas, deadline: Deadline = never) -> Minimum:
@@ -86,7 +86,7 @@ def top_tier(fbas: Fbas, deadline: Deadline = never) -> frozenset[NodeId]:
     return family.nodes
 
 
-def all_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
+def all_quorums(fbas: Fbas, deadline: Deadline = never) -> SetFamily:
     """All quorums, minimal or not; there may be very many orbits of them.
 
     Args:

@@ -23,7 +23,7 @@ from .intersection import disjoint_masks
 from .minimum import Minimum, find_minimum
 from .quorums import Classes
 from .splitting_by_solver import minimum_splitting_by_cp, minimum_splitting_by_sat, splitting_by_sat
-from .symmetry import Family, class_thresholds, collect_family, find_symmetry_classes, prefix
+from .symmetry import SetFamily, class_thresholds, collect_family, find_symmetry_classes, prefix
 
 _PATIENCE = 40
 """Steps before a solver is used; each step is one search for disjoint quorums."""
@@ -39,7 +39,7 @@ steps.
 
 def minimal_splitting_sets(
     fbas: Fbas, deadline: Deadline = never, engine: Engine = Engine.AUTO
-) -> Family:
+) -> SetFamily:
     """All minimal splitting sets, among all members of the network.
 
     If two quorums are already disjoint, the empty set is the only one. To count only some nodes,

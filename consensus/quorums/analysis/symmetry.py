@@ -61,7 +61,7 @@ def _iterate_choices(choices: tuple[Choice, ...]) -> Iterator[tuple[NodeId, ...]
 
 
 @dataclass(frozen=True)
-class Family:
+class SetFamily:
     """Sets of nodes, in orbits; iterating over it lists them one by one."""
 
     orbits: tuple[Orbit, ...]
@@ -154,7 +154,7 @@ def orbit_of(fbas: Fbas, classes: tuple[int, ...], mask: int) -> Orbit:
     )
 
 
-def collect_family(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> Family:
+def collect_family(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> SetFamily:
     """The family of sets that a search finds, smallest first; incomplete after the deadline."""
     collected_masks: list[int] = []
     complete = True
@@ -163,7 +163,7 @@ def collect_family(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -
     except UndecidedError:
         complete = False
     ordered = sorted(collected_masks, key=lambda mask: (mask.bit_count(), tuple(bits(mask))))
-    return Family(tuple(orbit_of(fbas, classes, mask) for mask in ordered), complete)
+    return SetFamily(tuple(orbit_of(fbas, classes, mask) for mask in ordered), complete)
 
 
 def useful_counts(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[tuple[int, ...]]:

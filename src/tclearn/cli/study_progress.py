@@ -11,7 +11,7 @@ from tclearn.studies.execution.job import Job
 from tclearn.studies.execution.passes import list_passes
 from tclearn.studies.execution.scheduler import Progress
 from tclearn.studies.execution.stopping import choose_stopping_rule, limit_rule
-from tclearn.studies.execution.work import SafetyThresholdSearch, Search, Source
+from tclearn.studies.execution.work import BisectionSearch, SafetyThresholdSearch, Source
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.short_output import show_answer
 from tclearn.studies.presentation.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
@@ -91,7 +91,7 @@ class StudyProgress(Progress):
         before = self._done_of.get(family.number, 0.0)
         self._progress.update(self._task, advance=self._expected[family.number] - before)
         self._done_of[family.number] = self._expected[family.number]
-        if self._runs_max is None and isinstance(source, Search | SafetyThresholdSearch):
+        if self._runs_max is None and isinstance(source, BisectionSearch | SafetyThresholdSearch):
             self._say(name_cell(family.axes), _describe_search(source))
 
     def provisional(self, facts: StudyFacts) -> None:
@@ -119,9 +119,9 @@ class StudyProgress(Progress):
             self._progress.tell(f"{place} {where}: {what}" if where else f"{place} {what}")
 
 
-def _describe_search(search: Search | SafetyThresholdSearch) -> str:
+def _describe_search(search: BisectionSearch | SafetyThresholdSearch) -> str:
     counts = search.family.counts or ()
-    if isinstance(search, Search) and search.undecided:
+    if isinstance(search, BisectionSearch) and search.undecided:
         return "undecided within the replication limit"
     held = [counts[index] for index, decision in search.known.items() if decision == "held"]
     broken = [counts[index] for index, decision in search.known.items() if decision == "broken"]

@@ -18,7 +18,7 @@ from tclearn.ledger.format.notice import Action, MembershipNotice
 from tclearn.ledger.reputation import Rejection
 from tclearn.simulation.coalition.learning.poisoning import Poisoning
 from tclearn.simulation.coalition.monitor.checker import InvariantChecker
-from tclearn.simulation.engine.findings import CONDITIONAL, Finding, Invariant, Status
+from tclearn.simulation.engine.findings import CONDITIONAL, Invariant, InvariantFinding, Status
 from tests.support.engine import run
 from tests.support.forge import Forge, grow, model_bytes, start
 
@@ -45,7 +45,7 @@ def said(watch: InvariantChecker, instance: str, block: Block) -> None:
         watch.said(instance, statement)
 
 
-def play(watch: InvariantChecker, blocks: list[Block]) -> dict[Invariant, Finding]:
+def play(watch: InvariantChecker, blocks: list[Block]) -> dict[Invariant, InvariantFinding]:
     """Every honest hospital says and records the same blocks."""
     for block in blocks[1:]:
         said(watch, "h1", block)
@@ -154,7 +154,7 @@ def test_a_rejected_poisoned_candidate_is_contained() -> None:
 
 def quarantined(
     refusing: Sequence[str], *, poisoned: bool = False
-) -> tuple[InvariantChecker, Finding]:
+) -> tuple[InvariantChecker, InvariantFinding]:
     """h1's own candidate is rejected, and h1 quarantined for it; some honest ones refused it."""
     forge = Forge(quarantine_after=1)
     genesis = forge.genesis()

@@ -21,7 +21,7 @@ from tclearn.studies.definition.family import Family, Question
 from tclearn.studies.errors import StudyError
 from tclearn.studies.estimation.theory import family_theory, predict_cell
 from tclearn.studies.execution.replication import protocol_row
-from tclearn.studies.execution.task import Task
+from tclearn.studies.execution.task import CellTask
 from tclearn.studies.faults.placement import Placement, place, purpose_of
 from tclearn.studies.statistics import ThresholdBracket
 from tests.support.studies import formula_of
@@ -39,7 +39,7 @@ NOTHING_GOOD = Verdicts(0, 0)
 
 def family(base, of, fault, *, placement="last", verdicts=None, level=0.5, first=0, last=None):
     chances = astuple(verdicts or Verdicts())
-    task = Task("protocol", base, 0, fault, 0, placement, *chances)
+    task = CellTask("protocol", base, 0, fault, 0, placement, *chances)
     counts = tuple(range(first, len(base.hospitals) if last is None else last + 1))
     question = Question("threshold", of, "held", 0.5, level, 0.95, "wilson", "every")
     return Family(1, {}, task, counts, question)

@@ -28,7 +28,7 @@ from tclearn.studies.errors import StudyError
 from tclearn.studies.execution.cell import BatchResult, replications, versions
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.execution.scheduler import execute_plan
-from tclearn.studies.execution.task import Task
+from tclearn.studies.execution.task import CellTask
 from tclearn.studies.storage.identity import compute_identity
 from tclearn.studies.storage.store import StudyDirectory
 from tclearn.system import WORKERS_MAX
@@ -49,10 +49,10 @@ class Shuffled:
         self.capacity = capacity
         self.computed = 0
         self._random = Random(seed)
-        self._waiting: list[tuple[Future[BatchResult], Task, int, int]] = []
+        self._waiting: list[tuple[Future[BatchResult], CellTask, int, int]] = []
         self._thread = ThreadPoolExecutor(1)
 
-    def submit(self, _, task: Task, first: int, count: int) -> Future[BatchResult]:
+    def submit(self, _, task: CellTask, first: int, count: int) -> Future[BatchResult]:
         future: Future[BatchResult] = Future()
         self._waiting.append((future, task, first, count))
         self._thread.submit(self._compute)
@@ -63,7 +63,7 @@ class Shuffled:
         self.computed += count
         future.set_result(self.answer(task, first, count))
 
-    def answer(self, task: Task, first: int, count: int) -> BatchResult:
+    def answer(self, task: CellTask, first: int, count: int) -> BatchResult:
         return replications(task, first, count)
 
     def survives(self, failed: Future[BatchResult]) -> bool:
@@ -350,7 +350,7 @@ def test_workers_of_another_version_or_with_other_sources_are_refused(
 
 def test_a_worker_that_joined_with_another_version_is_refused(tmp_path: Path) -> None:
     class Old(Shuffled):
-        def answer(self, task: Task, first: int, count: int) -> BatchResult:
+        def answer(self, task: CellTask, first: int, count: int) -> BatchResult:
             return BatchResult((), {**versions("protocol"), "scipy": "1"})
 
     with (

@@ -21,7 +21,7 @@ from tclearn.studies.threshold.drops import measure_drop
 from tclearn.studies.threshold.memberships import Members, count_revealing
 from tclearn.studies.threshold.model_threshold import find_model_threshold
 from tclearn.studies.threshold.result import ModelScores
-from tclearn.studies.threshold.search import Choice, WorstAttackSearch
+from tclearn.studies.threshold.search import AttackChoice, WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.places import ROOT
 from tests.support.thresholds import TURNS, limit_attacks, only_poison, scorer_of, shorten_search
@@ -181,7 +181,7 @@ def test_plans_that_share_a_founding_score_as_in_runs_of_their_own(setting):
 
 def test_the_printed_faults_repeat_the_plan():
     scorer = scorer_of(AVERAGED, "rounds=2")
-    drop = measure_drop(scorer, Choice(MIXED, MIXED, 1), 1)
+    drop = measure_drop(scorer, AttackChoice(MIXED, MIXED, 1), 1)
     scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
     ((_, faults),) = list_plans(scores)
     ((row,),) = scorer.attacked([MIXED], range(1))

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from math import comb, prod
 from typing import Final
 
-from tclearn.consensus.quorums.analysis import Family
+from tclearn.consensus.quorums.analysis import SetFamily
 
 from .report import QuorumAnalysis
 
@@ -72,7 +72,7 @@ def format_probability(probability: float | None) -> str:
     return f"{100 * probability:.2g} %" if probability < 0.995 else "100 %"
 
 
-def containment_probability(family: Family, each: float) -> float | None:
+def containment_probability(family: SetFamily, each: float) -> float | None:
     """The probability that a random set, with each node at rate `each`, contains a member.
 
     Returns:

@@ -7,10 +7,10 @@ from typing import Final, Literal
 
 from tclearn.consensus.quorums.analysis import (
     Deadline,
-    Family,
     Fbas,
     GroupAnalysis,
     Minimum,
+    SetFamily,
     UndecidedError,
     analyse_groups,
     core,
@@ -69,11 +69,11 @@ class QuorumAnalysis:
     """A smallest splitting set within the core."""
     splitting_whole: Minimum
     """A smallest splitting set among all satisfiable nodes."""
-    quorums: Family
+    quorums: SetFamily
     """The minimal quorums."""
-    blocking_sets: Family
+    blocking_sets: SetFamily
     """The minimal blocking sets."""
-    splitting_sets: Family
+    splitting_sets: SetFamily
     """The minimal splitting sets within the core."""
     groups: Mapping[NodeId, str] | None
     """The group of each node, if nodes were merged."""

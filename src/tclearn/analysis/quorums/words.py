@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from tclearn.consensus.quorums.analysis import Family, Minimum
+from tclearn.consensus.quorums.analysis import Minimum, SetFamily
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import percent_of_one, plural
 
@@ -183,7 +183,7 @@ def _describe_top_tier(report: QuorumAnalysis, names: Names) -> str:
     return f"The top tier has {least}{plural(len(tier), 'node')}: {_join_names(tier, names)}."
 
 
-def _describe_family(title: str, family: Family, names: Names) -> str:
+def _describe_family(title: str, family: SetFamily, names: Names) -> str:
     if not family.orbits:
         return f"{title}: none." if family.complete else f"{title}: none found in time."
     sizes = (
@@ -226,7 +226,7 @@ def _minimum_json(minimum: Minimum) -> dict[str, Any]:
     }
 
 
-def _family_json(family: Family) -> dict[str, Any]:
+def _family_json(family: SetFamily) -> dict[str, Any]:
     mean = family.size_mean
     return {
         "count": family.count,

@@ -8,7 +8,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import format_duration
 from tclearn.ledger.format.block import RecordType
 
-from ..engine.findings import Ending, Finding, Invariant, Status
+from ..engine.findings import Ending, Invariant, InvariantFinding, Status
 from ..engine.host import Host
 from ..engine.network import Traffic
 from ..engine.payload import Work
@@ -190,7 +190,7 @@ def _find_uncounted(
 
 def _collect_findings(
     monitor: RunMonitor, end: StopReason, reason: str
-) -> Mapping[Invariant, Finding]:
+) -> Mapping[Invariant, InvariantFinding]:
     """The status of all invariants, including secrecy if updates were hidden."""
     why = f"{reason};" if reason else "when the run stopped,"
     running = end.ending is not Ending.FINISHED

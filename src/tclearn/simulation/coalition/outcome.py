@@ -9,7 +9,7 @@ from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.poisoner_search import Search
 from tclearn.ledger.wire import Purpose
 
-from ..engine.findings import Ending, Finding, Invariant, Status
+from ..engine.findings import Ending, Invariant, InvariantFinding, Status
 from ..engine.network import Traffic
 from ..engine.payload import Work
 from .accounts import Accounts, SlotLoss
@@ -140,7 +140,7 @@ class Outcome:
     scenario: str
     seed: int
     """Its master seed."""
-    findings: Mapping[Invariant, Finding]
+    findings: Mapping[Invariant, InvariantFinding]
     """The verdict on each invariant."""
     expected: Mapping[Invariant, Status]
     """The expectations of the scenario's author."""

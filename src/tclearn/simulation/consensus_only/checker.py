@@ -13,7 +13,7 @@ from tclearn.consensus.statements import Confirm, Externalized, Prepare, Stateme
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..engine.findings import Finding, Status
+from ..engine.findings import InvariantFinding, Status
 from ..engine.trace import short
 from .properties import Property
 
@@ -81,7 +81,7 @@ class Checker:
         self._decisions: dict[tuple[int, str], Digest] = {}
         self._forked: set[int] = set()
         self._compared: dict[int, dict[tuple[int, int], str | None]] = {}
-        self._violations: dict[Property, Finding] = {}
+        self._violations: dict[Property, InvariantFinding] = {}
 
     def held(self, instance: str, slot: int, *, held: bool) -> None:
         """Exempt an instance while it is corrupted: from `slot` on, or until `slot` if released."""
@@ -152,22 +152,22 @@ class Checker:
             if not self._watched:
                 self._done()
 
-    def findings(self, *, quiet: bool) -> Mapping[Property, Finding]:
+    def findings(self, *, quiet: bool) -> Mapping[Property, InvariantFinding]:
         """The status of every property at the end; `quiet` means that no events remained."""
         findings = {
-            each: self._violations.get(each, Finding(Status.HELD, reason))
+            each: self._violations.get(each, InvariantFinding(Status.HELD, reason))
             for each, reason in _HELD.items()
         }
         findings[Property.TERMINATION] = self._termination(quiet=quiet)
         return findings
 
-    def _termination(self, *, quiet: bool) -> Finding:
+    def _termination(self, *, quiet: bool) -> InvariantFinding:
         if not self._waiting:
-            return Finding(Status.HELD, "every correct hospital decided every slot")
+            return InvariantFinding(Status.HELD, "every correct hospital decided every slot")
         late = f"{min(self._waiting)} and {len(self._waiting) - 1} more did not decide"
         if quiet:
-            return Finding(Status.VIOLATED, f"{late}, and no events remain")
-        return Finding(Status.UNDECIDED, f"{late} in time")
+            return InvariantFinding(Status.VIOLATED, f"{late}, and no events remain")
+        return InvariantFinding(Status.UNDECIDED, f"{late} in time")
 
     def _statements(self, instance: str, slot: int) -> list[Statement]:
         of_slot = self.said_by.get(slot)
@@ -216,7 +216,7 @@ class Checker:
 
     def violate(self, which: Property, reason: str, time_us: int) -> None:
         """Note a violation; the first one of a property counts."""
-        self._violations.setdefault(which, Finding(Status.VIOLATED, reason, time_us))
+        self._violations.setdefault(which, InvariantFinding(Status.VIOLATED, reason, time_us))
 
 
 def group_by_hospital(by_instance: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:

@@ -7,7 +7,7 @@ from tclearn.consensus.proofs.forensics import ForkFinding
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..engine.findings import Finding
+from ..engine.findings import InvariantFinding
 from ..engine.own_properties import NO_MARKS, Marks
 from .checker import Fork
 from .properties import Property
@@ -40,7 +40,7 @@ class SlotLatency:
 class TrialOutcome:
     """The result of a trial."""
 
-    findings: Mapping[Property, Finding]
+    findings: Mapping[Property, InvariantFinding]
     """The state of each property."""
     decisions: Mapping[str, tuple[Decision, ...]]
     """The decisions of each instance, by slot."""

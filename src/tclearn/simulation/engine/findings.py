@@ -62,7 +62,7 @@ WHOLE: Final[frozenset[str]] = frozenset(Ending) - {Ending.INTERRUPTED}
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class InvariantFinding:
     """The state of one invariant at the end of a run."""
 
     status: Status
@@ -73,5 +73,5 @@ class Finding:
     """Simulated time of the violation."""
 
 
-NOBODY = Finding(Status.UNDECIDED, "no hospital is correct")
+NOBODY = InvariantFinding(Status.UNDECIDED, "no hospital is correct")
 """The finding of a run in which no hospital follows the protocol to the end."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..measures import SAFETY
 from ..statistics import decide, error_each
 from .axes import FAULTY_AXIS
@@ -67,7 +67,7 @@ class Cell:
     """The id of the cell, which also names its file."""
     axes: Mapping[str, Label]
     """The cell's value on each axis; `faulty` comes last if there is such an axis."""
-    task: Task
+    task: CellTask
     """The inputs of the cell's replications."""
     question: Question
 
@@ -80,7 +80,7 @@ class Family:
     """The position of the family in the study, from 1."""
     axes: Mapping[str, Label]
     """The family's value on each axis except `faulty`."""
-    task: Task
+    task: CellTask
     """The inputs that the family's cells share, with no faulty hospital yet."""
     counts: tuple[int, ...] | None
     """The numbers of faulty hospitals, ascending; None if there is no such axis."""

@@ -27,7 +27,7 @@ from tclearn.loading.scenario import grammar as scenario_grammar
 from ..errors import StudyError
 from ..estimation.theory import family_theory, verdicts_hide_forks
 from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault
-from ..execution.task import FULL_RUN_FAULTS, Task, replication_seed
+from ..execution.task import FULL_RUN_FAULTS, CellTask, replication_seed
 from ..faults.incentives import PRICED
 from ..faults.placement import Placement
 from ..faults.random_faults import RandomFaultModel
@@ -62,7 +62,7 @@ class _Own(Section):
     question: QuestionSection = QuestionSection()
 
 
-class Combination:
+class AxisCombination:
     """The settings that one value of each axis gives, with their places in the study file."""
 
     def __init__(self, file: StudyFile, points: Sequence[Point], read: "Read | None") -> None:
@@ -187,7 +187,7 @@ class Combination:
         except ScenarioError as error:
             raise self._fault(str(error)) from None
 
-    def _task(self, scenario: Scenario, own: _Own, question: Question) -> Task:
+    def _task(self, scenario: Scenario, own: _Own, question: Question) -> CellTask:
         study = self._file.study
         section = own.verdicts or VerdictsSection()
         good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
@@ -197,7 +197,7 @@ class Combination:
         stated = own.verdicts is not None or study.calibration is not None
         count = _replications(study, self._labels)
         most = count if isinstance(count, int) else count.at_most
-        task = Task(
+        task = CellTask(
             fidelity=study.fidelity,
             scenario=scenario,
             seed=study.seed,
@@ -221,7 +221,7 @@ class Combination:
         return replace(task, attacks_termination=is_targeted and question.of == "termination")
 
     def _choose_placement(
-        self, task: Task, faulty: FaultySection | None, question: Question
+        self, task: CellTask, faulty: FaultySection | None, question: Question
     ) -> Placement:
         """The written placement; otherwise the most harmful hospitals, if a threshold is asked."""
         if faulty is not None and faulty.placement is not None:
@@ -420,7 +420,7 @@ def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
     return calibration.good_ppm, calibration.poisoned_ppm
 
 
-def _breaks_in_faulty(task: Task, question: Question) -> Iterator[Problem]:
+def _breaks_in_faulty(task: CellTask, question: Question) -> Iterator[Problem]:
     """Yield what is wrong with named hospitals, groups, corruption and incentives."""
     if isinstance(task.placement, tuple):
         hospitals = frozenset(task.scenario.hospitals)

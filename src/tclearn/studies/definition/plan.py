@@ -18,7 +18,7 @@ from .axes import FAULTY_AXIS, combinations, count_of, list_settings, name_cell
 from .claims import Label
 from .expectations import check_expectations
 from .family import Family
-from .grid import Combination
+from .grid import AxisCombination
 from .notes import SettingNotes
 from .schema import (
     CELLS_MAX,
@@ -74,7 +74,7 @@ def plan(file: StudyFile) -> StudyPlan:
     families = []
     notes = SettingNotes(file)
     for number, points in enumerate(combinations(file.axes), 1):
-        combination = Combination(file, points, read)
+        combination = AxisCombination(file, points, read)
         families.append(combination.family(number))
         notes.add(families[-1].task.scenario, *combination.documents)
 

@@ -19,7 +19,7 @@ from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from ..bounds.quorums import quorums_of
 from ..definition.family import Cell
 from ..execution.cell import build_scenario
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..measures import SAFETY
 from ..results_schema import ExpectationResult
 from .estimates import Rows
@@ -86,12 +86,12 @@ def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
         )
 
 
-def _count_liars(task: Task, seed: int) -> int:
+def _count_liars(task: CellTask, seed: int) -> int:
     named = lying_hospitals(expand_faults(build_scenario(task, seed)).faults)
     return len(named) + (task.faulty if task.adversaries else 0)
 
 
-def is_within_bound(of: str, task: Task, seed: int) -> bool:
+def is_within_bound(of: str, task: CellTask, seed: int) -> bool:
     """Whether a property is guaranteed in the run of a seed."""
     if of == "accountability":
         return True

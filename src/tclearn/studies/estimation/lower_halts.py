@@ -3,13 +3,13 @@
 from dataclasses import replace
 
 from ..execution.cell import build_scenario, trial_at
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..faults.placement import sets_of
 from ..faults.stranding_sets import find_stranding_set
 from ..results_schema import ThresholdResult
 
 
-def add_lower_halts(threshold: ThresholdResult, task: Task) -> ThresholdResult:
+def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResult:
     """Add who strands a hospital, and whether leaders may do more harm than the targeted ones."""
     if not task.attacks_termination or task.finds_own_hospitals:
         return threshold
@@ -20,7 +20,7 @@ def add_lower_halts(threshold: ThresholdResult, task: Task) -> ThresholdResult:
     return threshold
 
 
-def _find_fewer_stranding(threshold: ThresholdResult, task: Task) -> list[str]:
+def _find_fewer_stranding(threshold: ThresholdResult, task: CellTask) -> list[str]:
     """The hospitals whose silence strands another; empty unless the threshold tolerates them."""
     silent = find_stranding_set(sets_of(task.scenario)) or ()
     count = sum(not set(silent).isdisjoint(group) for group in task.groups)
@@ -29,7 +29,7 @@ def _find_fewer_stranding(threshold: ThresholdResult, task: Task) -> list[str]:
     return list(silent) if is_tolerated and is_silence else []
 
 
-def _may_leaders_outlast(task: Task) -> bool:
+def _may_leaders_outlast(task: CellTask) -> bool:
     """Whether as many faulty leaders might use up the time limit, and were not tried."""
     if task.fidelity != "protocol" or task.spare_timeouts is not None:
         return False

@@ -9,7 +9,7 @@ from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..faults.idle_faults import describe_idle
 from ..faults.placement import target_groups
 from ..measures import MEASURES, UNTIMELY
@@ -137,7 +137,7 @@ def summarise_rows(
     return facts.model_copy(update={"expectations": expectations, "as_expected": as_expected})
 
 
-def _with_placement(threshold: ThresholdResult, task: Task) -> ThresholdResult:
+def _with_placement(threshold: ThresholdResult, task: CellTask) -> ThresholdResult:
     """Record which hospitals or groups were faulty."""
     if task.finds_own_hospitals:
         return threshold

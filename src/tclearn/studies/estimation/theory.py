@@ -30,7 +30,7 @@ from ..bounds.quorums import Power, Quorums, quorums_of
 from ..definition.family import Cell, Family, Question
 from ..errors import StudyError
 from ..execution.cell import SPLIT, fill_fault
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..faults.incentives import PRICED
 from ..faults.placement import Placement, place, place_groups, purpose_of
 from ..faults.random_faults import RandomFaultModel, survival
@@ -99,7 +99,7 @@ def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
     return of == "agreement" and is_scp and quorums_of(scenario).common is None
 
 
-def _heal_network(task: Task, of: str) -> Scenario:
+def _heal_network(task: CellTask, of: str) -> Scenario:
     """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
     scenario = task.scenario
     if task.spare_timeouts is None or scenario.network.gst_us is None:
@@ -128,7 +128,7 @@ def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracke
     return ThresholdBracket(held, None)
 
 
-def _predict_task(task: Task, question: Question) -> _Rate | None:
+def _predict_task(task: CellTask, question: Question) -> _Rate | None:
     """Return the predicted rate as a function of the number of faulty hospitals or groups."""
     unknown = task.fault is None and not task.adversaries
     if unknown or task.fidelity != "protocol" or question.status != "held":
@@ -154,11 +154,11 @@ def _predict_task(task: Task, question: Question) -> _Rate | None:
     return None if rate is None else lambda count: rate(_in_time(task, count))
 
 
-def _in_time(task: Task, count: int) -> int:
+def _in_time(task: CellTask, count: int) -> int:
     return count if task.corruption is None else min(count, task.corruption.in_time)
 
 
-def _predict_price(task: Task, of: str) -> float | None:
+def _predict_price(task: CellTask, of: str) -> float | None:
     """The price of a split by its closed form: m = 2T - n are bribed, and all are convicted."""
     utilities, quorums = task.incentives, quorums_of(task.scenario)
     is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)

@@ -26,7 +26,7 @@ from ..faults.incentives import price_fork
 from ..faults.placement import place, place_groups, sets_of
 from ..faults.random_faults import draw_faulty
 from ..measures import Fidelity
-from .task import Task, replication_seed
+from .task import CellTask, replication_seed
 
 if TYPE_CHECKING:
     from tclearn.simulation.consensus_only.trial import Trial
@@ -51,7 +51,7 @@ class BatchResult:
     """The versions of the software that computed the batch."""
 
 
-def replications(task: Task, first: int, count: int) -> BatchResult:
+def replications(task: CellTask, first: int, count: int) -> BatchResult:
     """Compute `count` replications of a cell, from index `first`: one worker's batch.
 
     A batch of no replications only checks that replication `first` can start.
@@ -106,7 +106,7 @@ def fill_fault(
     return [{**fault, "hospital": hospital} for hospital in hospitals]
 
 
-def build_scenario(task: Task, seed: int) -> Scenario:
+def build_scenario(task: CellTask, seed: int) -> Scenario:
     """Return the scenario of a replication.
 
     Raises:
@@ -139,7 +139,7 @@ def _split_without_liars(scenario: Scenario) -> Scenario:
     return scenario.model_copy(update={"faults": (*scenario.faults, split)})
 
 
-def trial_at(task: Task, scenario: Scenario) -> "Trial":
+def trial_at(task: CellTask, scenario: Scenario) -> "Trial":
     """Return the trial that a replication of agreement alone runs.
 
     Raises:
@@ -158,7 +158,9 @@ def trial_at(task: Task, scenario: Scenario) -> "Trial":
     return replace(trial, time_limit_us=deadline_us(trial, task.spare_timeouts))
 
 
-def _protocol_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _protocol_rows(
+    task: CellTask, first: int, count: int
+) -> Iterator[tuple[int, Mapping[str, Any]]]:
     from .replication import protocol_row
 
     if task.adversaries:
@@ -176,7 +178,7 @@ def _protocol_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Ma
         yield seed, _with_prices(task, trial, protocol_row(trial))
 
 
-def _with_prices(task: Task, trial: "Trial", row: Mapping[str, Any]) -> Mapping[str, Any]:
+def _with_prices(task: CellTask, trial: "Trial", row: Mapping[str, Any]) -> Mapping[str, Any]:
     if task.incentives is None:
         return row
     liars = lying_hospitals(trial.faults)
@@ -189,7 +191,9 @@ def _with_prices(task: Task, trial: "Trial", row: Mapping[str, Any]) -> Mapping[
     return {**row, **prices}
 
 
-def _attacked_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _attacked_rows(
+    task: CellTask, first: int, count: int
+) -> Iterator[tuple[int, Mapping[str, Any]]]:
     from ..portfolio.attacks import Portfolio
 
     portfolio = Portfolio(task)
@@ -197,7 +201,9 @@ def _attacked_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Ma
         yield replication_seed(task.seed, index), portfolio.row(index)
 
 
-def _learning_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _learning_rows(
+    task: CellTask, first: int, count: int
+) -> Iterator[tuple[int, Mapping[str, Any]]]:
     from .replication import learning_row
 
     for index in range(first, first + count):
@@ -205,7 +211,7 @@ def _learning_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Ma
         yield seed, learning_row(build_scenario(task, seed))
 
 
-def _full_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _full_rows(task: CellTask, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
     from .replication import full_row
 
     for index in range(first, first + count):

@@ -19,7 +19,7 @@ FULL_RUN_FAULTS: Final = frozenset({"crash", "silence", "miscount", "sabotage", 
 
 
 @dataclass(frozen=True, slots=True)
-class Task:
+class CellTask:
     """The inputs of the replications of one cell."""
 
     fidelity: Fidelity

@@ -47,7 +47,7 @@ class FixedCell:
 
 
 @dataclass(slots=True)
-class Search:
+class BisectionSearch:
     """A search for a threshold by bisection."""
 
     family: Family
@@ -133,7 +133,7 @@ def list_sources(families: tuple[Family, ...], *, early: bool = False) -> Iterat
         if early:
             yield EarlySearch(family)
         elif family.bisects:
-            yield Search(family)
+            yield BisectionSearch(family)
         elif family.climbs:
             yield SafetyThresholdSearch(family)
         else:

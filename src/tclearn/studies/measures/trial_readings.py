@@ -8,7 +8,7 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import TrialOutcome
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.consensus_only.values import derive_slot_values
-from tclearn.simulation.engine.findings import Finding, Status
+from tclearn.simulation.engine.findings import InvariantFinding, Status
 
 from .judgement import judge_decisions
 
@@ -61,7 +61,7 @@ def _compute_accepted_share(trial: Trial, outcome: TrialOutcome) -> float | None
     return len(adopted_slots) / trial.slots
 
 
-def _all_held(findings: Iterable[Finding]) -> Status:
+def _all_held(findings: Iterable[InvariantFinding]) -> Status:
     """The joint status of some properties: violated if one is, otherwise held if one is."""
     statuses = {each.status for each in findings}
     if Status.VIOLATED in statuses:

@@ -25,7 +25,7 @@ from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.simulation.consensus_only.properties import Property, Violation
 from tclearn.simulation.engine.protocols import protocol_kind
 
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..measures import SAFETY, measures_of
 
 RUNS_PER_ATTACK: Final = 5
@@ -59,7 +59,7 @@ class TwinsAdversary:
 
     name: Final = "exploration"
 
-    def __init__(self, task: Task) -> None:
+    def __init__(self, task: CellTask) -> None:
         system, faulty = build_system(task.scenario), task.faulty
         slow = Lockstep(system, RoundTiming())
         sudden = Lockstep(system, RoundTiming(free=True))
@@ -115,7 +115,7 @@ class GuidedAdversary:
 
     name: Final = "guided"
 
-    def __init__(self, task: Task) -> None:
+    def __init__(self, task: CellTask) -> None:
         protocol, count = task.scenario.protocol.name, len(task.scenario.hospitals)
         live = protocol_kind(protocol).terminates is not False
         self._testbed = prepare_testbed(build_system(task.scenario), live=live)

@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.semantics import SEMANTICS
 
 from ..definition.earlier_releases import is_early_study
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..faults.placement import find_smallest, purpose_of, sets_of
 from .store import StudyDirectory
 
@@ -20,7 +20,7 @@ _SEMANTICS_OF_RELEASES: Final = {"0.2.0": 1, "0.3.0": 2, "0.4.0": 3, "0.5.0": 4,
 """The default of `data.semantics` in the releases that did not record it."""
 
 
-def restore_task(task: Task, directory: Path) -> Task:
+def restore_task(task: CellTask, directory: Path) -> CellTask:
     """Return a task as the release that wrote a study's directory ran it.
 
     Raises:
@@ -37,7 +37,7 @@ def restore_task(task: Task, directory: Path) -> Task:
     return task
 
 
-def _restore_semantics(task: Task, directory: Path) -> Task:
+def _restore_semantics(task: CellTask, directory: Path) -> CellTask:
     """Fill in `data.semantics`, which a stored file lacks if an axis replaces the section."""
     record = StudyDirectory(directory).summary() or {}
     environment = record.get("environment")
@@ -50,7 +50,7 @@ def _restore_semantics(task: Task, directory: Path) -> Task:
     return replace(task, scenario=task.scenario.model_copy(update={"data": data}))
 
 
-def _list_early_targets(task: Task) -> tuple[NodeId, ...]:
+def _list_early_targets(task: CellTask) -> tuple[NodeId, ...]:
     """The largest groups, or else a smallest set that follows from the quorum sets alone."""
     if task.by is not None:
         return tuple(chain(*sorted(task.groups, key=len, reverse=True)))

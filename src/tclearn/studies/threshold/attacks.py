@@ -13,7 +13,7 @@ from tclearn.ledger.format.versions import CURRENT
 from tclearn.loading.scenario import resolve_scenario
 
 from ..execution.cell import ROLES, fill_fault
-from ..execution.task import Task
+from ..execution.task import CellTask
 
 ADAPTIVE: Final[Mapping[str, Mapping[str, Any]]] = {
     "within": {"attack": "within"},
@@ -196,7 +196,7 @@ class Attack:
         filled = fill_fault(self.fault, self.hospitals)
         return tuple({"kind": f["kind"], "hospital": f["hospital"], **f} for f in filled)
 
-    def apply_to(self, control: Task) -> Task:
+    def apply_to(self, control: CellTask) -> CellTask:
         """The task of the same runs under this plan."""
         files = [each.settings["file"] for each in self.roles if "file" in each.settings]
         return replace(

@@ -10,14 +10,14 @@ from typing import Final
 
 from tclearn.formatting.humanize import plural
 
-from ..execution.task import Task
+from ..execution.task import CellTask
 from .attacks import Attack
 from .drops import TOLERATED_SEEDS_MIN, measure_drop
 from .effort import choose_effort, skips_encryption
 from .remembering import overhead_of
 from .result import ScoreDrop
 from .scoring import COLLAPSE, CONFIDENCE, Scorer
-from .search import Choice, WorstAttackSearch
+from .search import AttackChoice, WorstAttackSearch
 
 SEED_STEPS: Final = (5, 10, 20, 40, 80)
 """The numbers of seeds after which the intervals are examined."""
@@ -31,7 +31,7 @@ _QUICK_SHARE: Final = 0.1
 """About what a quick choice costs, as a share of a search."""
 
 
-def list_seed_steps(task: Task, *, quick: bool) -> tuple[int, ...]:
+def list_seed_steps(task: CellTask, *, quick: bool) -> tuple[int, ...]:
     """The numbers of seeds that a scenario can afford."""
     if quick:
         return (QUICK_SEEDS,)
@@ -40,7 +40,7 @@ def list_seed_steps(task: Task, *, quick: bool) -> tuple[int, ...]:
     return SEED_STEPS[:3] if task.fidelity == "full" else SEED_STEPS
 
 
-def estimate_cost(task: Task, *, quick: bool) -> float:
+def estimate_cost(task: CellTask, *, quick: bool) -> float:
     """The rough cost of one number of attackers, in plain runs."""
     cost = choose_effort(task).cost + _RUNS_PER_COUNT * overhead_of(task)
     return cost * _QUICK_SHARE if quick else cost
@@ -64,7 +64,7 @@ class Climb:
         self._seed_steps = list(seed_steps)
         self._searched_max = searched_max
         self._quick = quick
-        self._choices: list[Choice] = []
+        self._choices: list[AttackChoice] = []
         self.attacks: list[Attack] = []
         """The plan behind each of `drops`."""
         self.drops: list[ScoreDrop] = []
@@ -134,7 +134,7 @@ class Climb:
         self.attacks.append(attack)
         self.drops.append(worst_drop)
 
-    def _choose(self, count: int) -> Choice:
+    def _choose(self, count: int) -> AttackChoice:
         cost = estimate_cost(self._scorer.control.task, quick=self._quick)
         # What follows the last search, more attackers or defences, costs about half of one.
         if count > self._searched_max:

@@ -22,7 +22,7 @@ from .scoring import (
     list_drops,
     to_fractions,
 )
-from .search import Choice
+from .search import AttackChoice
 
 TOLERATED_SEEDS_MIN: Final = 10
 """Fewer seeds too often miss an attack that ruins only some runs."""
@@ -34,7 +34,7 @@ _GroupReader: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]
 
 
 def measure_drop(
-    scorer: Scorer, choice: Choice, seed_count: int, confidence: float = CONFIDENCE
+    scorer: Scorer, choice: AttackChoice, seed_count: int, confidence: float = CONFIDENCE
 ) -> ScoreDrop:
     """Measure an attack's drop. It is decided at `confidence`, and reported with 95 % intervals."""
     seeds = range(seed_count)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, replace
 from typing import Final
 
-from ..execution.task import Task
+from ..execution.task import CellTask
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,7 +64,7 @@ _IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=3, kept=2, singles_
 """If hospitals train in turn, no two roles meet in a round."""
 
 
-def choose_effort(task: Task) -> Effort:
+def choose_effort(task: CellTask) -> Effort:
     """The effort for each number of attackers of a scenario."""
     scenario = task.scenario
     if skips_encryption(task):
@@ -77,6 +77,6 @@ def choose_effort(task: Task) -> Effort:
     return effort
 
 
-def skips_encryption(task: Task) -> bool:
+def skips_encryption(task: CellTask) -> bool:
     """Whether the runs add in plaintext the updates that the scenario encrypts."""
     return task.fidelity == "learning" and task.scenario.encrypts_updates

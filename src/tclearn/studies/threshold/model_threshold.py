@@ -14,7 +14,7 @@ from tclearn.formatting.humanize import join_names, percent_of_one
 from tclearn.ledger.format.selection import count_tolerated
 
 from ..estimation.means import Rows, describe_set
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..measures import METRIC
 from .attack_runs import CONSTANT, score_full_run
 from .attacks import NO_ATTACK, POISONINGS, SABOTAGE, Attack
@@ -161,7 +161,7 @@ def _describe_test_set(honest: Rows) -> HeldOutSet | None:
     )
 
 
-def _list_untried(task: Task, tried: Set[str]) -> tuple[str, ...]:
+def _list_untried(task: CellTask, tried: Set[str]) -> tuple[str, ...]:
     untried = (
         "other backdoors" if "backdoor" in tried else "backdoors",
         f"{'other ' if 'missed-class' in tried else ''}attacks on one class or site",

@@ -14,13 +14,13 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..execution.cell import build_scenario
 from ..execution.replication import found_coalition, full_outcome
-from ..execution.task import Task, replication_seed
+from ..execution.task import CellTask, replication_seed
 
 _RUNS: Final = 3
 """The honest runs whose verdicts choose the liars."""
 
 
-def rank_rejecters(control: Task, first: int, count: int) -> tuple[NodeId, ...]:
+def rank_rejecters(control: CellTask, first: int, count: int) -> tuple[NodeId, ...]:
     """The `count` most harmful founders, by the honest replications from index `first` on."""
     if control.code:  # it was allowed where the task was made
         allow_code(True, control.code)
@@ -46,7 +46,7 @@ def choose_rejecters(
     return tuple(liars)
 
 
-def _list_supporters(control: Task, index: int) -> list[set[NodeId]]:
+def _list_supporters(control: CellTask, index: int) -> list[set[NodeId]]:
     """The hospitals that accept each model of an honest run."""
     from tclearn.simulation.coalition.fl_only import learn  # loads torch
 

@@ -58,7 +58,7 @@ _QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class AttackChoice:
     """The worst plans that the search has found for one number of attackers."""
 
     attack: Attack
@@ -96,7 +96,7 @@ class WorstAttackSearch:
         self.tried: set[Attack] = set()
         """All plans that have run, with any number of attackers."""
 
-    def choose(self, count: int) -> Choice:
+    def choose(self, count: int) -> AttackChoice:
         """Find the worst plans of `count` hospitals.
 
         A collapse of the model ends the search, unless it is asked a second time.
@@ -135,9 +135,9 @@ class WorstAttackSearch:
             duel_seeds = seeds if is_complete else withhold().seeds
             attack = rank(self._scorer, [attack, rival], duel_seeds, low_score)[0]
         self.tried |= population.tried
-        return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
+        return AttackChoice(attack, next(iter(framing), attack), len(population.tried), is_complete)
 
-    def choose_quickly(self, count: int) -> Choice:
+    def choose_quickly(self, count: int) -> AttackChoice:
         """Compare a few listed attacks and those of the scenario, on one seed."""
         self._scorer.meter.working(f"a few attacks by {count} malicious")
         space = self._make_space(count)
@@ -148,7 +148,7 @@ class WorstAttackSearch:
         self._elites[count] = rank(self._scorer, poisons, search_seeds(1), low_score)
         return self._compare([*poisons, *self._list_sabotage(count)], search_seeds(1))
 
-    def extend(self, count: int) -> Choice:
+    def extend(self, count: int) -> AttackChoice:
         """Compare the best poisons of fewer attackers, played by `count` hospitals."""
         self._scorer.meter.working(f"the best plans so far by {count} malicious")
         effort = choose_effort(self._task)
@@ -164,10 +164,10 @@ class WorstAttackSearch:
         """The same plan with one more attacker."""
         return self._make_space(len(plan.hospitals) + 1).resize(plan)
 
-    def _compare(self, plans: Sequence[Attack], seeds: range) -> Choice:
+    def _compare(self, plans: Sequence[Attack], seeds: range) -> AttackChoice:
         self.tried.update(plans)
         attack = rank(self._scorer, plans, seeds, low_score)[0]
-        return Choice(attack, attack, len(set(plans)))
+        return AttackChoice(attack, attack, len(set(plans)))
 
     def list_withholdings(self, count: int) -> list[Attack]:
         """The plans without poison that `count` hospitals try."""

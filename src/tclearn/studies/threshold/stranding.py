@@ -10,13 +10,13 @@ from tclearn.formatting.humanize import join_names
 from tclearn.simulation.consensus_only.run import run_trial
 
 from ..execution.cell import build_scenario, trial_at
-from ..execution.task import Task
+from ..execution.task import CellTask
 from ..faults.placement import sets_of
 from ..faults.stranding_sets import find_stranding_set
 from .result import Tolerance
 
 
-def add_stranding(task: Task, of_all: Tolerance) -> Tolerance:
+def add_stranding(task: CellTask, of_all: Tolerance) -> Tolerance:
     """The row `halt`, from the threshold at which silence stops all honest hospitals."""
     row = replace(of_all, stops_all=of_all.breaks)
     silent = find_stranding_set(sets_of(task.scenario))
@@ -48,7 +48,7 @@ def add_stranding(task: Task, of_all: Tolerance) -> Tolerance:
     )
 
 
-def list_undecided(task: Task, silent: tuple[NodeId, ...], seed: int) -> tuple[NodeId, ...]:
+def list_undecided(task: CellTask, silent: tuple[NodeId, ...], seed: int) -> tuple[NodeId, ...]:
     """Run one slot until its deadline, and return the honest hospitals that have not decided."""
     scenario = build_scenario(replace(task, faulty=len(silent), placement=silent), seed)
     outcome = run_trial(replace(trial_at(task, scenario), waits_for_stranded=True))

@@ -20,7 +20,7 @@ from tclearn.fl.privacy.dp import Level, Privacy, number_patients, step_count
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.data_blocks import rounded_count
 
-from ...engine.findings import Finding, Invariant, Status
+from ...engine.findings import Invariant, InvariantFinding, Status
 from .committed_data import CommittedData
 from .norms import Norm
 
@@ -46,7 +46,7 @@ class PrivacyLoss:
     """Hospitals with 1 / delta patients or more: publishing a patient would satisfy this delta."""
     not_covered: tuple[str, ...]
     """Other outputs of this run that depend on patients."""
-    budget: Finding
+    budget: InvariantFinding
     """The verdict on the invariant `budget`."""
 
 
@@ -191,17 +191,19 @@ def privacy_loss(
     )
 
 
-def budget_findings(loss: PrivacyLoss | None) -> Mapping[Invariant, Finding]:
+def budget_findings(loss: PrivacyLoss | None) -> Mapping[Invariant, InvariantFinding]:
     """The verdict on `budget`, in a run that has one."""
     return {} if loss is None else {Invariant.BUDGET: loss.budget}
 
 
-def _check_budget(sent: Mapping[str, int], allowed: int) -> Finding:
+def _check_budget(sent: Mapping[str, int], allowed: int) -> InvariantFinding:
     for hospital, count in sorted(sent.items()):
         if count > allowed:
             reason = f"{hospital} sent {count} updates on a privacy budget of {allowed}"
-            return Finding(Status.VIOLATED, reason)
-    return Finding(Status.HELD, f"no hospital exceeded its budget of {plural(allowed, 'update')}")
+            return InvariantFinding(Status.VIOLATED, reason)
+    return InvariantFinding(
+        Status.HELD, f"no hospital exceeded its budget of {plural(allowed, 'update')}"
+    )
 
 
 def _list_uncovered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:

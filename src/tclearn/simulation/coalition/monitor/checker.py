@@ -42,7 +42,7 @@ from tclearn.ledger.format.notice import Action, MembershipNotice, QualityNotice
 from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.state import ChainState
 
-from ...engine.findings import CONDITIONAL, NOBODY, Finding, Invariant, Status
+from ...engine.findings import CONDITIONAL, NOBODY, Invariant, InvariantFinding, Status
 from ...engine.trace import short
 from ..learning.poisoning import Poisoning
 from .defences import DefenceLog
@@ -115,7 +115,7 @@ class InvariantChecker:
         self._voted: set[tuple[int, Digest]] = set()
         self._refused_by: dict[tuple[int, Digest], set[NodeId]] = {}
         self._refused_updates: dict[tuple[int, str], set[NodeId]] = {}
-        self._violations: dict[Invariant, Finding] = {}
+        self._violations: dict[Invariant, InvariantFinding] = {}
 
     @property
     def honest(self) -> Set[str]:
@@ -189,7 +189,7 @@ class InvariantChecker:
 
     def findings(
         self, *, still_running: bool, why: str = "when the run stopped,"
-    ) -> Mapping[Invariant, Finding]:
+    ) -> Mapping[Invariant, InvariantFinding]:
         """The status of every invariant at the end of the run.
 
         Without a correct hospital, every invariant that is not violated is undecided.
@@ -198,7 +198,7 @@ class InvariantChecker:
         if not self._correct:
             return {invariant: self._violations.get(invariant, NOBODY) for invariant in _JUDGED}
         findings = {
-            invariant: self._violations.get(invariant, Finding(Status.HELD, reason))
+            invariant: self._violations.get(invariant, InvariantFinding(Status.HELD, reason))
             for invariant, reason in _HELD.items()
         }
         findings[Invariant.LEARNING] = self._lost_rounds.finding()
@@ -206,10 +206,10 @@ class InvariantChecker:
         if self.convicted and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
             names = ", ".join(sorted(self.convicted, key=natural_sort_key))
             reason = f"evidence proves {names} faulty, and no honest hospital"
-            findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
+            findings[Invariant.ACCOUNTABILITY] = InvariantFinding(Status.HELD, reason)
         if self._grows and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
             reason = findings[Invariant.ACCOUNTABILITY].reason + self._remark_on_growing()
-            findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
+            findings[Invariant.ACCOUNTABILITY] = InvariantFinding(Status.HELD, reason)
         return {invariant: findings[invariant] for invariant in _JUDGED}
 
     def _remark_on_growing(self) -> str:
@@ -218,16 +218,16 @@ class InvariantChecker:
         by_own_rule = f", though the protocol's own rule excludes what {names} said"
         return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
 
-    def _termination(self, why: str | None) -> Finding:
+    def _termination(self, why: str | None) -> InvariantFinding:
         late = sorted(each for each in self._correct if not self._chains[each].ended)
         if not late:
-            return Finding(Status.HELD, self._describe_end())
+            return InvariantFinding(Status.HELD, self._describe_end())
         first = late[0]
         where = f"{first} stopped at height {self._chains[first].height}"
         others = f", and {len(late) - 1} more" if len(late) > 1 else ""
         if why is not None:
-            return Finding(Status.UNDECIDED, f"{why} {where}{others}")
-        return Finding(Status.VIOLATED, f"{self._at_rest}, and {where}{others}")
+            return InvariantFinding(Status.UNDECIDED, f"{why} {where}{others}")
+        return InvariantFinding(Status.VIOLATED, f"{self._at_rest}, and {where}{others}")
 
     def _describe_end(self) -> str:
         """Say who reached the end block, once all correct hospitals with a quorum have."""
@@ -423,4 +423,4 @@ class InvariantChecker:
         }
 
     def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:
-        self._violations.setdefault(invariant, Finding(Status.VIOLATED, reason, time_us))
+        self._violations.setdefault(invariant, InvariantFinding(Status.VIOLATED, reason, time_us))

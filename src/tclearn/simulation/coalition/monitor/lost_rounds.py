@@ -12,7 +12,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
-from ...engine.findings import Finding, Status
+from ...engine.findings import InvariantFinding, Status
 from .causes import ends_round
 from .outages import Outages
 from .tolerance import count_tolerated_failures
@@ -61,7 +61,7 @@ class LostRounds:
         islands = self._outages.find_islands(state.members.quorum_sets, number, start_us, end_us)
         return any(has_enough_authors(state, each - state.excluded) for each in islands)
 
-    def finding(self) -> Finding:
+    def finding(self) -> InvariantFinding:
         """The verdict on the rounds so far."""
         reason = f"{self._lost} of {plural(self._round_count, 'round')} lost"
         if self._excused:
@@ -69,5 +69,7 @@ class LostRounds:
         if self._longest:
             reason += f", up to {self._longest} in a row"
         if self._violation is None:
-            return Finding(Status.HELD, reason)
-        return Finding(Status.VIOLATED, f"{reason}; {self._violation[0]}", self._violation[1])
+            return InvariantFinding(Status.HELD, reason)
+        return InvariantFinding(
+            Status.VIOLATED, f"{reason}; {self._violation[0]}", self._violation[1]
+        )

@@ -10,7 +10,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.notice import Notice
 from tclearn.ledger.state import ChainState
 
-from ...engine.findings import NOBODY, Finding, Status
+from ...engine.findings import NOBODY, InvariantFinding, Status
 from ..governance.agenda import Agenda, is_possible
 from ..governance.topics import is_overtaken, notice_topic
 from .outages import Outages
@@ -56,14 +56,14 @@ def judge_requests(
     correct: Set[str],
     outages: Outages,
     last_call_us: int,
-) -> Finding:
+) -> InvariantFinding:
     """The status of the invariant; `last_call_us` is the leader's wait before the end."""
     if not correct:
         return NOBODY
     if not state.ended:
-        return Finding(Status.UNDECIDED, "the ledger has not ended")
+        return InvariantFinding(Status.UNDECIDED, "the ledger has not ended")
     if not requests:
-        return Finding(Status.HELD, "every request was decided")
+        return InvariantFinding(Status.HELD, "every request was decided")
     span = state.round_count + 1, max(0, state.time_us - last_call_us), state.time_us
     lost = [
         each
@@ -73,6 +73,6 @@ def judge_requests(
     ]
     if not lost:
         reason = "requests stay open only where the hospital is faulty, cut off or no member"
-        return Finding(Status.HELD, reason)
+        return InvariantFinding(Status.HELD, reason)
     reason = f"the ledger ended without deciding the {'; the '.join(map(str, lost))}"
-    return Finding(Status.VIOLATED, reason, state.time_us)
+    return InvariantFinding(Status.VIOLATED, reason, state.time_us)

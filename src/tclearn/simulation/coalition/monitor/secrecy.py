@@ -28,7 +28,7 @@ from tclearn.ledger.state import epoch_of
 from tclearn.ledger.storage.stores import Blobs
 
 from ...adversaries import lying_hospitals
-from ...engine.findings import NOBODY, Finding, Invariant, Status
+from ...engine.findings import NOBODY, Invariant, InvariantFinding, Status
 from ..bootstrap import Coalition
 from ..learning.norms import Norm
 
@@ -63,7 +63,7 @@ class SecrecyChecker:
         self._shown: dict[tuple[int, frozenset[NodeId]], set[NodeId]] = {}
         self._opened: dict[int, set[frozenset[NodeId]]] = {}
         self._collected: set[int] = set()
-        self._violations: dict[Invariant, Finding] = {}
+        self._violations: dict[Invariant, InvariantFinding] = {}
         self._sums = 0
         self._unopened: dict[int, set[str]] = {}
         self._settled: set[int] = set()
@@ -121,14 +121,14 @@ class SecrecyChecker:
             self._settled.update(range(last, block.core.slot))
         self._trained = {entry: each for entry, each in self._trained.items() if each[0] > last}
 
-    def findings(self) -> Mapping[Invariant, Finding]:
+    def findings(self) -> Mapping[Invariant, InvariantFinding]:
         """The status of both invariants; secrecy only if it is claimed against insiders."""
         held = {Invariant.OPENING: "; ".join(self._report_sums())}
         if self._masks:
             held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
         return {
             invariant: self._violations.get(
-                invariant, Finding(Status.HELD, reason) if self._honest else NOBODY
+                invariant, InvariantFinding(Status.HELD, reason) if self._honest else NOBODY
             )
             for invariant, reason in held.items()
         }
@@ -222,7 +222,7 @@ class SecrecyChecker:
             self._violate(Invariant.OPENING, reason, time_us)
 
     def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:
-        self._violations.setdefault(invariant, Finding(Status.VIOLATED, reason, time_us))
+        self._violations.setdefault(invariant, InvariantFinding(Status.VIOLATED, reason, time_us))
 
 
 def make_secrecy_checker(
