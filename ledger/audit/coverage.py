@@ -68,7 +68,7 @@ USUAL_LIMITS: Mapping[str, str] = {
     _NO_ANCHOR: "a replaced ledger (--anchor)",
     _NOT_JUDGED: "false scores or training (--level L5)",
     _NOT_REPLAYED: "false training (--level L5)",
-    describe_stated(ALL_RESULTS): "false results beside the ledger",
+    describe_stated(ALL_RESULTS): "edited result files",
 }
 """The limits of most audits, each with what it does not rule out in a few words."""
 _COVERAGE_GAPS: Mapping[str, Callable[[Coverage], int | None]] = {
