@@ -252,7 +252,8 @@ def test_a_module_that_nobody_has_is_missing_as_ever(python: Path, tmp_path: Pat
 @pytest.mark.parametrize("words", [["-m", "tclearn", "list"], ["-c", "import tclearn"]])
 def test_a_checkout_without_links_says_so(tmp_path: Path, words: list[str]) -> None:
     (tmp_path / "tclearn").mkdir()
-    shutil.copytree(ROOT / "src/tclearn/old_names", tmp_path / "tclearn" / "old_names")
+    for package in ("api", "old_names"):
+        shutil.copytree(ROOT / "src/tclearn" / package, tmp_path / "tclearn" / package)
     for path in (ROOT / "src" / "tclearn").glob("*.py"):
         shutil.copy(path, tmp_path / "tclearn")
     (tmp_path / "tclearn" / "ledger").write_text("../ledger")

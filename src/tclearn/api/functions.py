@@ -1,0 +1,465 @@
+"""The public functions, which `tclearn` exports.
+
+`import tclearn` loads this module, so each function imports what it needs only when it is called.
+"""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from pandas import DataFrame
+
+    from tclearn.analysis.quorums.report import QuorumAnalysis
+    from tclearn.analysis.replay import Replay
+    from tclearn.analysis.replay.comparison import Comparison
+    from tclearn.config.overrides.python_overrides import Settings
+    from tclearn.ledger.audit import AuditReport
+    from tclearn.reports.data.dictionary import DataDictionary
+    from tclearn.simulation.runs.reading.packing import PackedRun
+    from tclearn.simulation.runs.reading.results import RunResult
+    from tclearn.simulation.runs.reading.sharing import SharedCopy
+    from tclearn.studies.results import StudyResults
+    from tclearn.studies.threshold.result import FaultTolerance
+
+
+def run(
+    scenario: "str | Path | Mapping[str, Any]",
+    out: str | Path | None = None,
+    *,
+    settings: "Settings" = (),
+    seed: int | None = None,
+    data: "DataFrame | None" = None,
+    label: str | None = None,
+    site: str | None = None,
+    patient: str | None = None,
+    workers: int | None = None,
+    allow_code: bool = False,
+) -> "RunResult":
+    """Run a scenario, and return its results.
+
+    Args:
+        scenario: A library name, the path of a file, its text, or its keys and values.
+        out: The directory to write; by default ``runs/NAME``. If it exists, the run uses the next
+            free number: ``runs/NAME-2``.
+        settings: Changes, such as ``{"rounds": 5}``, or ``["rounds=5"]`` as ``--set`` takes them. A
+            key that accepts your own code takes its path, module or source text, or a class or
+            function whose file can be found.
+        seed: Replaces the scenario's seed.
+        data: A frame to train on instead of the scenario's source; saved as ``out`` plus ``.csv``.
+            The other keys of `data` stay, as far as they apply to the frame.
+        label: Its outcome column.
+        site: Its site column; each site becomes a hospital.
+        patient: Its column of patient ids.
+        workers: Local workers; by default one per CPU if the model is large, else none. They
+            change no result.
+        allow_code: Whether the Python files that the scenario names may run.
+
+    Raises:
+        ScenarioError: The scenario is invalid, or does not fit the data.
+        DataError: The data cannot be used for training.
+        StoreError: The run cannot be written.
+        EngineError: The number of workers is invalid, or they cannot start or were lost too often.
+        KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
+
+    Examples:
+        >>> run = tclearn.run("quickstart", "runs/first", settings={"rounds": 5})
+        >>> run.status
+        'finished'
+        >>> run.facts.accepted, run.facts.rejected
+        (4, 1)
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .running import run_from_source
+
+    roles = {"label": label, "site": site, "patient": patient}
+    with library_call(allow_code=allow_code):
+        place = None if out is None else Path(out)
+        return run_from_source(scenario, place, settings, seed, data, roles, workers)
+
+
+def check(
+    data: "DataFrame | str | Path",
+    *,
+    label: str | None = None,
+    site: str | None = None,
+    patient: str | None = None,
+) -> "DataDictionary":
+    """Summarise each column of a data set, and flag suspicious values.
+
+    Args:
+        data: A frame, or the path of a table or of a scenario.
+        label: The outcome column; guessed from the names if absent.
+        site: The site column, likewise.
+        patient: The column of patient ids, likewise.
+
+    Raises:
+        DataError: The data cannot be read.
+        ScenarioError: The scenario is invalid, or there is no such column.
+
+    Examples:
+        >>> import pandas as pd
+        >>> frame = pd.DataFrame({"age": [None, *range(41, 80)], "relapse": [0, 1] * 20})
+        >>> columns = tclearn.check(frame, label="relapse").columns
+        >>> print(columns.loc["age", "missing"])
+        1
+    """
+    from tclearn.osutil.library_call import library_call
+    from tclearn.reports.data.dictionary import DataDictionary, check_data_source
+
+    with library_call():
+        return DataDictionary(
+            check_data_source(data, {"label": label, "site": site, "patient": patient})
+        )
+
+
+def study(
+    name: "str | Path | Mapping[str, Any]",
+    out: str | Path | None = None,
+    *,
+    settings: "Settings" = (),
+    seed: int | None = None,
+    workers: int | None = None,
+    quick: bool = False,
+    allow_code: bool = False,
+) -> "StudyResults":
+    """Run or resume a study, and return its results.
+
+    Args:
+        name: A library name, the path of a file, its text, or its keys and values.
+        out: The directory to write or resume; by default a new one, ``studies/NAME``.
+        settings: See `run`.
+        seed: Replaces the study's seed.
+        workers: Local processes; by default one per CPU.
+        quick: Stop after the first passes, with provisional thresholds.
+        allow_code: Whether the Python files that the study names may run.
+
+    Raises:
+        ScenarioError: The study is invalid.
+        StudyError: The directory contains another study.
+
+    Examples:
+        >>> smaller = {"sweep": {"hospitals": [4, 7]}, "replications": 10, "expect": []}
+        >>> study = tclearn.study("round-latency", "studies/latency", settings=smaller, workers=1)
+        >>> study.cells["hospitals"].tolist()
+        [4, 7]
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .running import run_study_from_source
+
+    with library_call(allow_code=allow_code):
+        return run_study_from_source(
+            name, None if out is None else Path(out), settings, seed, workers, quick
+        )
+
+
+def threshold(
+    scenario: "str | Path | Mapping[str, Any]",
+    out: str | Path | None = None,
+    *,
+    margin: float = 3,
+    seeds: int | None = None,
+    quick: bool = False,
+    settings: "Settings" = (),
+    seed: int | None = None,
+    workers: int | None = None,
+    allow_code: bool = False,
+) -> "FaultTolerance":
+    """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
+
+    Args:
+        scenario: See `run`. Its poisoners join the search, and other faults are left out.
+        out: The directory to write; by default ``studies/NAME-threshold``. If it exists, the next
+            free number is used.
+        margin: The tolerated drop of the score on T, in points.
+        seeds: The training runs behind each mean score; by default 5 to 80, as needed.
+        quick: Give a provisional answer from a few attacks and runs.
+        settings: See `run`.
+        seed: Replaces the scenario's seed.
+        workers: Local processes; by default one per CPU.
+        allow_code: Whether the Python files that the scenario names may run.
+
+    Raises:
+        ScenarioError: The scenario is invalid, or cannot be studied.
+        StoreError: The results cannot be written.
+
+    Examples:
+        >>> scenario = {"scenario": "tiny", "hospitals": 4, "rounds": 1}
+        >>> result = tclearn.threshold(scenario, quick=True, workers=1)
+        >>> result.thresholds["fork"].tolerated
+        1
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .running import measure_tolerance_of_source
+
+    with library_call(allow_code=allow_code):
+        place = None if out is None else Path(out)
+        return measure_tolerance_of_source(
+            scenario, place, settings, seed, margin, seeds, workers, quick=quick
+        )
+
+
+def load_run(directory: str | Path) -> "RunResult":
+    """Open a run as tables, from its directory or its archive.
+
+    Raises:
+        ReportError: The directory is not a run, or its summary cannot be read.
+        StoreError: The archive is damaged, or exceeds a limit.
+
+    Examples:
+        >>> run = tclearn.load_run("runs/first")
+        >>> run.rounds["type"].tolist()
+        ['accepted', 'accepted', 'accepted', 'accepted', 'rejected', 'end']
+    """
+    from tclearn.simulation.runs.reading.results import load_run as load
+
+    return load(directory)
+
+
+def load_study(directory: str | Path) -> "StudyResults":
+    """Open the results of a study as tables.
+
+    Raises:
+        ReportError: The directory is not a study, or its results cannot be read.
+
+    Examples:
+        >>> study = tclearn.load_study("studies/latency")
+        >>> len(study.replications)
+        20
+    """
+    from tclearn.studies.results import load_study as load
+
+    from .study import present_study
+
+    return present_study(load(directory))
+
+
+def audit(
+    directory: "RunResult | str | Path",
+    *,
+    level: str = "L3",
+    anchor: str | Path | None = None,
+    replicas: Sequence[str | Path] = (),
+    policy: str | Path | None = None,
+    data: str | Path | None = None,
+    tolerance: str | float | None = None,
+    workers: int | None = None,
+    allow_code: bool = False,
+) -> "AuditReport":
+    """Audit a run, as ``tclearn audit`` does.
+
+    Args:
+        directory: The directory or archive of a run, or what `run` returned.
+        level: ``L0`` to ``L3`` check the ledger. ``L4`` repeats the validation, and ``L5`` also
+            the training and the simulation.
+        anchor: An anchor that was kept outside the run.
+        replicas: Replicas that were kept elsewhere, to compare with.
+        policy: A witness policy to satisfy.
+        data: The data of the run, if they have moved.
+        tolerance: At ``L5``, accept models this close to the retrained ones, as a share of the
+            round's step: ``"0.1%"`` or ``0.001``.
+        workers: At ``L5``, see `run`.
+        allow_code: Whether the Python files of the run may run.
+
+    Raises:
+        StoreError: There is no ledger, or a file cannot be read.
+        Error: An argument is invalid, or does not fit the level.
+
+    Examples:
+        >>> report = tclearn.audit("runs/first", level="L4")
+        >>> print(report.judgement)
+        VALID
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .analyses import audit_directory
+
+    with library_call(allow_code=allow_code):
+        return audit_directory(
+            directory,
+            level=level,
+            anchor=anchor,
+            replicas=replicas,
+            policy=policy,
+            data=data,
+            tolerance=tolerance,
+            workers=workers,
+        )
+
+
+def replay(
+    directory: "RunResult | str | Path", *, data: str | Path | None = None, allow_code: bool = False
+) -> "Replay":
+    """Repeat a run from its inputs, and compare its blocks, models, trace, summary and tables.
+
+    Args:
+        directory: The directory or archive of a run, or what `run` returned.
+        data: The data of the run, if they have moved.
+        allow_code: Whether the Python files of the run may run.
+
+    Raises:
+        ReportError: The directory is not a run.
+        ScenarioError: `data` is not the data set of the run.
+
+    Examples:
+        >>> replay = tclearn.replay("runs/first")
+        >>> replay.exit_status  # 0 means that everything was compared, and is equal
+        0
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .analyses import replay_directory
+
+    with library_call(allow_code=allow_code):
+        return replay_directory(directory, data)
+
+
+def report(
+    directory: "RunResult | StudyResults | str | Path",
+    out: str | Path | None = None,
+    *,
+    slots: Sequence[int] = (),
+    figures: str | Path | None = None,
+    figure_format: Literal["svg", "pdf", "png"] = "svg",
+    allow_code: bool = False,
+) -> Path:
+    """Write the results of a run, a study or a threshold as one HTML page, and return its path.
+
+    Args:
+        directory: Their directory, the archive of a run, or what `run` or `study` returned.
+        out: The page; by default next to the directory.
+        slots: The slots of a run whose messages are drawn, besides the notable ones.
+        figures: A directory for a file of each chart.
+        figure_format: The format of those files.
+        allow_code: Whether the Python files of the run or study may run.
+
+    Raises:
+        ReportError: The directory has no such results, or they are damaged.
+        StoreError: A file cannot be written.
+
+    Examples:
+        >>> page = tclearn.report("runs/first")
+        >>> page.name
+        'first.report.html'
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .analyses import report_directory
+
+    with library_call(allow_code=allow_code):
+        return report_directory(directory, out, slots, figures, figure_format)
+
+
+def share(
+    directory: "RunResult | str | Path",
+    out: str | Path,
+    *,
+    consent: bool = False,
+    files_key: bool = False,
+    force: bool = False,
+) -> "SharedCopy":
+    """Copy the public files of a run for an outsider, and audit the copy.
+
+    Args:
+        directory: The directory of a run, or what `run` returned.
+        out: The directory to write; it must be new or empty.
+        consent: Add the hospitals' lists of patients' ids, so that an audit counts withdrawals.
+        files_key: Add the key of encrypted models and proofs.
+        force: Copy a run although its masks, keys or noise follow from the seed.
+
+    Raises:
+        ReportError: The directory is not a run.
+        StoreError: The copy would give away secrets, or cannot be written.
+
+    Examples:
+        >>> copy = tclearn.share("runs/first", "public")
+        >>> print(copy.report.judgement)
+        VALID
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .analyses import share_directory
+
+    with library_call():
+        return share_directory(
+            directory, Path(out), consent=consent, files_key=files_key, force=force
+        )
+
+
+def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> "PackedRun":
+    """Compress a run into one archive, which is as sensitive as the run.
+
+    Args:
+        directory: The directory of a run or of a shared copy, or what `run` returned.
+        out: The file to write; by default ``directory`` plus ``.tar.zst``.
+
+    Raises:
+        ReportError: The directory is not a run.
+        StoreError: The run has links or exceeds a limit; the file exists or cannot be written.
+
+    Examples:
+        >>> archive = tclearn.pack("runs/first")
+        >>> archive.path.name
+        'first.tar.zst'
+        >>> tclearn.load_run(archive.path).status
+        'finished'
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .analyses import pack_directory
+
+    with library_call():
+        return pack_directory(directory, None if out is None else Path(out))
+
+
+def compare(*runs: "RunResult | str | Path") -> "Comparison":
+    """Compare 2 to 10 runs: their settings, results and costs.
+
+    Raises:
+        ReportError: One of them is not a run, or there are too few or too many.
+
+    Examples:
+        >>> shorter = tclearn.run("quickstart", "runs/shorter", settings={"rounds": 4})
+        >>> comparison = tclearn.compare("runs/first", shorter)
+        >>> [row.name for row in comparison.sections["scenario"]]  # the settings that differ
+        ['rounds']
+    """
+    from tclearn.osutil.library_call import library_call
+
+    from .analyses import compare_results
+
+    with library_call():
+        return compare_results(runs)
+
+
+def quorums(
+    source: "str | Path | Mapping[str, Any]",
+    *,
+    merge_by: str | None = None,
+    without: Sequence[str] = (),
+    limit: str = "30 s",
+) -> "QuorumAnalysis":
+    """Find the nodes that can halt a network by crashing, or split it if they are Byzantine.
+
+    Args:
+        source: A scenario as `run` takes it, or a file of stellarbeat, MobileCoin or stellar-core.
+        merge_by: An attribute of the nodes: those with the same value are faulty together.
+        without: Nodes that have failed.
+        limit: The time for all questions together.
+
+    Raises:
+        ScenarioError: The file is invalid, or a name matches no node.
+
+    Examples:
+        >>> analysis = tclearn.quorums("quickstart")
+        >>> analysis.intersection
+        True
+        >>> len(analysis.blocking.members)  # the fewest of its five hospitals that can halt it
+        2
+    """
+    from .analyses import analyse_quorums
+
+    return analyse_quorums(source, merge_by, without, limit)
