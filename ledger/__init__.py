@@ -1,1 +1,34 @@
-"""The append-only ledger of a coalition and its audit: needs neither torch nor simpy."""
+"""The append-only ledger of a coalition, and its audit. It needs neither torch nor simpy.
+
+Each hospital keeps a replica of one chain of blocks. A block has a core, which says what was
+decided and names the hash of the core before it, and a seal with the signatures of those who
+agreed. Writers and auditors apply the same pure rules, so a stranger can check a replica from its
+files. Here a block is altered, and the next one no longer fits:
+
+    >>> from dataclasses import replace
+    >>> import tclearn
+    >>> from tclearn.ledger import chain
+    >>> from tclearn.ledger.format.block import core_hash, decode_block
+    >>> from tclearn.ledger.storage.segments import read_records
+    >>> run = tclearn.run({"scenario": "tiny", "hospitals": 4, "rounds": 1})
+    >>> records = read_records(run.path / "ledger" / "hospital-1")
+    >>> genesis, first, last = [decode_block(record.payload)[0] for record in records]
+    >>> def check_chain(genesis, *blocks):
+    ...     state = chain.start(genesis, core_hash(genesis.core))
+    ...     for block in blocks:
+    ...         state = chain.extend(state, block, core_hash(block.core))
+    >>> check_chain(genesis, first, last)
+    >>> postdated = replace(first.core, time_us=first.core.time_us + 1)
+    >>> check_chain(genesis, replace(first, core=postdated), last)
+    Traceback (most recent call last):
+    tclearn.ledger.errors.Violation: ...expected previous core hash ...
+
+Read first:
+
+1. `format/block.py` defines a block and its bytes.
+2. `chain.py` says which block may follow which.
+3. `audit/run.py` checks the replicas of a run, with their signatures, and compares them.
+
+The hospital is in `tclearn.simulation.coalition.hospital`. It appends blocks in
+`tclearn.simulation.coalition.state.replica`.
+"""
