@@ -11,8 +11,8 @@ scale, so that sums across levels are as exact as any (Kim, Papadimitriou and Po
 The exact result of a decryption leaks information about the key (Li and Micciancio, Eurocrypt
 2021), so results are rounded before they are shared.
 
-Source: Cheon, Kim, Kim and Song, Asiacrypt 2017; the limits on the modulus are those of "Security
-Guidelines for Implementing Homomorphic Encryption" (ePrint 2024/463), and below those of SEAL.
+Source: Cheon, Kim, Kim and Song, Asiacrypt 2017. Callers choose a modulus within the "Security
+Guidelines for Implementing Homomorphic Encryption" (ePrint 2024/463), which are stricter than SEAL.
 """
 
 from collections import Counter
@@ -36,12 +36,6 @@ from .seal import (
     seal_errors,
     sealapi,
 )
-
-MODULUS_BITS_MAX: Final = {4096: 106, 8192: 214, 16384: 430, 32768: 868}
-"""The most bits of all primes together for 128 bits of classical security, by degree."""
-
-PRIME_BITS_MAX: Final = 60
-"""Bits of the largest prime that SEAL takes."""
 
 STEPS_MAX: Final = 64
 """The most rotation keys of one evaluator: each has up to 14 MB."""
@@ -70,33 +64,6 @@ class CkksParameters:
         """Bits of each prime: the one that remains, one for each product, one for keys."""
         end = self.scale_bits + self.integer_bits
         return (end, *(self.scale_bits,) * self.depth, end)
-
-
-def ckks_parameters(depth: int, scale_bits: int = 40, integer_bits: int = 20) -> CkksParameters:
-    """Return the smallest parameters with 128 bits of security for a multiplicative ``depth``.
-
-    Raises:
-        HomomorphicError: There are none.
-    """
-    if depth < 0 or scale_bits < 20 or integer_bits < 1:
-        raise HomomorphicError(
-            "expected a depth of at least 0, 20 bits of scale and 1 bit before the point, found "
-            f"{depth}, {scale_bits} and {integer_bits}"
-        )
-    if scale_bits + integer_bits > PRIME_BITS_MAX:
-        raise HomomorphicError(
-            f"expected at most {PRIME_BITS_MAX} bits of scale and integers together, found "
-            f"{scale_bits} + {integer_bits}"
-        )
-    for degree, bits_max in MODULUS_BITS_MAX.items():
-        parameters = CkksParameters(degree, depth, scale_bits, integer_bits)
-        if sum(parameters.prime_bits) <= bits_max:
-            return parameters
-    deepest = (max(MODULUS_BITS_MAX.values()) - 2 * (scale_bits + integer_bits)) // scale_bits
-    raise HomomorphicError(
-        f"expected at most {deepest} levels of multiplication with {scale_bits} bits of scale, "
-        f"found {depth}"
-    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,8 @@ A proof of possession ties a public key to one name in one run. It stops a node 
 another node's key as its own, and it exposes bytes that are not a key. It cannot show that *only*
 the node can sign: a node may publish its seed, or choose an ML-DSA key under which anybody can sign
 (one with a small t1). Such a node can be impersonated, but no other node can.
+
+`ledger.seal_verification.check_possessions` verifies the proofs.
 """
 
 from typing import Final
@@ -11,7 +13,7 @@ from typing import Final
 from ..encoding import Value
 from ..errors import SignatureError
 from .algorithm import ML_DSA
-from .envelope import sign_value, verify_value
+from .envelope import sign_value
 from .identity import NodeId
 from .pair import PrivateKey, PublicKey
 
@@ -25,16 +27,6 @@ _RHO_SIZE: Final = 32
 def prove_possession(key: PrivateKey, run_id: bytes, node: NodeId) -> bytes:
     """Return the proof that a node holds a private key, for one run."""
     return sign_value(key, POSSESSION_LABEL, possession_fields(key.public_key, run_id, node))
-
-
-def verify_possession(public_key: PublicKey, run_id: bytes, node: NodeId, proof: bytes) -> None:
-    """Check that the private key of a public key was used in the name of a node, for one run.
-
-    Raises:
-        SignatureError: The proof does not show it, or the key is degenerate.
-    """
-    check_generated(public_key, node)
-    verify_value(public_key, POSSESSION_LABEL, possession_fields(public_key, run_id, node), proof)
 
 
 def check_generated(public_key: PublicKey, node: NodeId) -> None:

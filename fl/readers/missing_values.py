@@ -15,7 +15,7 @@ MISSING_MARKERS: Final = frozenset(
     | {"unbekannt", "inconnu", "inconnue", "desconocido", "sconosciuto", "onbekend", "#n/a n/a"}
     | {"#n/a", "#na", "#null!", "#num!", "#ref!", "#value!", "#name?", "#div/0!", "#####"}
 )
-"""The usual texts for a missing value, as `fl.readers.text.folded` gives them."""
+"""The usual texts for a missing value, as `fl.readers.text.fold_text` gives them."""
 
 AMBIGUOUS_MARKERS: Final = frozenset({"none", "pending"})
 """Those that may be a class or a category: no disease, for one."""

@@ -47,7 +47,7 @@ def trace(
 
     Args:
         original: The recorded model that was distributed.
-        suspect: A model of the same architecture; `aligned` puts its units in their original order.
+        suspect: A model of the same architecture; `align_units` restores the order of its units.
         key: The distributor's secret.
         members: The recipients of copies.
         copy_count: The total number of copies compared, if it exceeds these.

@@ -7,7 +7,7 @@ r"""Checkpoints of a Merkle log: notes with ML-DSA-44 cosignatures, byte for byt
 
 The message is signed under the empty context of FIPS 204; extension lines are not signed. A line of
 another type is kept as it is: a verifier without its key ignores it. Plain Ed25519 signatures (type
-0x01, over the text of the note) are verified and never made. `verifier_key` has the keys, and
+0x01, over the text of the note) are neither made nor verified. `verifier_key` has the keys, and
 `ledger.transparency.policy` says which signatures are enough. A note has a canonical form:
 `format_note` inverts `parse_note`. Source: C2SP signed-note, tlog-checkpoint and tlog-cosignature.
 """
@@ -36,7 +36,7 @@ from .note_fields import (
     parse_digest,
     quote_untrusted,
 )
-from .verifier_key import KEY_ID_SIZE, VerifierKey, key_id
+from .verifier_key import KEY_ID_SIZE, key_id
 
 NOTE_SIZE_MAX: Final = 4 * 1024 * 1024
 """Bytes of a note."""
@@ -204,29 +204,6 @@ def verify_cosignature(
         ) from None
 
 
-def verify_ed25519(key: VerifierKey, note: Note) -> None:
-    """Check that a note has a plain Ed25519 signature of its text by a key, and no invalid one.
-
-    Raises:
-        CheckpointError: It does not.
-    """
-    if key.public_key.algorithm is not Algorithm.ED25519:
-        raise CheckpointError(f"an {Algorithm.ED25519} key", str(key.public_key))
-    lines = [each for each in note.signatures if _signer(each) == (key.name, key.key_id)]
-    if not lines:
-        raise CheckpointError(
-            f"a signature by {quote_untrusted(key.name)} with key id {key.key_id.hex()}", "none"
-        )
-    for line in lines:
-        try:
-            verify(key.public_key, line.body, note_text(note), context=None)
-        except SignatureError as error:
-            raise CheckpointError(
-                f"a signature by {quote_untrusted(key.name)} of {_describe(note.checkpoint)}",
-                str(error),
-            ) from None
-
-
 def note_text(note: Note) -> bytes:
     """The text of a note, which plain signatures cover: everything before the empty line."""
     checkpoint = note.checkpoint
@@ -313,10 +290,6 @@ def _build_message(name: str, checkpoint: Checkpoint, timestamp: int) -> bytes:
 def _prefix_length(text: str) -> bytes:
     data = text.encode()
     return len(data).to_bytes(1) + data
-
-
-def _signer(line: Cosignature | OtherSignature) -> tuple[str, bytes]:
-    return line.name, line.key_id
 
 
 def _check_cosigning(public_key: PublicKey) -> None:

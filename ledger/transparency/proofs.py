@@ -24,7 +24,6 @@ from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.crypto.errors import MerkleError
 from tclearn.crypto.merkle import (
     LEAVES_MAX,
-    consistency_proof,
     inclusion_proof,
     leaf_hash,
     merkle_root,
@@ -145,19 +144,6 @@ def prove_inclusion(directory: Path, height: int, size: int | None = None) -> In
     except MerkleError as error:
         raise LogProofError(f"the height of a block of {directory}", str(error)) from None
     return InclusionProof(height, len(leaves), leaves[height], proof)
-
-
-def prove_consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
-    """Prove that a replica of ``size2`` records extends its state at ``size1``.
-
-    Raises:
-        ReadError: A file breaks the framing.
-        StoreError: A file cannot be read, or there are too few records.
-        LogProofError: The first size is 0 or above the second.
-    """
-    if not 0 < size1 <= size2:
-        raise LogProofError("0 < size1 <= size2", f"size1 {size1} and size2 {size2}")
-    return consistency_proof(leaf_hashes(directory, size2), size1)
 
 
 def proof_file(included: InclusionProof, note: Note, extra: bytes = b"") -> LogProofFile:

@@ -11,7 +11,6 @@ from tclearn.crypto.homomorphic.ckks import (
     CkksKey,
     CkksParameters,
     EvaluationKeys,
-    ckks_parameters,
     encrypt_to,
 )
 
@@ -28,7 +27,7 @@ class Owner(NamedTuple):
 
 @pytest.fixture(scope="module")
 def owner() -> Owner:
-    parameters = ckks_parameters(DEPTH)
+    parameters = CkksParameters(degree=8192, depth=DEPTH, scale_bits=40, integer_bits=20)
     key = CkksKey(parameters)
     keys = key.evaluation_keys((1, -3))
     return Owner(parameters, key, keys, CkksEvaluator(parameters, keys))
@@ -65,8 +64,6 @@ def test_a_model_that_is_too_deep_is_refused_with_the_depth_that_is_there(owner:
         vector = evaluator.multiply(vector, vector)
     with pytest.raises(HomomorphicError, match="at most 2 levels of multiplication"):
         evaluator.multiply(vector, vector)
-    with pytest.raises(HomomorphicError, match=r"at most 18 levels of multiplication.* found 20"):
-        ckks_parameters(20)
 
 
 def test_a_backup_opens_and_another_key_shows_noise(owner: Owner) -> None:
@@ -135,7 +132,7 @@ def test_numbers_in_clear_are_no_ciphertext(owner: Owner) -> None:
 
 
 def test_a_key_of_other_parameters_is_refused(owner: Owner) -> None:
-    other = ckks_parameters(1)
+    other = CkksParameters(degree=8192, depth=1, scale_bits=40, integer_bits=20)
     with pytest.raises(HomomorphicError, match=r"expected|SEAL says"):
         encrypt_to(other, owner.key.public_key(), [1.0])
     with pytest.raises(HomomorphicError, match=r"expected|SEAL says"):

@@ -7,9 +7,9 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import encode
-from tclearn.crypto.errors import CryptoError, IdentityError, SignatureError
+from tclearn.crypto.errors import CryptoError, IdentityError
 from tclearn.crypto.keys.identity import natural_sort_key, node_id
-from tclearn.crypto.keys.possession import POSSESSION_LABEL, prove_possession, verify_possession
+from tclearn.crypto.keys.possession import POSSESSION_LABEL, prove_possession
 from tclearn.crypto.keys.signature import (
     Algorithm,
     PrivateKey,
@@ -18,6 +18,10 @@ from tclearn.crypto.keys.signature import (
     sign,
     verify,
 )
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.seal_verification import check_possessions
+from tclearn.ledger.signatures import check_all
 
 RUN = sha256(b"a run")
 NODE = node_id("hospital-1")
@@ -67,6 +71,11 @@ def test_a_name_that_is_accepted_is_short_ascii(text: str) -> None:
     assert 1 <= len(name) <= 64
 
 
+def verify_possession(key, run, node, proof) -> None:
+    """Check one proof as the audit of a genesis block does."""
+    check_all(check_possessions([NodeSeal(node, proof)], {node: key}, run))
+
+
 def test_a_proof_of_possession_verifies(key: PrivateKey) -> None:
     verify_possession(key.public_key, RUN, NODE, prove_possession(key, RUN, NODE))
 
@@ -80,7 +89,7 @@ def test_a_proof_signs_the_label_run_node_algorithm_and_key(key: PrivateKey) -> 
 def test_a_proof_is_for_one_run_and_one_node(key: PrivateKey) -> None:
     proof = prove_possession(key, RUN, NODE)
     for run, node in [(sha256(b"another run"), NODE), (RUN, node_id("hospital-2"))]:
-        with pytest.raises(SignatureError, match="does not verify"):
+        with pytest.raises(Violation, match="does not verify"):
             verify_possession(key.public_key, run, node, proof)
 
 
@@ -89,13 +98,13 @@ def test_the_key_of_somebody_else_cannot_be_registered(key: PrivateKey) -> None:
     victim = key.public_key
     preimage = encode([POSSESSION_LABEL, RUN, NODE, victim.algorithm.value, victim.raw])
     for proof in (prove_possession(thief, RUN, NODE), sign(thief, preimage, b"tclearn/pop/v1")):
-        with pytest.raises(SignatureError, match="does not verify"):
+        with pytest.raises(Violation, match="does not verify"):
             verify_possession(victim, RUN, NODE, proof)
 
 
 def test_an_ordinary_signature_is_no_proof(key: PrivateKey) -> None:
     preimage = encode([POSSESSION_LABEL, RUN, NODE, key.algorithm.value, key.public_key.raw])
-    with pytest.raises(SignatureError, match="does not verify"):
+    with pytest.raises(Violation, match="does not verify"):
         verify_possession(key.public_key, RUN, NODE, sign(key, preimage))
 
 
@@ -104,7 +113,7 @@ def test_anybody_can_sign_under_a_zero_key_so_its_proof_is_refused() -> None:
     preimage = encode([POSSESSION_LABEL, RUN, NODE, zero.algorithm.value, zero.raw])
     forged = forged_under_a_zero_key(zero, preimage, POSSESSION_LABEL.encode())
     verify(zero, forged, preimage, POSSESSION_LABEL.encode())  # valid by FIPS 204
-    with pytest.raises(SignatureError, match="expected a generated key, found a degenerate"):
+    with pytest.raises(Violation, match="expected a generated key, found a degenerate"):
         verify_possession(zero, RUN, NODE, forged)
 
 
@@ -112,7 +121,7 @@ def test_anybody_can_sign_under_a_zero_key_so_its_proof_is_refused() -> None:
 @pytest.mark.parametrize("byte", [0x00, 0xFF])
 def test_a_key_of_one_repeated_byte_is_refused(algorithm: Algorithm, byte: int) -> None:
     key = PublicKey(algorithm, bytes([byte]) * algorithm.public_key_size)
-    with pytest.raises(SignatureError):
+    with pytest.raises(Violation):
         verify_possession(key, RUN, NODE, bytes(algorithm.signature_size))
 
 

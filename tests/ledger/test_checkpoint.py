@@ -9,7 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key, sign
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key, sign, verify
 from tclearn.crypto.merkle import EMPTY_ROOT, LEAVES_MAX, leaf_hash, merkle_root
 from tclearn.ledger.format.checkpoint import (
     EXTENSIONS_MAX,
@@ -26,7 +27,6 @@ from tclearn.ledger.format.checkpoint import (
     note_text,
     parse_note,
     verify_cosignature,
-    verify_ed25519,
 )
 from tclearn.ledger.format.note_fields import NAME_SIZE_MAX, CheckpointError
 from tclearn.ledger.format.verifier_key import VerifierKey, format_vkey, key_id, parse_vkey
@@ -92,7 +92,9 @@ def test_the_checkpoints_of_the_published_log_follow_from_its_entries() -> None:
         note = parse_note(data)
         assert note.checkpoint == Checkpoint(key.name, size, merkle_root(leaves[:size]))
         assert format_note(note) == data
-        verify_ed25519(key, note)
+        (line,) = note.signatures
+        assert (line.name, line.key_id) == (key.name, key.key_id)
+        verify(key.public_key, line.body, note_text(note), context=None)
     assert parse_note((TESSERA / "checkpoint.0").read_bytes()).checkpoint.root == EMPTY_ROOT
 
 
@@ -104,29 +106,6 @@ def tessera_leaves() -> list[Digest]:
         leaves.append(leaf_hash(bundle[2:end]))
         bundle = bundle[end:]
     return leaves
-
-
-@needs_tessera
-@pytest.mark.parametrize(
-    "change",
-    [
-        lambda n: replace(n, checkpoint=replace(n.checkpoint, size=8)),
-        lambda n: replace(n, checkpoint=replace(n.checkpoint, root=sha256(b"other"))),
-        lambda n: replace(n, checkpoint=replace(n.checkpoint, origin="example.com/log/other")),
-        lambda n: replace(n, extensions=("more",)),
-        lambda n: replace(n, signatures=(replace(n.signatures[0], key_id=b"none"),)),
-        lambda n: replace(n, signatures=(replace(n.signatures[0], name="example.com/other"),)),
-        lambda n: replace(n, signatures=(replace(n.signatures[0], body=bytes(64)),)),
-        lambda n: replace(n, signatures=(replace(n.signatures[0], body=b"short"),)),
-        lambda n: replace(n, signatures=(*n.signatures, replace(n.signatures[0], body=bytes(64)))),
-    ],
-)
-def test_a_published_checkpoint_that_was_tampered_with_is_refused(
-    change: Callable[[Note], Note],
-) -> None:
-    note = parse_note((TESSERA / "checkpoint.7").read_bytes())
-    with pytest.raises(CheckpointError, match=r"^expected a signature by example.com/log/testdata"):
-        verify_ed25519(parse_vkey(TESSERA_VKEY), change(note))
 
 
 def go_note() -> tuple[VerifierKey, Note]:
@@ -259,24 +238,17 @@ def test_a_time_that_no_cosignature_may_have_is_not_signed(timestamp: int) -> No
         cosign(KEY, NAME, CHECKPOINT, timestamp)
 
 
-def test_the_log_key_and_the_witness_key_are_told_apart_by_their_type() -> None:
-    ed25519 = witness("h1", Algorithm.ED25519).public_key
-    with pytest.raises(CheckpointError, match="expected an Ed25519 key, found ML-DSA-44 key"):
-        verify_ed25519(VerifierKey(NAME, KEY.public_key), Note(CHECKPOINT, (SIGNED,)))
-    with pytest.raises(CheckpointError, match=f"signature by {NAME} with key id .*, found none"):
-        verify_ed25519(VerifierKey(NAME, ed25519), Note(CHECKPOINT, (SIGNED,)))
-
-
 def test_a_plain_signature_of_a_note_covers_its_extension_lines() -> None:
     key = witness("log", Algorithm.ED25519)
     log = VerifierKey("log.example", key.public_key)
     unsigned = Note(CHECKPOINT, (SIGNED,), ("extension",))
     line = OtherSignature(log.name, log.key_id, sign(key, note_text(unsigned), None))
     note = replace(unsigned, signatures=(SIGNED, line))
-    verify_ed25519(log, parse_note(format_note(note)))
+    parsed = parse_note(format_note(note))
+    verify(key.public_key, parsed.signatures[1].body, note_text(parsed), context=None)
     assert note.cosignatures == (SIGNED,)
-    with pytest.raises(CheckpointError, match="found one that does not verify"):
-        verify_ed25519(log, replace(note, extensions=("Extension",)))
+    with pytest.raises(SignatureError, match="found one that does not verify"):
+        verify(key.public_key, line.body, note_text(replace(note, extensions=("Extension",))), None)
 
 
 def test_signatures_of_strangers_stay_in_the_note_as_they_are() -> None:

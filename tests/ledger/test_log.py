@@ -20,6 +20,7 @@ from tclearn.crypto.merkle import (
     verify_consistency,
     verify_inclusion,
 )
+from tclearn.crypto.merkle_log import MerkleLog
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.checkpoint import Checkpoint, Cosignature, Note, cosign, log_origin
 from tclearn.ledger.format.note_fields import CheckpointError
@@ -39,7 +40,6 @@ from tclearn.ledger.transparency.proofs import (
     leaf_hashes,
     parse_proof,
     proof_file,
-    prove_consistency,
     prove_inclusion,
     verify_proof,
 )
@@ -100,10 +100,13 @@ def test_every_record_is_included_at_every_size(directory: Path) -> None:
 
 
 def test_every_size_is_consistent_with_every_later_one(directory: Path) -> None:
+    log = MerkleLog()
+    for leaf in leaf_hashes(directory):
+        log.append(leaf)
     for size2 in range(1, SIZE_MAX + 1):
         root2 = merkle_root(LEAVES[:size2])
         for size1 in {1, size2 // 3 or 1, size2 // 2 or 1, size2}:
-            proof = prove_consistency(directory, size1, size2)
+            proof = log.consistency_proof(size1, size2)
             assert proof == consistency_proof(LEAVES[:size2], size1)
             verify_consistency(size1, size2, proof, merkle_root(LEAVES[:size1]), root2)
 
@@ -112,14 +115,9 @@ def test_there_is_no_proof_of_what_is_not_there(directory: Path) -> None:
     for height, size in ((SIZE_MAX, None), (5, 5), (-1, None), (0, 0)):
         with pytest.raises(LogProofError, match=r"expected the height of a block of .*, found "):
             prove_inclusion(directory, height, size)
-    for size1, size2 in ((0, 5), (6, 5), (-1, 5)):
-        with pytest.raises(LogProofError, match="expected 0 < size1 <= size2, found size1"):
-            prove_consistency(directory, size1, size2)
     for absent in (SIZE_MAX + 1, -1):
         with pytest.raises(StoreError, match=rf"expected {absent} blocks in .*, found \d+"):
             prove_inclusion(directory, 0, absent)
-    with pytest.raises(StoreError, match=f"expected {SIZE_MAX + 1} blocks"):
-        prove_consistency(directory, 1, SIZE_MAX + 1)
 
 
 def test_an_unfinished_record_is_no_leaf_and_a_damaged_one_is_an_error(tmp_path: Path) -> None:

@@ -21,6 +21,7 @@ import pytest
 from tclearn.analysis.replay import ReplayReport, audit_by_replay
 from tclearn.config.provenance import Provenance, environment, provenance
 from tclearn.config.scenario import Scenario
+from tclearn.consensus.quorums.sets import quorum_set_digest
 from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import sign_value
@@ -169,7 +170,7 @@ class Operator:
 
     def sign(self, node: NodeId, statement: Statement) -> bytes:
         coalition = self.inputs.coalition
-        quorum_set = coalition.quorum_set_digests[node]
+        quorum_set = quorum_set_digest(coalition.quorum_sets[node])
         label, fields = signing_fields(statement, coalition.launch_id, node, quorum_set)
         return sign_value(coalition.keys[node], label, fields)
 
@@ -180,7 +181,7 @@ class Operator:
 
     def vote(self, seal: VoteSeal, core: Core) -> VoteSeal:
         """Say the same of another core."""
-        quorum_set = self.inputs.coalition.quorum_set_digests[seal.node]
+        quorum_set = quorum_set_digest(self.inputs.coalition.quorum_sets[seal.node])
         said = sealed_statement(seal, core.slot, core_hash(core), quorum_set)
         return replace(seal, signature=self.sign(seal.node, said))
 

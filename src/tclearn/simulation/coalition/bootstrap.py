@@ -16,7 +16,7 @@ from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
-from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.crypto.keys.possession import prove_possession
@@ -89,8 +89,6 @@ class Coalition:
     """The quorum set of each founder."""
     trust: CompiledQuorumSets
     """The founders' quorum sets, compiled."""
-    quorum_set_digests: Mapping[NodeId, Digest]
-    """The digest of each, as statements contain it."""
     cohort: Cohort
     """The data; share number i belongs to hospital number i of the scenario."""
     plan: TrainingPlan
@@ -217,7 +215,6 @@ def bootstrap(
         witness_keys=witness_keys,
         quorum_sets=quorum_sets,
         trust=CompiledQuorumSets(quorum_sets),
-        quorum_set_digests={node: quorum_set_digest(each) for node, each in quorum_sets.items()},
         cohort=cohort,
         plan=plan,
         first_model=first_model,
