@@ -1,6 +1,7 @@
 """Formats numbers and lists for readers."""
 
 from collections.abc import Sequence
+from math import isfinite
 from typing import Final
 
 DIGEST_CHARACTERS: Final = 16
@@ -10,6 +11,11 @@ DIGEST_CHARACTERS: Final = 16
 def short_digest(digest: str | None) -> str:
     """Abbreviate a hexadecimal digest."""
     return "-" if digest is None else digest[:DIGEST_CHARACTERS]
+
+
+def finite_or_none(number: float | None) -> float | None:
+    """Replace NaN and infinities, which JSON lacks, by None."""
+    return number if number is not None and isfinite(number) else None
 
 
 def or_dash(value: object) -> str:

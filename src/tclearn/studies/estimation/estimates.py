@@ -1,7 +1,9 @@
 """Estimates with intervals, and a summary of each measure, from a cell's replications."""
 
 from collections import Counter
-from math import inf, isfinite
+from math import inf
+
+from tclearn.formatting.humanize import finite_or_none
 
 from ..definition.family import Cell, Family, Question
 from ..definition.schema import PrecisionSection
@@ -137,9 +139,9 @@ def summarise_mean(of: str, cell: Cell, rows: Rows) -> Estimate:
 def with_interval(value: float | None, interval: Interval | None) -> Estimate:
     """Return a value with its interval; infinite ends become None."""
     return {
-        "value": _finite(value),
-        "low": None if interval is None else _finite(interval.low),
-        "high": None if interval is None else _finite(interval.high),
+        "value": finite_or_none(value),
+        "low": None if interval is None else finite_or_none(interval.low),
+        "high": None if interval is None else finite_or_none(interval.high),
     }
 
 
@@ -236,13 +238,9 @@ def _summarise_number(of: str, cell: Cell, rows: Rows) -> MeasureSummary:
         "mean": mean["value"],
         "low": mean["low"],
         "high": mean["high"],
-        "median": _finite(late[(len(late) + 1) // 2 - 1]),
-        "p95": _finite(late[-(-len(late) * 95 // 100) - 1]),
+        "median": finite_or_none(late[(len(late) + 1) // 2 - 1]),
+        "p95": finite_or_none(late[-(-len(late) * 95 // 100) - 1]),
         "min": min(numbers) if numbers else None,
         "max": max(numbers) if numbers else None,
         "count": len(numbers),
     }
-
-
-def _finite(value: float | None) -> float | None:
-    return value if value is not None and isfinite(value) else None

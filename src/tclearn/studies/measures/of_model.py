@@ -1,9 +1,9 @@
 """The measures of the model: its scores and losses, and those of the baselines."""
 
 from dataclasses import replace
-from math import isfinite
 from typing import TYPE_CHECKING, Final
 
+from tclearn.formatting.humanize import finite_or_none
 from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
 
 from .definition import (
@@ -71,10 +71,6 @@ def _compute_epsilon(run: "RunReadings") -> float | None:
     return None if loss is None else max(loss.epsilon.values(), default=0.0)
 
 
-def _finite(number: float | None) -> float | None:
-    return number if number is not None and isfinite(number) else None
-
-
 MODEL: Final = {
     **define_status("containment", "no poisoned update is part of an accepted model", "learning"),
     "first_score": _score_on_g("score of the first model", lambda run: run.outcome.first_score),
@@ -84,8 +80,8 @@ MODEL: Final = {
         lambda run: max([run.outcome.first_score, *(score for _, score in run.scores)]),
         "The first model and all accepted models count.",
     ),
-    "first_loss": _loss_on_g("first", lambda run: _finite(run.outcome.first_loss)),
-    "final_loss": _loss_on_g("final", lambda run: _finite(run.outcome.final_loss)),
+    "first_loss": _loss_on_g("first", lambda run: finite_or_none(run.outcome.first_loss)),
+    "final_loss": _loss_on_g("final", lambda run: finite_or_none(run.outcome.final_loss)),
     "accepted": Measure(
         "accepted models", NUMBER, None, learning=lambda run: run.outcome.accepted_count
     ),

@@ -5,10 +5,10 @@ must therefore follow from the run's inputs alone, and never from the clock or t
 """
 
 from dataclasses import replace
-from math import isfinite
 from typing import Any
 
 from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import finite_or_none
 from tclearn.ledger.storage.folder_names import replica_name, unescape
 
 from ...coalition.bootstrap import Coalition
@@ -88,7 +88,7 @@ def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:
         rejected=outcome.rejected_count,
         without_candidate=outcome.empty_count,
         global_score=Score(outcome.first_score, outcome.final_score),
-        global_loss=Loss(_finite(outcome.first_loss), _finite(outcome.final_loss)),
+        global_loss=Loss(finite_or_none(outcome.first_loss), finite_or_none(outcome.final_loss)),
         accused=dict(outcome.accused),
         suspected=dict(outcome.suspected) or None,
         quarantined_honest=outcome.quarantined_honest,
@@ -101,8 +101,3 @@ def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:
             for row in outcome.instances
         },
     )
-
-
-def _finite(number: float | None) -> float | None:
-    """Replace NaN and infinities, which JSON lacks, by None."""
-    return number if number is not None and isfinite(number) else None
