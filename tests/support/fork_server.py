@@ -20,7 +20,7 @@ PRELOADED = [
     "tclearn.simulation.coalition.run",
     "tclearn.simulation.coalition.fl_only",
     "tclearn.studies.execution.cell",
-    "tclearn.analysis.exploration.workers",
+    "tclearn.analysis.exploration.searches",
 ]
 
 

@@ -6,6 +6,7 @@ PACKAGES: Final = ("consensus", "crypto", "fl", "ledger", "scenarios")
 """The packages that 0.1.0 installed at the top level, and 0.2.0 below `tclearn`."""
 
 MOVED: Final = {
+    "analysis.exploration.workers": "osutil.engines.batches",
     "config.answers": "loading.answers",
     "config.checks": "config.constraints.checks",
     "config.consent": "loading.consent",

@@ -6,7 +6,6 @@ findings    counterexamples and their traces
 wording     statements in words
 twins       the twins search
 schedules   the coverage-guided, the livelock and the systematic search
-workers     plays cases in several processes
 searches    runs them within their limits
 halting     whether given liars can halt a coalition
 """

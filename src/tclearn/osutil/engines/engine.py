@@ -1,10 +1,14 @@
-"""The interface of an engine, and its errors."""
+"""The interface of an engine, its errors, and the wait for a result."""
 
 from collections.abc import Callable
-from concurrent.futures import Future
-from typing import Any, Final, Literal, Protocol
+from concurrent.futures import Future, wait
+from typing import Any, Final, Literal, Protocol, TypeVar
 
 from tclearn.errors import Error
+
+from ..workers import POLL_S
+
+_Result = TypeVar("_Result")
 
 EngineName = Literal["local", "dask"]
 """The engines by name."""
@@ -40,3 +44,24 @@ class Engine(Protocol):
 
     def close(self) -> None:
         """End, at once; what is in flight is lost."""
+
+
+def await_result(
+    engine: Engine,
+    future: Future[_Result],
+    resubmit: Callable[[], Future[_Result]],
+    raise_if_stopped: Callable[[], None] = lambda: None,
+) -> _Result:
+    """Wait for the result of a call, which is made again if its worker was lost.
+
+    Raises:
+        WorkersLost: Workers were lost too often.
+    """
+    while True:
+        while not future.done():
+            raise_if_stopped()
+            wait([future], POLL_S)
+        has_failed = future.cancelled() or future.exception() is not None
+        if not (has_failed and engine.survives(future)):
+            return future.result()
+        future = resubmit()

@@ -16,7 +16,7 @@ from typing import Any, Final, Generic, TypeVar
 from tclearn.config.user_code.permission import allow_code
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.stopwatch import Stopwatch, add_training, timing_training
-from tclearn.osutil.engines.engine import Engine
+from tclearn.osutil.engines.engine import Engine, await_result
 from tclearn.osutil.engines.versions import check_versions, describe_versions
 from tclearn.osutil.workers import POLL_S
 
@@ -95,25 +95,19 @@ class Workers:
         return function(*arguments)
 
     def _await_thread(self, future: Future[_Result]) -> _Result:
-        self._wait(future)
+        while not future.done():
+            self._raise_if_stopped()
+            wait([future], POLL_S)
         return future.result()
 
     def _await_process(
         self, engine: Engine, future: Future[bytes], submit: Callable[[], Future[bytes]]
     ) -> Any:
         """The result of a call, which is made again if its worker was lost."""
-        self._wait(future)
-        while (future.cancelled() or future.exception()) and engine.survives(future):
-            future = submit()
-            self._wait(future)
-        result, stopwatch = pickle.loads(future.result())  # noqa: S301 (from our own worker)
+        pickled = await_result(engine, future, submit, self._raise_if_stopped)
+        result, stopwatch = pickle.loads(pickled)  # noqa: S301 (from our own worker)
         add_training(stopwatch)
         return result
-
-    def _wait(self, future: Future[Any]) -> None:
-        while not future.done():
-            self._raise_if_stopped()
-            wait([future], POLL_S)
 
     def _raise_if_stopped(self) -> None:
         signal = self.stopped()

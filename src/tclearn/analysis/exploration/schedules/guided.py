@@ -16,9 +16,9 @@ from random import Random
 from typing import Final
 
 from tclearn.config.rng import stream_seed
+from tclearn.osutil.engines.batches import IN_PROCESS, BatchMapper
 from tclearn.simulation.engine.own_properties import NO_MARKS
 
-from ..workers import HERE, Workers
 from .attacker import draw_setup
 from .attacks import Attack, AttackPlayer, AttackResult, Discovery, State
 from .execution import Testbed
@@ -90,14 +90,14 @@ class GuidedSearch:
         self._transitions: set[Hashable] = set()
         self._histories: set[Hashable] = set()
 
-    def runs(self, workers: Workers = HERE) -> Generator[AttackResult, None, None]:
+    def runs(self, workers: BatchMapper = IN_PROCESS) -> Generator[AttackResult, None, None]:
         """Play run after run, without end.
 
         Raises:
             OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
         """
         player = AttackPlayer(self._testbed)
-        with closing(workers.play(player, self._draw_batches(), _count_ahead)) as results:
+        with closing(workers.map(player, self._draw_batches(), _count_ahead)) as results:
             for result in results:
                 for each in result.discoveries:
                     self._keep(each)

@@ -8,6 +8,7 @@ from itertools import islice
 
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.crypto.digest import digest
+from tclearn.osutil.engines.batches import IN_PROCESS, BatchMapper
 from tclearn.simulation.consensus_only.properties import Property, Violation, find_invalid_decision
 from tclearn.simulation.consensus_only.run import without_collector
 from tclearn.simulation.consensus_only.shrinking import shrink
@@ -15,7 +16,6 @@ from tclearn.simulation.engine.own_properties import NO_MARKS, Marks
 
 from ..findings import Counterexample
 from ..limits import Limit
-from ..workers import HERE, Workers
 from .case import SPAN_MAX, Case, smaller_cases
 from .configurations import Configuration
 from .lockstep import Lockstep
@@ -81,7 +81,7 @@ def search(
     live: bool = False,
     stop: Callable[[], bool] = lambda: False,
     show: Callable[[CaseCount], None] = lambda _: None,
-    workers: Workers = HERE,
+    workers: BatchMapper = IN_PROCESS,
 ) -> TwinsResult:
     """Play the cases of a space until one shows a violation, or a limit is reached.
 
@@ -99,7 +99,7 @@ def search(
 
     shares = _share_cases(space, lockstep.system.seed, limit)
     player = partial(_play_case, lockstep, live=live)
-    results = workers.play(player, shares, lambda _: 2 * workers.count - 1)
+    results = workers.map(player, shares, lambda _: 2 * workers.count - 1)
     with without_collector(), closing(results):
         while not (stop() or (explored % FAIR_BATCH == 0 and time_is_up())):
             if (result := next(results, None)) is None:
