@@ -9,8 +9,8 @@ PAGE = """\
 # Settings without effect
 
 Some keys act only beside others. If you choose one that cannot act, `run`, `study` and `threshold`
-say so before they start. The note is repeated with the result, on its page, and under `notes` in
-its JSON file and in Python. It changes no exit status.
+say so before they start, and give the remedy. The note is repeated with the result, and under
+`notes` in its JSON file and in Python. It changes no exit status.
 
 A key is chosen if you write it or set it, even to its default. A stored `scenario.yaml` spells out
 every default, so there only the other values count. `make docs` generates this page from the table
@@ -41,8 +41,8 @@ def page() -> str:
 
 
 def _tabulate(conditions: Iterable[Condition]) -> str:
-    rows = ["| key | has no effect, or is unchecked | remedy |", "|---|---|---|"]
+    rows = ["| key | has no effect, or is unchecked |", "|---|---|"]
     for condition in conditions:
         keys = ", ".join(f"`{key}`" for key in condition.keys.split())
-        rows.append(f"| {keys} | {condition.cause} | {condition.remedy} |")
+        rows.append(f"| {keys} | {condition.cause} |")
     return "\n".join(rows)

@@ -1,7 +1,5 @@
 """Generates the reference page of the measures of a study from their definitions."""
 
-from math import inf
-
 from tclearn.studies.measures import Measure
 from tclearn.studies.measures.table import TOPICS
 from tclearn.studies.presentation.captions import capitalise
@@ -14,9 +12,10 @@ values of `question.of`, and columns of `results.csv`. `make docs` generates thi
 A status is `held`, `violated` or `undecided`, and a study shows the share of runs in which it held.
 A number is empty in a run that has nothing to measure. The set on which a score is measured decides
 its [interval](../spec/intervals.md#intervals-of-scores). Costs are totals of all hospitals,
-unless their meaning says otherwise.
+unless their meaning says otherwise. Tables show scores and shares in percent, gains in points,
+times in ms, and data in MB. Only gains can be negative.
 """
-COLUMNS = "name", "meaning", "stored as", "shown range", "better", "set", "fidelities"
+COLUMNS = "name", "meaning", "stored as", "better", "set", "fidelities"
 UNITS = {"ppm": "millionths", "us": "microseconds", "bytes": "bytes"}
 
 
@@ -30,16 +29,12 @@ def page() -> str:
 
 
 def _write_row(name: str, measure: Measure) -> str:
-    quantity = measure.quantity
     is_status = measure.kind == "status"
-    unit = UNITS.get(measure.unit, "fraction" if quantity.is_rate else "number")
-    least, most = quantity.least * quantity.factor, quantity.most * quantity.factor
-    limits = f"from {least:g}" if most == inf else f"{least:g} to {most:g}"
+    unit = UNITS.get(measure.unit, "fraction" if measure.quantity.is_rate else "number")
     cells = (
         f"`{name}`",
         measure.detail if is_status else f"{capitalise(measure.meaning).removesuffix('.')}.",
         "status" if is_status else unit,
-        f"{limits} {quantity.shown_unit}".rstrip(),
         measure.better or "neither",
         measure.measured_on or "",
         ", ".join(sorted(measure.fidelities, reverse=True)),
