@@ -5,7 +5,7 @@ The key holds every argument of `train_sets`, which depends on nothing else. Out
 """
 
 import weakref
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Final
@@ -17,15 +17,16 @@ from numpy.typing import NDArray
 from tclearn.crypto.digest import sha256
 
 from ..data import Samples
+from ..lru_cache import LruCache
 from ..models.model import ModelSpec
 from .kernel import train_sets
 from .spec import TrainingSpec
 
-RESULTS_MAX: Final = 2**11
 _RESULT_BYTES_MAX: Final = 2**14
 
-_RESULTS: Final[dict[Hashable, torch.Tensor]] = {}
-"""The least recently used first."""
+_RESULTS: Final[LruCache[torch.Tensor]] = LruCache(
+    count_max=2**11, bytes_max=2**25, count_bytes=lambda trained: trained.nbytes
+)
 _IS_REUSING: Final = ContextVar("is_reusing", default=False)
 
 
@@ -52,10 +53,5 @@ def train_once(
     # Samples never change, so their identity suffices. A weak reference lets them be freed.
     identities = tuple(map(weakref.ref, sets))
     key = spec, sha256(base.numpy().tobytes()), identities, keys.tobytes(), training
-    trained = _RESULTS.pop(key, None)
-    if trained is None:
-        trained = train_sets(spec, base, sets, keys, training)
-    _RESULTS[key] = trained
-    while len(_RESULTS) > RESULTS_MAX:
-        del _RESULTS[next(iter(_RESULTS))]
+    trained = _RESULTS.get_or_compute(key, lambda: train_sets(spec, base, sets, keys, training))
     return trained.clone()

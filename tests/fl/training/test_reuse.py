@@ -26,7 +26,7 @@ def test_only_a_recent_call_with_the_same_arguments_is_reused(monkeypatch):
     }
     kernel = Mock(wraps=train_sets)
     monkeypatch.setattr(reuse, "train_sets", kernel)
-    monkeypatch.setattr(reuse, "RESULTS_MAX", 2)
+    monkeypatch.setattr(reuse._RESULTS, "count_max", 2)
 
     def is_reused(**changes):
         kernel.reset_mock()

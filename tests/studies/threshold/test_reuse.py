@@ -29,9 +29,9 @@ def test_shared_foundings_give_the_rows_of_fresh_ones():
             assert replicate(task, 0, 2, measurement) == replications(task, 0, 2)
 
 
-@pytest.mark.parametrize(("limit", "value"), [("COALITIONS_MAX", 1), ("BYTES_MAX", 100_000)])
+@pytest.mark.parametrize(("limit", "value"), [("count_max", 1), ("bytes_max", 100_000)])
 def test_a_founding_is_kept_for_its_measurement_until_room_runs_out(limit, value, monkeypatch):
-    monkeypatch.setattr(foundings, limit, value)
+    monkeypatch.setattr(foundings._COALITIONS, limit, value)
     scenario = scorer_of("rounds=1").scenario
     measurement = uuid4()
     first = found_once(scenario, measurement)

@@ -8,18 +8,12 @@ from typing import TYPE_CHECKING, Final
 from uuid import UUID
 
 from tclearn.config.scenario import Scenario
+from tclearn.fl.lru_cache import LruCache
 
 from ..execution.replication import found_coalition
 
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.bootstrap import Coalition
-
-COALITIONS_MAX: Final = 100
-BYTES_MAX: Final = 2**25
-"""Of the features and first models of all kept coalitions; runs add a few copies of them."""
-
-_KEPT: Final[dict[tuple[UUID, str], "Coalition"]] = {}
-"""By measurement and scenario, the least recently used first."""
 
 
 def found_once(honest: Scenario, measurement: UUID | None) -> "Coalition":
@@ -30,17 +24,17 @@ def found_once(honest: Scenario, measurement: UUID | None) -> "Coalition":
     if measurement is None:
         return found_coalition(honest)
     key = measurement, honest.model_dump_json(exclude={"name"})
-    coalition = _KEPT.pop(key, None) or found_coalition(honest)
-    # Modules and changing records have caches of their own, whose size is not known here.
-    if coalition.plan.model.net is None and coalition.data is None:
-        _KEPT[key] = coalition
-    while len(_KEPT) > COALITIONS_MAX or sum(map(_count_bytes, _KEPT.values())) > BYTES_MAX:
-        del _KEPT[next(iter(_KEPT))]
-    return coalition
+    return _COALITIONS.get_or_compute(key, lambda: found_coalition(honest))
 
 
-def _count_bytes(coalition: "Coalition") -> int:
+def _count_bytes(coalition: "Coalition") -> int | None:
+    """The size of the features and the first model; runs add a few copies of them."""
+    if coalition.plan.model.net is not None or coalition.data is not None:
+        return None  # modules and changing records have caches of their own
     cohort = coalition.cohort
     row_count = len(cohort.global_set) + len(cohort.test_set)
     row_count += sum(len(share.train) + len(share.local) for share in cohort.shares)
     return 4 * row_count * coalition.plan.model.input_count + len(coalition.first_model.file)
+
+
+_COALITIONS: Final = LruCache(count_max=100, bytes_max=2**25, count_bytes=_count_bytes)

@@ -1,0 +1,42 @@
+"""A bounded cache for values whose key is not the arguments that compute them.
+
+Where it is, `functools.lru_cache` suffices.
+"""
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field
+from typing import Generic, TypeVar
+
+_Value = TypeVar("_Value")
+
+
+@dataclass(slots=True, kw_only=True, eq=False, repr=False)
+class LruCache(Generic[_Value]):
+    """Forgets the least recently used values when they are too many or too large."""
+
+    count_max: int
+    bytes_max: int
+    """The limit of all values together."""
+    count_bytes: Callable[[_Value], int | None]
+    """Gives the size of a value; one of unknown size is not kept."""
+    _entries: dict[Hashable, tuple[_Value, int]] = field(default_factory=dict, init=False)
+    """Each value with its size, the least recently used first."""
+    _byte_count: int = field(default=0, init=False)
+
+    def get_or_compute(self, key: Hashable, compute: Callable[[], _Value]) -> _Value:
+        """Return the value that is kept for a key, or else compute it."""
+        if (entry := self._entries.pop(key, None)) is not None:
+            self._entries[key] = entry  # which is now the most recent
+            return entry[0]
+        value = compute()
+        size = self.count_bytes(value)
+        if size is not None and size <= self.bytes_max:
+            self._entries[key] = value, size
+            self._byte_count += size
+            self._evict()
+        return value
+
+    def _evict(self) -> None:
+        while len(self._entries) > self.count_max or self._byte_count > self.bytes_max:
+            _, size = self._entries.pop(next(iter(self._entries)))
+            self._byte_count -= size
