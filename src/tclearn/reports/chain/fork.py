@@ -7,7 +7,7 @@ from itertools import islice
 from pathlib import Path
 
 from tclearn.crypto.keys.identity import natural_sort_key
-from tclearn.formatting.humanize import join_names, plural
+from tclearn.formatting.humanize import abbreviate_names, join_names, plural
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.target import LEDGER_FOLDER
 from tclearn.ledger.storage.folder_names import owner_of
@@ -16,6 +16,8 @@ from ..charts.chart import OverlapChart, OverlapSide
 from ..page.parts import PageSection
 from .blocks import StoredBlock, read_blocks
 from .branches import ChainTree
+
+_NAMES_MAX = 6
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,11 @@ def read_fork(run: Path, audit: AuditReport | None = None) -> Fork | None:
                 break
     # Another genesis is another ledger.
     return min((fork for fork in forks if fork.height), key=lambda fork: fork.height, default=None)
+
+
+def list_names(names: Iterable[str]) -> str:
+    """Name the first few hospitals, and count the others."""
+    return abbreviate_names(sort_names(names), _NAMES_MAX)
 
 
 def sort_names(names: Iterable[str]) -> tuple[str, ...]:

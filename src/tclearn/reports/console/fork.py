@@ -2,12 +2,11 @@
 
 from collections.abc import Iterator
 
-from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.parts import Facts, Part, bad, good
 from tclearn.simulation.runs.reading.results import RunResult
 
-from ..chain.fork import describe_quorums, read_fork, sort_names
-from ..run.failed_fork import NAMES_MAX, describe_failed_fork, find_failed_fork, find_poisoners
+from ..chain.fork import describe_quorums, list_names, read_fork
+from ..run.failed_fork import describe_failed_fork, find_failed_fork, find_poisoners
 
 
 def explain_fork(run: RunResult) -> Iterator[Part]:
@@ -30,10 +29,4 @@ def explain_fork(run: RunResult) -> Iterator[Part]:
         "both sides": first & second,
         "other side": second - first,
     }
-    yield Facts(
-        [
-            (f"  {place}", abbreviate_names(sort_names(names), NAMES_MAX))
-            for place, names in groups.items()
-            if names
-        ]
-    )
+    yield Facts([(f"  {place}", list_names(names)) for place, names in groups.items() if names])

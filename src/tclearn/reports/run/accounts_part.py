@@ -2,8 +2,10 @@
 
 from collections.abc import Iterator
 
+from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Fault
 from tclearn.formatting.parts import Table
+from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.reading.results import RunResult
 
 
@@ -12,6 +14,15 @@ def find_acted_faults(run: RunResult) -> dict[int, Fault]:
     accounts = () if run.facts.accounts is None else run.facts.accounts.faults
     idle = {index for index, each in enumerate(accounts) if not each.acted}
     return {index: each for index, each in enumerate(run.scenario.faults) if index not in idle}
+
+
+def expand_acted_faults(run: RunResult) -> tuple[Fault, ...]:
+    """The faults that acted, with a split as its twins and partition; none if it is impossible."""
+    acted_faults = tuple(find_acted_faults(run).values())
+    try:
+        return expand_faults(run.scenario.model_copy(update={"faults": acted_faults})).faults
+    except SimulationError:
+        return ()
 
 
 def hospital_tables(run: RunResult) -> Iterator[Table]:

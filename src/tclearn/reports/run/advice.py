@@ -15,19 +15,17 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.schema.units import format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
-from tclearn.crypto.keys.identity import NodeId, natural_sort_key
-from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.coalition.accounts import BLOCKED, LATE, SPLIT, Accounts, Cause, LossAccount
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 
-from .accounts_part import find_acted_faults
-from .failed_fork import find_failed_fork
+from ..chain.fork import list_names
+from .accounts_part import expand_acted_faults, find_acted_faults
 
-NAMES_MAX: Final = 6
 OUTAGE_US: Final = 10_000_000
 """The proposed length of an outage that the scenario never ends."""
 TIMEOUT_MIN_US: Final = 5_000_000
@@ -118,7 +116,7 @@ def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
     if not stopped or (running and greatest_quorum(running, sets) == running):
         return
     why = (
-        f"without {_list_names(stopped)}, the other {len(running)} of {len(scenario.founders)}"
+        f"without {list_names(stopped)}, the other {len(running)} of {len(scenario.founders)}"
         " hospitals lack a quorum; tclearn quorums shows how many may fail"
     )
     recoveries = (
@@ -135,7 +133,7 @@ def _failed_relays(run: RunResult) -> Iterator[Advice]:
         return
     faults = find_acted_faults(run).values()
     if down := {each.hospital for each in faults if isinstance(each, Crash) and each.stops}:
-        why = f"no message passes through {_list_names(down)} any more, which may divide the others"
+        why = f"no message passes through {list_names(down)} any more, which may divide the others"
         yield Advice(why, ("network.relays_when_crashed=true",))
 
 
@@ -244,7 +242,7 @@ def _averaged_poison(run: RunResult) -> Iterator[Advice]:
     if scenario.admission is not None or scenario.selection is not None or scenario.has_guide:
         return
     why = (
-        f"with fedavg every candidate contains the update of {_list_names(poisoners)}, and"
+        f"with fedavg every candidate contains the update of {list_names(poisoners)}, and"
         " validation can only accept or reject the whole"
     )
     protection = scenario.protection
@@ -265,17 +263,12 @@ def _explain_by_faults(run: RunResult) -> list[Advice]:
     faulty = {node for each in find_acted_faults(run).values() for node in each.subjects}
     if not faulty:
         return []
-    if attempt := find_failed_fork(run):
-        faulty |= attempt.liars  # a split chooses its hospitals itself
+    faulty |= lying_hospitals(expand_acted_faults(run))  # a split chooses its hospitals itself
     why = (
-        f"the faults of {_list_names(faulty)} may be more than this coalition tolerates;"
+        f"the faults of {list_names(faulty)} may be more than this coalition tolerates;"
         " tclearn threshold measures that"
     )
     return [Advice(why, ())]
-
-
-def _list_names(nodes: set[NodeId]) -> str:
-    return abbreviate_names(sorted(nodes, key=natural_sort_key), NAMES_MAX)
 
 
 _EXPLAIN: Final[Mapping[str, Callable[[RunResult], list[Advice]]]] = {

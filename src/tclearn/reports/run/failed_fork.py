@@ -6,25 +6,20 @@ A side that decides nothing leaves no certificate, so this counts with the decla
 from collections.abc import Iterator, Set
 from dataclasses import dataclass
 
-from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Crash, Fault, Partition, Poison, Silence, hospital_of
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.formatting.humanize import abbreviate_names, plural
-from tclearn.simulation.adversaries import expand_faults
+from tclearn.formatting.humanize import plural
 from tclearn.simulation.adversaries.fault_model import lying_hospitals, stopping_hospitals
 from tclearn.simulation.adversaries.splitting import splits
 from tclearn.simulation.runs.reading.results import RunResult
 
-from ..chain.fork import count_members, sort_names
+from ..chain.fork import count_members, list_names, sort_names
 from ..charts.chart import OverlapChart, OverlapSide
 from ..page.parts import PageSection
-from .accounts_part import find_acted_faults
-
-NAMES_MAX = 6
-"""The most hospitals of a side that are named."""
+from .accounts_part import expand_acted_faults
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,16 +46,12 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
     scenario = run.scenario
     if run.facts.has_fork or scenario.notices or is_plugin(scenario.protocol.name):
         return None  # in the last two cases, the declared quorums may not be those that counted
-    acted_faults = tuple(find_acted_faults(run).values())
-    try:
-        scenario = expand_faults(scenario.model_copy(update={"faults": acted_faults}))
-    except SimulationError:
-        return None
-    liars = frozenset(lying_hospitals(scenario.faults))
-    absent = stopping_hospitals([*filter(_begins_at_start, scenario.faults)]) - liars
-    stopped_later = stopping_hospitals(scenario.faults) - absent
+    faults = expand_acted_faults(run)
+    liars = frozenset(lying_hospitals(faults))
+    absent = stopping_hospitals([*filter(_begins_at_start, faults)]) - liars
+    stopped_later = stopping_hospitals(faults) - absent
 
-    for fault in scenario.faults:
+    for fault in faults:
         if not isinstance(fault, Partition) or len(fault.groups) != 2:
             continue
         first, second = (
@@ -115,7 +106,7 @@ def describe_failed_fork(attempt: FailedFork) -> str:
     for side, count in zip(attempt.sides, attempt.missing_counts, strict=True):
         if count:
             honest = side - attempt.liars
-            names = abbreviate_names(sort_names(honest), NAMES_MAX)
+            names = list_names(honest)
             members = count_members(side, attempt.liars, honest - attempt.poisoners)
             lack = count if attempt.is_exact else f"at least {count}"
             clauses.append(f"{members} ({names}) are {lack} short of a quorum")
