@@ -215,8 +215,13 @@ def test_a_quick_answer_is_provisional_and_says_so_on_its_page(tmp_path):
 
 
 @pytest.mark.usefixtures("few_runs")
-@pytest.mark.parametrize(("known", "model_breaks"), [("fork", None), ("model", 1)])
-def test_an_interrupt_prints_and_keeps_the_known_rows(known, model_breaks, tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("known", "model_breaks", "options"),
+    [("fork", None, []), ("fork", None, ["--quick"]), ("model", 1, [])],
+)
+def test_an_interrupt_prints_and_keeps_the_known_rows(
+    known, model_breaks, options, tmp_path, monkeypatch
+):
     signals = [signal.SIGINT]
 
     def interrupt(_, result):
@@ -224,12 +229,28 @@ def test_an_interrupt_prints_and_keeps_the_known_rows(known, model_breaks, tmp_p
             signal.raise_signal(signals.pop())
 
     monkeypatch.setattr(ThresholdProgress, "measured", interrupt)
-    done = tclearn("threshold", "small.yaml", "--seeds", "1", "--out", "out")
+    done = tclearn("threshold", "small.yaml", "--seeds", "1", "--out", "out", *options)
     assert done.returncode == 130, done.stderr
     assert re.search(r"^fork .* 2 \(50 %\)", done.stdout, re.MULTILINE)
     stored = json.loads((tmp_path / "out/threshold.json").read_text())
     assert (stored["extent"], stored["thresholds"]["model"]["breaks"]) == ("stopped", model_breaks)
-    assert "was interrupted" in (tmp_path / "out/threshold.html").read_text()
+    for text in done.stdout, (tmp_path / "out/threshold.html").read_text():
+        assert "was interrupted" in text
+        assert ("few attacks and runs" in text) == bool(options)
+
+
+def test_an_interrupt_before_the_first_row_advises_the_whole_command(monkeypatch):
+    signals = [signal.SIGINT]
+
+    def interrupt(_, what):
+        if what.endswith("malicious") and signals:
+            signal.raise_signal(signals.pop())
+
+    monkeypatch.setattr(ThresholdProgress, "working", interrupt)
+    done = tclearn("threshold", "small.yaml")
+    assert done.returncode == 130
+    assert "repeat the command" in done.stderr
+    assert "--resume" not in done.stderr
 
 
 @pytest.mark.parametrize("words", [("--margin", "-1"), ("--margin", "nan"), ("--seeds", "0")])

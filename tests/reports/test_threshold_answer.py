@@ -1,15 +1,21 @@
 """The headline of `tclearn threshold`, in its text and on its page."""
 
 import json
+import re
+from dataclasses import replace
 
 import pytest
 
 from tclearn.formatting.terminal import plain
 from tclearn.loading.scenario import parse
 from tclearn.reports.console.report import report_output
+from tclearn.reports.threshold.attack_words import ATTACK_WORDS
+from tclearn.reports.threshold.model import describe_attack
 from tclearn.reports.threshold.report import tolerance_page
 from tclearn.reports.threshold.summary import tolerance_parts
-from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance
+from tclearn.reports.threshold.text import advise
+from tclearn.studies.threshold.attacks import POISONINGS, WITHHOLDINGS, Attack, Role
+from tclearn.studies.threshold.result import FAILURES, FaultTolerance, ScoreDrop, Tolerance
 
 HOLDS = {"tolerated": 2, "breaks": 3}
 
@@ -58,9 +64,46 @@ def test_programs_get_one_of_three_verdicts(halt, verdict, tmp_path):
     assert plain(output.parts).startswith("The ledger tolerates 2")
 
 
-def test_the_finding_does_not_pass_quorum_arithmetic_off_as_real_votes(tmp_path):
-    store_result(tmp_path)
-    assert "Fewer may tip a real vote" in tolerance_page(tmp_path).story
+@pytest.mark.parametrize(("reject", "accept", "counts"), [(3, 5, ["3"]), (1, 7, ["7"]), (1, 1, [])])
+def test_quorum_arithmetic_does_not_pass_for_real_votes(reject, accept, counts, tmp_path):
+    store_result(
+        tmp_path,
+        reject=Tolerance(tolerated=reject - 1, breaks=reject),
+        accept=Tolerance(tolerated=accept - 1, breaks=accept),
+    )
+    assert re.findall(r"Fewer\D*(\d*) may tip", tolerance_page(tmp_path).story) == counts
+
+
+def test_every_attack_of_the_search_has_words_of_its_own():
+    assert ATTACK_WORDS.keys() == {*POISONINGS, *WITHHOLDINGS}
+    assert len(set(ATTACK_WORDS.values())) == len(ATTACK_WORDS)
+
+
+@pytest.mark.parametrize(
+    ("role", "words"),
+    [
+        *((Role(label), words) for label, words in ATTACK_WORDS.items()),
+        (Role("within", settings={"goal": "harm"}), ATTACK_WORDS["within to harm"]),
+        (Role("mine.py", settings={"attack": "own", "file": "code/mine.py"}), "'mine.py'"),
+        (Role("sabotage", settings={"tactics": ["false-keys"]}), "'false-keys'"),
+    ],
+)
+def test_an_attack_is_described_by_what_its_faults_do(role, words):
+    plan = Attack.alike(role, ["a", "b"])
+    named = {"attack": plan.name, "hospitals": plan.hospitals, "faults": plan.faults}
+    described = describe_attack(ScoreDrop(**named, value=1, low=None, high=None, decided=True))
+    assert words in described
+    assert "by a, b" in described
+
+
+@pytest.mark.parametrize("aggregation", ["masking", "he-threshold"])
+@pytest.mark.parametrize("attack", ["sabotage", "scaling"])
+def test_more_rounds_are_advised_only_against_sabotage_of_masks(aggregation, attack, tmp_path):
+    keys = "scenario: a, hospitals: 7, rounds: 4, training: {scheme: fedavg}"
+    protection = f"proof: {{norm_bound: 1}}, protection: {{aggregation: {aggregation}}}"
+    result = store_result(tmp_path, model=Tolerance(tolerated=0, breaks=1, attack=attack))
+    advice = advise(replace(result, scenario=parse(f"{{{keys}, {protection}}}", "a")))
+    assert ("--set rounds=8" in advice) == ((aggregation, attack) == ("masking", "sabotage"))
 
 
 def test_an_undecided_range_is_limited_to_these_data(tmp_path):

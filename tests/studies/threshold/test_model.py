@@ -400,7 +400,7 @@ def test_the_table_names_every_attack_of_the_plan_that_breaks_the_model():
     drop = ScoreDrop(**named, value=0.9, low=None, high=None, decided=True, faults=plan.faults)
     scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
     rows = {"model": Tolerance(tolerated=1, breaks=2, **named)}
-    assert "'within', 'scaling'" in tolerance_table(rows, 7, scores).rows[0]
+    assert "disguised label flips, scaled updates" in tolerance_table(rows, 7, scores).rows[0]
 
 
 @pytest.mark.slow
@@ -452,7 +452,7 @@ def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_kn
 @pytest.mark.parametrize(
     ("after", "low", "words"),
     [
-        (0.9, 0.3, "With it, the model scores 90.0 % under 'within'"),
+        (0.9, 0.3, "With it, the model scores 90.0 % under disguised label flips"),
         (0.9, 0.3, "broke the model leaves 50.0 %, so the gain is 40.0 points (30.0"),
         (0.9, 0.3, "The search has not attacked this defence."),
         (0.6, -0.1, "none helped clearly"),

@@ -9,6 +9,7 @@ from tclearn.studies.threshold.result import ModelScores, ToleranceFacts
 from ..charts.chart import Band, ChartAxis, Line, LineChart
 from ..charts.one_third import THIRD_MARK
 from ..charts.palette import series
+from .attack_words import word_attack
 from .model import describe_attack, describe_points
 
 
@@ -98,7 +99,8 @@ def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
 
 def _draw_each_attack(honest: float, scores: ModelScores, size: int) -> Iterator[Line]:
     """The mean scores that release 0.3.0 stored."""
-    for number, (attack, by_count) in enumerate(scores.attacked.items()):
+    for number, (label, by_count) in enumerate(scores.attacked.items()):
+        attack = word_attack(label)
         means = dict(sorted({0: honest, **by_count}.items()))
         notes = tuple(f"{attack}, {count}: {percent_of_one(mean)}" for count, mean in means.items())
         shares = tuple(count / size for count in means)

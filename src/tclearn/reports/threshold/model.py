@@ -7,6 +7,8 @@ from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.formatting.humanize import abbreviate_names, join_names, percent_of_one, plural
 from tclearn.studies.threshold.result import GroupDrop, ModelScores, ScoreDrop
 
+from .attack_words import label_poison, word_attack
+
 NAMES_MAX: Final = 6
 """The most hospitals that a line names."""
 _AMPLE_SEEDS: Final = 20
@@ -74,20 +76,25 @@ def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
 
 
 def group_attackers(drop: ScoreDrop) -> dict[str, list[str]]:
-    """The hospitals of a plan, by the name of their attack."""
+    """The hospitals of a plan, by the label of their attack."""
     by_attack: dict[str, list[str]] = {}
     for fault in drop.faults:
         if "attack" in fault:
-            by_attack.setdefault(str(fault["attack"]), []).append(str(fault.get("hospital")))
-    return by_attack if len(by_attack) > 1 else {drop.attack: list(drop.hospitals)}
+            by_attack.setdefault(label_poison(fault), []).append(str(fault.get("hospital")))
+    return by_attack or {drop.attack: list(drop.hospitals)}
 
 
 def describe_attack(drop: ScoreDrop) -> str:
-    """Who does what: ``'scaling' by hospital-1 and 'nan' by hospital-2, hiding updates``."""
-    by_attack = group_attackers(drop)
-    roles = join_names([f"'{name}' by {list_hospitals(who)}" for name, who in by_attack.items()])
-    hides = any(fault.get("kind") == "hide" for fault in drop.faults)
-    return roles + (", hiding updates as leader" if hides else "")
+    """Who does what: ``scaled updates by hospital-1 and flipped labels by hospital-2``."""
+    teams = group_attackers(drop).items()
+    roles = [f"{word_attack(label)} by {list_hospitals(team)}" for label, team in teams]
+    clauses = [join_names(roles)]
+    if any(fault.get("kind") == "hide" for fault in drop.faults):
+        clauses.append("hiding updates as leader")
+    tactics = {f"'{tactic}'" for fault in drop.faults for tactic in fault.get("tactics", ())}
+    if tactics:
+        clauses.append(f"with the tactic {join_names(sorted(tactics))}")
+    return ", ".join(clauses)
 
 
 def describe_points(value: float, low: float | None, high: float | None) -> str:

@@ -191,8 +191,9 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
         if count and number == (0 in by_count):
             cause += f" malicious of {plural(facts.hospitals, 'hospital')}"
         yield f"{cause}, {join_names(effects)}."
-    if any(facts.thresholds[name].breaks for name in OF_UNANIMOUS_VOTES):
-        yield "Fewer may tip a real vote, in which honest hospitals can disagree."
+    vote_counts = [facts.thresholds[name].breaks or 0 for name in OF_UNANIMOUS_VOTES]
+    if counts := [count for count in vote_counts if count > 1]:
+        yield f"Fewer than {min(counts)} may tip a real vote, where honest hospitals can disagree."
     if not by_count:
         yield "No attack that was tried breaks this coalition."
     if facts.thresholds["model"].breaks is None and _depends_on_patients(facts):

@@ -9,7 +9,9 @@ from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line
+from tclearn.studies.threshold.attacks import SABOTAGE
 from tclearn.studies.threshold.defences import find_masking_settings, needs_masks
+from tclearn.studies.threshold.designs import change_scenario
 from tclearn.studies.threshold.ledger_thresholds import ATTACKS, OF_UNANIMOUS_VOTES
 from tclearn.studies.threshold.result import (
     FAILURES,
@@ -21,6 +23,7 @@ from tclearn.studies.threshold.result import (
     ToleranceFacts,
 )
 
+from .attack_words import word_attack
 from .model import (
     describe_model,
     describe_points,
@@ -32,10 +35,7 @@ PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
 UNANIMITY: Final = "* With unanimous honest verdicts. In real votes, honest hospitals may disagree."
 """The footnote of the table."""
-_EXTENTS: Final = {
-    "quick": "few attacks and runs, and none by hospitals that keep lying to halt the ledger",
-    "stopped": "the measurement was interrupted; these rows were known by then",
-}
+_QUICK: Final = "few attacks and runs, and none by hospitals that keep lying to halt the ledger"
 _EMPTY: Final = "\N{EN DASH}"
 
 
@@ -86,11 +86,11 @@ def name_failure(name: str, row: Tolerance | None) -> str:
 
 
 def _name_attacks(model: Tolerance, scores: ModelScores | None) -> str:
-    """All attacks of the plan that broke the model, in quotes; empty if none did."""
+    """All attacks of the plan that broke the model, in words; empty if none did."""
     drops = () if scores is None else scores.drops
     breaking = next((each for each in drops if len(each.hospitals) == model.breaks), None)
-    names = [model.attack] if breaking is None else group_attackers(breaking)
-    return ", ".join(f"'{name}'" for name in names if name)
+    labels = [model.attack] if breaking is None else group_attackers(breaking)
+    return ", ".join(word_attack(label) for label in labels if label)
 
 
 def describe_evidence(
@@ -128,8 +128,10 @@ def describe_repeat(thresholds: Mapping[str, Tolerance], folder: Path) -> Iterat
 
 def list_caveats(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
     """Yield what limits the thresholds; a note that several rows share stands once."""
-    if result.extent in _EXTENTS:
-        yield result.extent, _EXTENTS[result.extent]
+    if result.quick:
+        yield "quick", _QUICK
+    if result.extent == "stopped":
+        yield "stopped", "the measurement was interrupted; these rows were known by then"
     rows_by_note: dict[str, list[str]] = {}
     for name in FAILURES:
         if note := result.thresholds[name].note:
@@ -234,6 +236,8 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
             lines.append(_advise_masks(result.scenario))
         elif result.weakest == ("model",):
             lines.append(_describe_defence(result.defence, is_brief=is_brief))
+        if result.scenario.hides_updates and result.thresholds["model"].attack == SABOTAGE:
+            lines.append(_advise_rounds(result.scenario))
     if (change := result.quorum_change) is not None:
         effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
         lines.append(f"Try {change.purpose}, {effect}: {_as_options(change.settings)}")
@@ -252,6 +256,14 @@ def _advise_masks(scenario: Scenario) -> str:
     return f"{cause} Try masks, which are not measured here: {_as_options(settings)}"
 
 
+def _advise_rounds(scenario: Scenario) -> str:
+    advice = "Saboteurs cost a share of the rounds. Try more rounds, which are not measured here"
+    settings = (f"rounds={2 * scenario.rounds}",)
+    if change_scenario(scenario, settings) is None:
+        return f"{advice}."
+    return f"{advice}: {_as_options(settings)}"
+
+
 def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:
     if trial is None:
         return "No defence was tried: the others do not fit this scenario, or would need full runs."
@@ -263,8 +275,8 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:
     if trial.helps:
         return (
             f"Of {tried} tried, the best is {trial.best}. "
-            f"With it, the model scores {percent_of_one(trial.after)} under '{trial.attack}', "
-            "the worst of a few attacks. "
+            f"With it, the model scores {percent_of_one(trial.after)} "
+            f"under {word_attack(trial.attack)}, the worst of a few attacks. "
             f"Without it, the attack that broke the model leaves {percent_of_one(trial.before)}, "
             f"so the gain is {gain}.\n"
             "The search has not attacked this defence. "

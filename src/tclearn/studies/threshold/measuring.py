@@ -191,7 +191,7 @@ def measure_tolerance(
     folder = _Folder(directory, stopped)
     empty_result = FaultTolerance(scenario=scenario, path=directory.path)
     if quick:
-        empty_result = replace(empty_result, extent="quick")
+        empty_result = replace(empty_result, extent="quick", quick=True)
     measurement = _Measurement(empty_result, progress)
     try:
         with open_engine("local", workers, None, control.task.fidelity) as engine:
@@ -219,9 +219,15 @@ def measure_tolerance(
                 _add_ledger_break(measurement, folder, memberships, failure)
     except StudyInterruptedError:
         if not measurement.result.thresholds:
-            raise
+            # An inner study advises resuming itself, which would give no thresholds.
+            raise StudyInterruptedError(_advise_restart(out)) from None
         return _as_stopped(measurement.result, control)
     return measurement.result
+
+
+def _advise_restart(out: Path | None) -> str:
+    advice = "stopped before any threshold was known; repeat the command"
+    return advice if out is None else f"{advice} with a new or empty directory"
 
 
 def _as_stopped(result: FaultTolerance, control: Cell) -> FaultTolerance:
@@ -295,7 +301,7 @@ def _add_model(
 ) -> None:
     """Add the row `model`, the best defence if it breaks before the ledger, and the real votes."""
     scenario = measurement.result.scenario
-    quick = measurement.result.extent == "quick"
+    quick = measurement.result.quick
     rows = measurement.result.thresholds.values()
     breaks = [row.breaks for row in rows if row.breaks is not None]
     model = find_model_threshold(

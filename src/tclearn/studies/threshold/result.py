@@ -301,6 +301,8 @@ class ToleranceFacts:
     notes: tuple[str, ...] = ()
     """The settings of the scenario that could not act or were dropped, in sentences."""
     extent: Extent = "complete"
+    quick: bool = False
+    """Whether it had the small budget of ``--quick``, even if it was then stopped."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -325,6 +327,8 @@ class FaultTolerance:
     """The settings of the scenario that could not act or were dropped, in sentences."""
     extent: Extent = "complete"
     """`complete`, or why runs are missing: `quick` or `stopped`."""
+    quick: bool = False
+    """Whether it had the small budget of ``--quick``, even if it was then stopped."""
 
     @property
     def weakest(self) -> tuple[str, ...]:
@@ -350,5 +354,6 @@ class FaultTolerance:
             "revealing_colluders": self.revealing_colluders,
             "notes": list(self.notes),
             "extent": self.extent,
+            "quick": self.quick,
             "directory": str(self.path),
         }

@@ -1,0 +1,49 @@
+"""Plain words for the attacks on the model, which results store by their labels."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.studies.threshold.attacks import POISONINGS
+
+ATTACK_WORDS: Final = {
+    "sign-flip": "reversed updates",
+    "sign-flip x20": "reversed updates x20",
+    "within": "disguised label flips",
+    "within to freeze": "freezing the model",
+    "within to block": "overfitting to G",
+    "within to harm": "poison tuned to pass",
+    "just-kept": "optimised poison",
+    "evades direction": "poison fit to proofs",
+    "evades groups": "evading group tests",
+    "evades search": "pausing in searches",
+    "label-flip": "flipped labels",
+    "gaussian": "random updates",
+    "scaling": "scaled updates",
+    "a-little": "a shifted honest mean",
+    "inner-product": "a reversed honest mean",
+    "min-max": "borderline outliers",
+    "one-layer": "one reversed layer",
+    "few-weights": "a few reversed weights",
+    "mimic": "copied updates",
+    "stale-model": "a stale model",
+    "nan": "NaN in updates",
+    "silence": "silence",
+    "miscount": "false sums",
+    "long-randomness": "invalid commitments",
+    "sabotage": "sabotage of sums",
+}
+"""The attacks that the search tries by itself, in words that fit a cell of the table."""
+
+
+def word_attack(label: str) -> str:
+    """The words for a label; any other attack is quoted as the user's scenario names it."""
+    return ATTACK_WORDS.get(label, f"'{label}'")
+
+
+def label_poison(fault: Mapping[str, Any]) -> str:
+    """The label of a fault of the kind `poison`: the one that matches most of its keys."""
+    if "file" in fault:
+        return Path(str(fault["file"])).name
+    labels = [label for label, keys in POISONINGS.items() if keys.items() <= fault.items()]
+    return max(labels, key=lambda label: len(POISONINGS[label]), default=str(fault["attack"]))
