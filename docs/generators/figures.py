@@ -1,8 +1,10 @@
 """Draw the figures of the documents.
 
-python -m docs.generators.figures                  the quorums, and the studies in docs/results
-tclearn run quickstart --out runs/figure
-python -m docs.generators.figures runs/figure      also `report.png`, with chromium
+python -m docs.generators.figures                           the quorums, and the kept studies
+python -m docs.generators.figures runs/tour                 `report.png`, with chromium
+python -m docs.generators.figures studies/seven-threshold   `threshold/seven.svg`
+
+The commands of the README write these two folders.
 """
 
 import json
@@ -10,6 +12,8 @@ import shutil
 import sys
 from itertools import chain
 from pathlib import Path
+
+from pydantic import TypeAdapter
 
 from tclearn.loading.scenario import load
 from tclearn.reports.charts.chart import Chart, ChartAxis, Line, LineChart
@@ -21,8 +25,11 @@ from tclearn.reports.run.report import run_page
 from tclearn.reports.run.trust_chart import trust_chart
 from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.reports.study.votes import chart_votes
+from tclearn.reports.threshold.curve import chart_scores
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.studies.results_schema import CellResult
+from tclearn.studies.storage.store import THRESHOLD_FILE
+from tclearn.studies.threshold.result import ToleranceFacts
 
 from . import ROOT
 
@@ -52,6 +59,15 @@ def photograph(run: Path, file: Path) -> None:
         page = browser.new_page(viewport={"width": 880, "height": 720})
         page.set_content(render(run_page(load_run(run))))
         page.locator("header").screenshot(path=file)
+
+
+def draw_curve(threshold: Path, file: Path) -> None:
+    """Write the score against the share of attackers, from the folder of a threshold."""
+    stored = json.loads((threshold / THRESHOLD_FILE).read_bytes())
+    chart = chart_scores(TypeAdapter(ToleranceFacts).validate_python(stored))
+    if chart is None:
+        sys.exit(f"{threshold} has no attack on the model")
+    file.write_text(svg(chart, PAPER_PX, "white"), "utf-8")
 
 
 def _read_cells(name: str) -> list[CellResult]:
@@ -88,6 +104,10 @@ def _chart_fork_rates() -> Chart:
 
 
 if __name__ == "__main__":
-    draw(FOLDER)
-    if sys.argv[1:]:
-        photograph(Path(sys.argv[1]), FOLDER / "report.png")
+    if not sys.argv[1:]:
+        draw(FOLDER)
+    for result in map(Path, sys.argv[1:]):
+        if (result / THRESHOLD_FILE).is_file():
+            draw_curve(result, FOLDER / "threshold" / "seven.svg")
+        else:
+            photograph(result, FOLDER / "report.png")
