@@ -1,7 +1,8 @@
-# Compares three defences under three attacks, over five seeds. Save the scenario that `tclearn data check` prints for
-# your data as starter.yaml, next to this file. Then run: tclearn study defences.yaml
+# Compares three defences under three attacks, over five seeds. Run it with `tclearn study defences.yaml`.
+# For your own data, replace the starter.yaml next to this file by the scenario that `tclearn data check` prints.
 study: defences
 base: starter.yaml
+scenario: {training.scheme: fedavg}   # these defences compare the updates of one round
 fidelity: learning
 sweep:
   defence:

@@ -14,7 +14,7 @@ from tclearn.formatting.parts import Span, Table
 from tclearn.reports.page.parts import collect_charts
 from tclearn.reports.study.report import study_page
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import parse
+from tclearn.studies.definition.source import load, parse
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.running import run_study
 from tests.support.places import ROOT
@@ -157,6 +157,10 @@ def test_the_guide_shows_the_study_that_the_examples_have():
     example = (ROOT / "examples/defences.yaml").read_text("utf-8")
     guide = (ROOT / "docs/studies.md").read_text("utf-8")
     assert example[example.index("study: ") :] in guide
+
+
+def test_the_example_fits_the_starter_beside_it():
+    assert len(plan(load(ROOT / "examples/defences.yaml")).families) == 12
 
 
 def test_the_export_of_an_older_run_names_the_newer_one(folder, monkeypatch):
