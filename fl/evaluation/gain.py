@@ -46,6 +46,12 @@ class Assignment:
                 row_count += len(rows)
         return total // row_count if row_count else None
 
+    def list_scored_rows(self, name: Score) -> NDArray[np.intp]:
+        """The rows that count in `score`; a site with one class, for example, has no AUROC."""
+        pairs = zip(self.models, self.rows, strict=True)
+        parts = [rows for model, rows in pairs if model.score(Metric(name, name), rows) is not None]
+        return np.concatenate(parts) if parts else np.empty(0, np.intp)
+
 
 def estimate_gain(
     joint: Assignment, rivals: Sequence[Assignment], score: Score
@@ -59,7 +65,7 @@ def estimate_gain(
     if leads is None:
         return None, None
     samples = joint.models[0].samples
-    rows = np.concatenate(joint.rows)
+    rows = joint.list_scored_rows(score)
     patients = rows if samples.patients is None else samples.patients[rows]
     _, first_rows, patient_numbers = np.unique(patients, return_index=True, return_inverse=True)
     if len(first_rows) < PATIENTS_MIN:

@@ -1,6 +1,7 @@
 """A run says who gains, whose rows are public, and what its attackers did."""
 
 import shutil
+from dataclasses import replace
 
 import pytest
 
@@ -39,8 +40,9 @@ def test_sites_whose_own_models_are_better_are_told_that_they_lose(unlike_sites)
     run, text = unlike_sites
     gain = run.facts.gain
     assert {row.site: row.answer for row in gain.sites} == dict.fromkeys(SITES, "loses")
-    assert "a site loses" in text
-    assert text.count("loses") == 6
+    assert "on average, a site loses" in text
+    (answers,) = (line for line in text.splitlines() if line.startswith("per site"))
+    assert all(word in answers for word in (*SITES, "lose"))
     predictions = run.predictions
     accuracies = (predictions["label"] == predictions["predicted"]).groupby(predictions["site"])
     table = run.test_scores.query("metric == 'accuracy'").set_index("site")
@@ -49,6 +51,24 @@ def test_sites_whose_own_models_are_better_are_told_that_they_lose(unlike_sites)
         assert row.scores["constant"] < 620_000
         expected_ppm = 1e6 * accuracies.mean()[row.site] - row.scores["own"]
         assert row.gain == pytest.approx(expected_ppm, abs=1)
+
+
+def test_each_site_takes_one_line_of_a_narrow_terminal(unlike_sites):
+    table = unlike_sites[1].partition("Who gains")[2].partition("\n\n")[0].splitlines()[1:]
+    assert len(table) == 2 + len(SITES)
+    assert max(map(len, table)) <= 80
+
+
+def test_the_patients_of_sites_without_a_score_do_not_count(tmp_path):
+    frame = make_sites(100)
+    frame.loc[frame["site"] != "west", "outcome"] = 0
+    frame.to_csv(tmp_path / "healthy.csv", index=False)
+    settings = "data.source=healthy.csv", "validation.score=auroc", "rounds=1"
+    run, text = run_case(tmp_path, "alone-on-other-sites", *settings)
+    gain = run.facts.gain
+    assert gain.total == replace(gain.sites[-1], site=None)
+    assert gain.total.interval is None
+    assert "\n1 of 4 " in text
 
 
 def test_a_study_measures_the_same_gain_from_cached_baselines(unlike_sites):

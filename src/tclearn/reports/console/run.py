@@ -91,13 +91,15 @@ def _brief_summary(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part
 
 def _tabulate_sites(facts: Summary) -> Iterator[Part]:
     if facts.gain is not None and facts.gain.sites:
-        yield from ("", tabulate_gain(facts.gain), "")
+        table = tabulate_gain(facts.gain)
+        yield from ("", table.title, table, "")
 
 
 def _list_results(result: RunResult) -> Lines:
     """The score on T and the fate of the poison first, then the lines of the run's features."""
     rows = [row for row in measurement_rows(result.facts) if not isinstance(row, Detail)]
-    scores = {label: text for label, text in rows if label in ("on T", "baselines", "gain")}
+    first_labels = "on T", "baselines", "gain", "per site"
+    scores = {label: text for label, text in rows if label in first_labels}
     if scores:
         scores["on T"] += _describe_uncertainty(result.facts)
     yield from scores.items()

@@ -2,7 +2,6 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Final
 
 from tclearn.formatting.humanize import percent, plural
@@ -85,8 +84,8 @@ def gain_table(run: RunResult) -> Iterator[Table]:
         return
     shown = {score.site for score in _list_shown(run, performance.scores)}
     if None in shown:
-        sites = (row for row in gain.sites if row.site in shown or (row.row_count or 0) >= ROWS_MIN)
-        yield tabulate_gain(replace(gain, sites=tuple(sites)))
+        small_sites = {row.site for row in gain.sites if (row.row_count or 0) < ROWS_MIN}
+        yield tabulate_gain(gain, small_sites - shown)
 
 
 def score_table(run: RunResult) -> Iterator[Table]:

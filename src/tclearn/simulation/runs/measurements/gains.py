@@ -77,9 +77,10 @@ def _compare(
 ) -> GainRow:
     joint = assignments["coalition"]
     gain, interval = estimate_gain(joint, [assignments[key] for key in OWN_MODELS], score)
+    rows = joint.list_scored_rows(score) if site is None else joint.rows[0]
     return GainRow(
         site=site,
-        row_count=None if run.scenario.keeps_blocks else sum(map(len, joint.rows)),
+        row_count=None if run.scenario.keeps_blocks else len(rows),
         scores={key: _try_score(assignment, score) for key, assignment in assignments.items()},
         gain=gain,
         interval=interval,

@@ -1,18 +1,19 @@
 """The part of a run's summary that says who gains by joining the coalition."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Literal
 
-from tclearn.formatting.humanize import percent
+from tclearn.formatting.humanize import abbreviate_names, percent, plural
 from tclearn.formatting.parts import Table
 
 from .part import Lines
 
+_NAMES_MAX: Final = 8
 _HEADINGS: Final = {
     "constant": "constant",
     "own": "own",
-    "own_with_global": "own + public",
+    "own_with_global": "+ public",
     "coalition": "coalition",
 }
 
@@ -66,30 +67,46 @@ def describe_gain(gain: Gain) -> str:
 
 
 def gain_rows(gain: Gain) -> Lines:
-    """Yield the line on the gain of all hospitals together."""
-    yield "gain", describe_gain(gain)
+    """Yield the line on the mean gain, and one on the single sites, which a mean can hide."""
+    is_mean = gain.sites and gain.total.answer != "cannot tell"
+    yield "gain", ("on average, " if is_mean else "") + describe_gain(gain)
+    if gain.sites:
+        yield "per site", _describe_sites(gain.sites)
 
 
-def tabulate_gain(gain: Gain) -> Table:
-    """The table of all sites together, and then of each one."""
+def _describe_sites(sites: Sequence[GainRow]) -> str:
+    clauses = []
+    for answer, plural_verb in (("gains", "gain"), ("loses", "lose")):
+        if names := [str(row.site) for row in sites if row.answer == answer]:
+            verb = answer if len(names) == 1 else plural_verb
+            clauses.append(f"{abbreviate_names(names, _NAMES_MAX)} {verb}")
+    if open_count := sum(row.answer == "cannot tell" for row in sites):
+        clauses.append(f"cannot tell for {plural(open_count, 'site')}")
+    return "; ".join(clauses)
+
+
+def tabulate_gain(gain: Gain, hidden_sites: Container[str | None] = ()) -> Table:
+    """The table of the sites together, and then of each one; it fits a terminal of 80 columns."""
+    scored_count = sum(row.gain is not None for row in gain.sites)
+    is_complete = scored_count == gain.hospital_count
+    total_name = "all sites" if is_complete else f"{scored_count} of {gain.hospital_count}"
     rows = [
         (
-            "all sites" if row.site is None else row.site,
+            total_name if row.site is None else row.site,
             "-" if row.row_count is None else str(row.row_count),
-            *(percent(row.scores.get(model)) for model in _HEADINGS),
+            *(percent(row.scores.get(model)).removesuffix(" %") for model in _HEADINGS),
             "-" if row.gain is None else f"{_points(row.gain)} ({_describe_ends(row)})",
-            row.answer,
         )
         for row in (gain.total, *gain.sites)
+        if row.site not in hidden_sites
     ]
     return Table(
-        ("patients of", "rows", *_HEADINGS.values(), "gain (95 % CI)", "answer"),
+        ("site", "rows", *_HEADINGS.values(), "gain (95 % CI)"),
         rows,
         key="gain",
-        title="Who gains",
-        about=f"The {gain.metric} on each site's own test patients. A site trains its own model "
-        "without and with the public rows, and the gain is the coalition's lead over the better "
-        "of the two, in points.",
+        title=f"Who gains: {gain.metric} in %, on each site's own test patients",
+        about="A site trains its own model without and with the public rows. The gain is the "
+        "coalition's lead over the better of the two, in points.",
     )
 
 
