@@ -12,7 +12,7 @@ from typing import Final, Literal
 import numpy as np
 
 from ..errors import DataError, SpecError
-from .dataset import Dataset, Features, Measurements, Normalisation, Rows
+from .dataset import FOR_G, Dataset, Features, Measurements, Normalisation, Rows
 from .lazy_features import AnyFeatures, LazyFeatures
 from .mapped import row_blocks
 from .normalisation import ImageScaling, choose_methods, fit_scaling
@@ -20,6 +20,7 @@ from .rare_categories import find_rare_categories
 
 DEVIATIONS_MAX: Final = 10.0
 """Values are clipped at this distance from the mean, so that no row makes a model overflow."""
+_FIT_ON_HOSPITALS: Final = "set data.prepare to {fit: federated, impute: mean}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,17 +184,21 @@ def _fit_columns(
     """Return the features that are made of the columns: of one with gaps or categories, several."""
     columns: list[_Column] = []
     rare_counts: dict[str, int] = {}
+    fits_foreign_rows = dataset.has_public_source and how.fit == "global"
+    remedy = _FIT_ON_HOSPITALS if fits_foreign_rows else "raise data.global_fraction"
     for index, name in enumerate(dataset.feature_names):
         values = dataset.measurements[:, index]
         if all(np.isnan(values[rows]).all() for rows in fit_rows):
             where = "G" if how.fit == "global" else "any training set"
             raise DataError(
                 f"{dataset.name}: column {name!r} has no value in {where}; drop it under "
-                f"data.columns.drop or raise data.global_fraction"
+                f"data.columns.drop or {remedy}"
             )
         if index in dataset.categories:
             present = np.unique(np.concatenate([values[rows] for rows in fit_rows]))
             seen = {int(code) for code in present[~np.isnan(present)]}
+            if fits_foreign_rows:
+                _check_known_categories(dataset, index, seen)
             rare = seen & find_rare_categories(dataset, index, counted)
             columns += _encode_one_hot(dataset, index, seen, rare if how.pools_rare else set())
             if rare:
@@ -203,6 +208,20 @@ def _fit_columns(
     if how.pools_rare:
         return FittedPreprocessing(dataset, tuple(columns), pooled=tuple(rare_counts))
     return FittedPreprocessing(dataset, tuple(columns), disclosed=rare_counts)
+
+
+def _check_known_categories(dataset: Dataset, index: int, seen: set[int]) -> None:
+    """Refuse a column that public data code otherwise: the model would silently lose it."""
+    codes = dataset.measurements[dataset.reserved != FOR_G, index]
+    codes = codes[~np.isnan(codes)].astype(np.int64)
+    unknown = codes[~np.isin(codes, list(seen))]
+    if 2 * len(unknown) > len(codes):
+        commonest = dataset.categories[index][np.bincount(unknown).argmax()]
+        raise DataError(
+            f"{dataset.name}: column {dataset.feature_names[index]!r}: most rows outside "
+            f"data.global have a category that G lacks, such as {commonest!r}; use the same "
+            f"codes, drop it under data.columns.drop or {_FIT_ON_HOSPITALS}"
+        )
 
 
 def _encode_one_hot(

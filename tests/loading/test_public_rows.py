@@ -8,6 +8,8 @@ from tclearn.fl.errors import DataError
 from tclearn.loading.data import split_cohort
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import load
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import parse
 from tests.support.sites import SITES, make_sites
 
 SCENARIO = """
@@ -82,6 +84,16 @@ def test_a_choice_that_cannot_work_is_refused(settings, words):
         split(*settings)
 
 
+@pytest.mark.parametrize("public_value", ["male", "?"])
+def test_a_column_that_public_rows_lack_or_code_otherwise_is_not_lost_silently(frame, public_value):
+    sex = np.where(frame["site"] == "north", public_value, np.where(frame["x0"] > 0, "F", "M"))
+    frame.assign(sex=sex).to_csv("sites.csv", index=False)
+    settings = "data.columns.categories=[sex]", "data.missing.values=['?']"
+    with pytest.raises(DataError, match=r"'sex'.*fit: federated"):
+        split(*settings)
+    assert "sex=F" in split(*settings, "data.prepare={fit: federated, impute: mean}").feature_names
+
+
 def test_the_starter_names_the_share_of_public_patients_or_their_column():
     assert "global_fraction: 20 %" in inspect_data_file("sites.csv").first_scenario
     settings = ["data.global={site: north}"]
@@ -89,3 +101,22 @@ def test_the_starter_names_the_share_of_public_patients_or_their_column():
     assert "global_fraction" not in starter
     assert "north" in starter
     assert "hospitals: by-site" in starter
+
+
+@pytest.mark.parametrize(
+    ("change", "hospitals"),
+    [
+        ("sweep: {data.global.site: [west]}", ("east", "north", "south")),
+        ("sweep: {g: {drawn: {data.global: {}}}}", SITES),
+        ("scenario: {data.merge: {rest: [south, west]}}", ("east", "rest")),
+    ],
+)
+def test_a_study_that_regroups_the_sites_of_its_base_gets_their_hospitals(
+    tmp_path, change, hospitals
+):
+    fault = "faults: [{kind: poison, hospital: last, attack: sign-flip}]"
+    (tmp_path / "public.yaml").write_text(SCENARIO + fault)
+    study = f"study: s\nbase: public.yaml\nquestion: {{kind: mean, of: site_gain}}\n{change}"
+    (family,) = plan(parse(study, "study.yaml")).families
+    assert family.task.scenario.hospitals == hospitals
+    assert family.task.scenario.faults[0].hospital == hospitals[-1]

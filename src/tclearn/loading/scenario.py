@@ -130,14 +130,20 @@ def announce_notes(
     return notes
 
 
-def read_base(document: Document) -> dict[str, Any]:
+def read_base(document: Document, *, regroups_sites: bool = False) -> dict[str, Any]:
     """Return the checked values of a scenario that a study builds on, with hospitals by name.
 
     A fault with a list of hospitals stays one entry, so that `faults.0.attack` changes all of them.
+
+    Args:
+        regroups_sites: Whether the study changes which sites are hospitals. `by-site` then stays,
+            so that each cell names its own.
     """
     checked = deepcopy(_complete(document, ()))
     with checked.locating():
         check(checked)
+    if regroups_sites and document.tree.get("hospitals") == BY_SITE:
+        return {**document.tree, "data": checked.tree["data"]}
     document.tree.update({key: value for key, value in checked.tree.items() if key != "faults"})
     document.sites.update(checked.sites)
     resolve_selectors(document)

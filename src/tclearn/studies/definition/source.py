@@ -66,6 +66,9 @@ _OWNED: Final[Mapping[str, str]] = {
 _LEFT_OUT: Final = (*_OWNED, "description", "expect")
 """The keys of a scenario that have no effect in a study."""
 
+_SITE_KEYS: Final = frozenset({"global", "merge", "wards"})
+"""The keys under `data` that decide which hospitals the sites of one data set become."""
+
 
 @dataclass(frozen=True, slots=True)
 class StudyFile:
@@ -119,7 +122,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
     if _implies_learning(study, axes):
         study = study.model_copy(update={"fidelity": "learning"})
-    return StudyFile(study, axes, _scenario(document, study, folder), document, folder)
+    return StudyFile(study, axes, _scenario(document, study, axes, folder), document, folder)
 
 
 def library() -> Sequence[LibraryEntry]:
@@ -246,7 +249,9 @@ def _refuse_owned(document: Document, study: Study) -> None:
                 raise ScenarioError(f"{place}: {dotted(setting.origin)}: {_OWNED[first]}")
 
 
-def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
+def _scenario(
+    document: Document, study: Study, axes: Sequence[Axis], folder: Path
+) -> dict[str, Any]:
     """Return the study's base scenario, with the study's changes applied."""
     changes = deepcopy(dict(study.scenario))
     if study.base is None:
@@ -256,7 +261,7 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
     try:
         named = open_document(study.base if is_name else relative_to / study.base)
         optional = has_optional_proofs(named)
-        base = read_base(named)
+        base = read_base(named, regroups_sites=_regroups_sites(changes, axes))
     except ScenarioError as error:
         raise ScenarioError(f"{document.place(('base',))}: base: {error}") from None
     if optional:  # a study has proofs only if it asks for them, or its base requires them
@@ -274,6 +279,18 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
             f"{document.file}: scenario: expected keys, found {describe_value(merged)}"
         )
     return merged
+
+
+def _regroups_sites(changes: Mapping[str, Any], axes: Sequence[Axis]) -> bool:
+    """Whether a study sets one of `_SITE_KEYS`, for all cells or for some."""
+    swept = ((setting.path, setting.value) for setting in list_settings(axes))
+    data_keys: set[str] = set()
+    for path, value in (*changes.items(), *swept):
+        if path.startswith("data."):
+            data_keys.add(path.split(".")[1])
+        elif path == "data" and isinstance(value, dict):
+            data_keys.update(value)
+    return bool(data_keys & _SITE_KEYS)
 
 
 def _list_sections(tree: dict[str, Any], path: YamlPath = ()) -> Iterator[tuple[YamlPath, Tree]]:

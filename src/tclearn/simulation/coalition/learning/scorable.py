@@ -42,8 +42,9 @@ def check_public_sets(spec: ModelSpec, thresholds: Thresholds, cohort: Cohort) -
     when = " after the withdrawals" if has_withdrawals else ""
     if estimate(spec, weights, global_set, score, thresholds.epsilon_global_ppm) is None:
         problem = f"the {len(global_set)} rows of G have too few different outcomes for the {score}"
-        remedy = "give G more rows" if "G" in cohort.given_sets else "raise it"
-        raise MisfitError(("data", "global_fraction"), f"{problem}{when}; {remedy}")
+        if "G" in cohort.given_sets:
+            raise MisfitError(("data",), f"{problem}{when}; give G more rows")
+        raise MisfitError(("data", "global_fraction"), f"{problem}{when}; raise it")
     score = reported_score(spec.task, score)
     if len(test_set) and try_evaluate(spec, weights, test_set, score) is None:
         problem = f"the {len(test_set)} rows of T have too few different outcomes for the {score}"
