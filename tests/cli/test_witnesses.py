@@ -68,3 +68,13 @@ def test_an_audit_lists_a_log_that_too_few_witnesses_cosigned(run, tmp_path):
     for note in (copy / "ledger/h12/checkpoint", *copy.glob("ledger/h12/checkpoints/*")):
         drop_cosignature(note, "h10")
     assert "cosigned the newest checkpoint of h12 to" in tclearn("audit", copy).stdout
+
+
+def test_a_replica_without_a_genesis_does_not_count_as_unwitnessed(run, tmp_path):
+    copy = shutil.copytree(run, tmp_path / "run")
+    segment = copy / "ledger/h12/00000000.seg"
+    segment.chmod(0o600)
+    segment.write_bytes(b"no ledger" * 10)
+    report = one_object(tclearn("audit", copy, "--json").stdout)
+    assert report["verdict"] == "INVALID"
+    assert "two thirds" not in str(report)

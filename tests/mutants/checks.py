@@ -55,6 +55,43 @@ CHECKS = (
         "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
     ),
     Check(
+        "ledger/audit/coverage:not_ruled_out: yield from _report_few_witnesses(scan.originals, "
+        "options.level)",
+        "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
+    ),
+    Check(
+        "ledger/audit/coverage:_report_few_witnesses: [replica.name for replica in (replicas if "
+        "level >= Level.L2 else ()) if replica.state is not None and "
+        "find_policy_violation(replica, default_policy(replica.state))] without replica.state is"
+        " not None",
+        "tests/cli/test_witnesses.py::"
+        "test_a_replica_without_a_genesis_does_not_count_as_unwitnessed",
+    ),
+    Check(
+        "ledger/audit/coverage:_report_few_witnesses: [replica.name for replica in (replicas if "
+        "level >= Level.L2 else ()) if replica.state is not None and "
+        "find_policy_violation(replica, default_policy(replica.state))] without "
+        "find_policy_violation(replica, default_policy(replica.state))",
+        "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
+    ),
+    Check(
+        'ledger/audit/coverage:_report_few_witnesses: yield f"Too few witnesses cosigned the '
+        "newest checkpoint of {', '.join(owners)} to rule out a second log; that takes more than"
+        ' two thirds of them."',
+        "tests/cli/test_witnesses.py::test_an_audit_lists_a_log_that_too_few_witnesses_cosigned",
+    ),
+    Check(
+        "ledger/audit/run:_audit_consent: {replica.directory: report.size for replica, report in"
+        " pairs if not replica.findings} without not replica.findings",
+        "tests/simulation/coalition/test_records.py::"
+        "test_without_a_valid_replica_the_audit_gives_no_count",
+    ),
+    Check(
+        "ledger/audit/run:_audit_consent: consent.not_ruled_out.append(salt_caveat(block_rule))",
+        "tests/simulation/coalition/test_records.py::"
+        "test_the_audit_warns_of_salts_that_derive_from_the_seed",
+    ),
+    Check(
         "ledger/audit/coverage:describe_gaps: yield (_LOCKED if locked else _NO_FILES)",
         "tests/ledger/test_attack_equivocation.py::"
         "test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go",

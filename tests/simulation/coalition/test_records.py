@@ -197,6 +197,17 @@ def test_the_audit_counts_only_in_lists_that_open_the_ledger(copy, change, codes
     assert report.consent.withdrawn == codes.count("WITHDRAWN_COMMITTED")
 
 
+def test_without_a_valid_replica_the_audit_gives_no_count(copy):
+    for checkpoint in copy.glob("ledger/*/checkpoint"):
+        checkpoint.write_text("damaged")
+    report = audit_run(copy)
+    assert (report.exit_status, report.consent) == (1, None)
+
+
+def test_the_audit_warns_of_salts_that_derive_from_the_seed(honest):
+    assert any("data.random_salts" in limit for limit in audit_run(honest).not_ruled_out)
+
+
 def test_without_the_private_folders_the_audit_gives_no_count(copy):
     shutil.rmtree(copy / "hospitals")
     report = audit_run(copy)
