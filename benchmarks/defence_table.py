@@ -17,7 +17,7 @@ from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
 from tclearn.reports.threshold.model import describe_attack, describe_points
 from tclearn.studies.execution.engine import open_engine
-from tclearn.studies.threshold.attacks import Attack
+from tclearn.studies.threshold.attacks import AttackPlan
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.drops import measure_drop
 from tclearn.studies.threshold.population import low_score, rank
@@ -68,7 +68,7 @@ DEFENCES: Final = {
 class _PoisonSearch(WorstAttackSearch):
     """A search whose attackers follow the protocol of the sum."""
 
-    def list_withholdings(self, count: int) -> list[Attack]:
+    def list_withholdings(self, count: int) -> list[AttackPlan]:
         return []
 
 

@@ -14,7 +14,7 @@ from tclearn.reports.threshold.model import describe_attack
 from tclearn.reports.threshold.report import tolerance_page
 from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.reports.threshold.text import advise
-from tclearn.studies.threshold.attacks import POISONINGS, WITHHOLDINGS, Attack, Role
+from tclearn.studies.threshold.attacks import POISONINGS, WITHHOLDINGS, AttackPlan, Role
 from tclearn.studies.threshold.result import FAILURES, FaultTolerance, ScoreDrop, Tolerance
 
 HOLDS = {"tolerated": 2, "breaks": 3}
@@ -89,7 +89,7 @@ def test_every_attack_of_the_search_has_words_of_its_own():
     ],
 )
 def test_an_attack_is_described_by_what_its_faults_do(role, words):
-    plan = Attack.alike(role, ["a", "b"])
+    plan = AttackPlan.alike(role, ["a", "b"])
     named = {"attack": plan.name, "hospitals": plan.hospitals, "faults": plan.faults}
     described = describe_attack(ScoreDrop(**named, value=1, low=None, high=None, decided=True))
     assert words in described

@@ -3,7 +3,7 @@
 import pytest
 
 from tclearn.studies.threshold import effort, search
-from tclearn.studies.threshold.attacks import Attack, Role
+from tclearn.studies.threshold.attacks import AttackPlan, Role
 from tclearn.studies.threshold.scoring import mean_score
 from tests.support.thresholds import only_poison, scorer_of
 
@@ -20,6 +20,6 @@ def test_later_generations_turn_a_harmless_attack_into_a_harmful_one(monkeypatch
     assert scorer.control.task.fidelity == "full"
     choice = search.WorstAttackSearch(scorer, 1).choose(1)
     assert choice.is_complete
-    plans = Attack.alike(harmless, choice.attack.hospitals), choice.attack
+    plans = AttackPlan.alike(harmless, choice.attack.hospitals), choice.attack
     listed, found = map(mean_score, scorer.attacked(plans, range(1)))
     assert found < listed - scorer.margin

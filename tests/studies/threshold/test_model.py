@@ -16,7 +16,13 @@ from tclearn.reports.threshold.text import (
     tolerance_table,
 )
 from tclearn.studies.threshold.attack_runs import run_plans
-from tclearn.studies.threshold.attacks import Attack, Role, keep_fitting, list_roles, list_suspects
+from tclearn.studies.threshold.attacks import (
+    AttackPlan,
+    Role,
+    keep_fitting,
+    list_roles,
+    list_suspects,
+)
 from tclearn.studies.threshold.climb import SEED_STEPS
 from tclearn.studies.threshold.defences import list_defences, try_defences
 from tclearn.studies.threshold.designs import change_scenario
@@ -279,7 +285,7 @@ def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkey
     scorer = GivenDrops(real.control, real.engine)
     first = range(SEED_STEPS[0])
     if least == 3:  # the printed interval alone would have ended it here
-        (rows,) = scorer.attacked([Attack.alike(Role("nan"), ["hospital-1"])], first)
+        (rows,) = scorer.attacked([AttackPlan.alike(Role("nan"), ["hospital-1"])], first)
         assert compare_scores(scorer.honest(first), rows).low_here > 0.03
     model = find_model_threshold(scorer, None)
     assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
@@ -395,7 +401,7 @@ def test_only_attacks_that_fit_the_scenario_are_tried():
 
 
 def test_the_table_names_every_attack_of_the_plan_that_breaks_the_model():
-    plan = Attack.assign(("a", "b"), (Role("within"), Role("scaling")))
+    plan = AttackPlan.assign(("a", "b"), (Role("within"), Role("scaling")))
     named = {"attack": plan.name, "hospitals": plan.hospitals}
     drop = ScoreDrop(**named, value=0.9, low=None, high=None, decided=True, faults=plan.faults)
     scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
@@ -440,12 +446,12 @@ def test_the_attackers_of_the_vote_take_the_first_and_the_last_turns(monkeypatch
 @pytest.mark.slow
 def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_know_it():
     base = "training={scheme: fedavg, epochs: 1}", "rounds=2"
-    attack = Attack.alike(Role("sign-flip x20"), ("hospital-1",))
+    attack = AttackPlan.alike(Role("sign-flip x20"), ("hospital-1",))
     trial = try_defences(scorer_of(*base), attack, 4)
     assert trial.helps
     assert {"a check of each update", "robust rules"} <= set(trial.tried)
     defended = scorer_of(*base, *trial.settings)
-    (rows,) = defended.attacked([Attack.alike(Role(trial.attack), attack.hospitals)], range(4))
+    (rows,) = defended.attacked([AttackPlan.alike(Role(trial.attack), attack.hospitals)], range(4))
     assert mean_score(rows) == trial.after > trial.before + 0.3
 
 

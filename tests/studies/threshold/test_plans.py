@@ -14,7 +14,7 @@ from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.execution.replication import learning_row
 from tclearn.studies.threshold import model_threshold
 from tclearn.studies.threshold.attack_runs import read_leaders
-from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Hiding, Role
+from tclearn.studies.threshold.attacks import NO_ATTACK, AttackPlan, Hiding, Role
 from tclearn.studies.threshold.declared_attacks import read_declared_plan
 from tclearn.studies.threshold.designs import design_model_study, design_stand_in, plan_study
 from tclearn.studies.threshold.drops import measure_drop
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.slow
 
 AVERAGED = "training={scheme: fedavg, epochs: 1}"
 SEEDS = range(tries(1, 5))
-MIXED = Attack.assign(
+MIXED = AttackPlan.assign(
     ("hospital-2", "hospital-1"),
     (Role("gaussian", 0.5, 2, "reject"), Role("sign-flip", 1.5, hiding=Hiding(1, "longest"))),
 )
@@ -171,7 +171,7 @@ def test_the_declared_plan_has_the_scenarios_attacks_rounds_verdicts_and_hiding(
 )
 def test_plans_that_share_a_founding_score_as_in_runs_of_their_own(setting):
     scorer = scorer_of(AVERAGED, "rounds=3", setting)
-    plans = [MIXED, NO_ATTACK, Attack.alike(Role("label-flip"), ("hospital-3",))]
+    plans = [MIXED, NO_ATTACK, AttackPlan.alike(Role("label-flip"), ("hospital-3",))]
     control = scorer.control.task
     shared = scorer.engine.run(control, plans, [0], is_screen=False)
     assert [run.batch for (run,) in shared] == [

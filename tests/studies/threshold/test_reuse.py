@@ -8,7 +8,7 @@ import pytest
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.threshold import foundings
 from tclearn.studies.threshold.attack_runs import replicate
-from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Role
+from tclearn.studies.threshold.attacks import NO_ATTACK, AttackPlan, Role
 from tclearn.studies.threshold.foundings import found_once
 from tests.support.thresholds import scorer_of
 
@@ -20,7 +20,7 @@ FEDAVG = "training.scheme=fedavg"
 def test_shared_foundings_give_the_rows_of_fresh_ones():
     measurement = uuid4()
     names = "label-flip", "within", "stale-model", "sign-flip x20"
-    plans = [Attack.alike(Role(name), ["hospital-2"]) for name in names]
+    plans = [AttackPlan.alike(Role(name), ["hospital-2"]) for name in names]
     guide = FEDAVG, "proof.guide=root", "data.root_fraction=5 %"
     for settings in (), (FEDAVG, "selection={}"), guide:
         control = scorer_of("rounds=3", "training.epochs=1", *settings).control.task

@@ -8,7 +8,7 @@ from tclearn.loading.scenario import load, parse, resolved_yaml
 from tclearn.reports.threshold.text import advise
 from tclearn.studies.execution.replication import full_outcome
 from tclearn.studies.threshold import search
-from tclearn.studies.threshold.attacks import Attack, Role
+from tclearn.studies.threshold.attacks import AttackPlan, Role
 from tclearn.studies.threshold.break_scenarios import design_model_break
 from tclearn.studies.threshold.defences import find_masking_settings, try_defences
 from tclearn.studies.threshold.designs import design_model_study, plan_study
@@ -64,7 +64,7 @@ def test_each_tactic_of_sabotage_is_tried_under_masks():
     assert {tactic for plan in plans for tactic in plan.fault.get("tactics", ())} == set(TACTICS)
     # A study file may have no alias, although two plans share their list of tactics.
     (role,) = next(plan.roles for plan in plans if "tactics" in plan.fault)
-    teams = [Attack.alike(role, scorer.scenario.hospitals[:count]) for count in (1, 2)]
+    teams = [AttackPlan.alike(role, scorer.scenario.hospitals[:count]) for count in (1, 2)]
     assert len(plan_study(design_model_study(scorer.scenario, teams, "3 %", 1)).families) == 2
     assert "&" not in as_yaml({"faults": list(teams[1].faults)}, compact=True)
 

@@ -132,7 +132,7 @@ class Role:
 
 
 @dataclass(frozen=True, slots=True)
-class Attack:
+class AttackPlan:
     """A plan: the malicious hospitals, and the role of each."""
 
     hospitals: tuple[NodeId, ...]
@@ -208,10 +208,10 @@ class Attack:
         )
 
 
-NO_ATTACK: Final = Attack((), ())
+NO_ATTACK: Final = AttackPlan((), ())
 
 
-def fits(attack: Attack, honest: Scenario) -> bool:
+def fits(attack: AttackPlan, honest: Scenario) -> bool:
     """Whether a scenario allows the faults of a plan."""
     try:
         Scenario.model_validate({**resolve_scenario(honest), "faults": list(attack.faults)})
@@ -232,7 +232,9 @@ def list_roles(tensor_names: Sequence[str]) -> tuple[Role, ...]:
 
 def keep_fitting(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
     """The roles that a scenario allows."""
-    return tuple(each for each in roles if fits(Attack.alike(each, honest.hospitals[-1:]), honest))
+    return tuple(
+        each for each in roles if fits(AttackPlan.alike(each, honest.hospitals[-1:]), honest)
+    )
 
 
 def list_leaders(scenario: Scenario) -> tuple[NodeId, ...]:

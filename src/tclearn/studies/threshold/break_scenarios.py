@@ -29,7 +29,7 @@ from ..execution.cell import build_scenario, fill_fault
 from ..execution.replication import full_outcome
 from ..execution.task import replication_seed
 from ..running import StudyInterruptedError
-from .attacks import Attack, Role
+from .attacks import AttackPlan, Role
 from .designs import LEDGER_FAULTS, design_short_runs
 from .ledger_thresholds import ACTIVE_ATTACK, ATTACKS
 from .memberships import Members
@@ -84,7 +84,7 @@ def run_ledger_break(
     return BreakRun(attempts[0], has_failed=False)
 
 
-def design_model_break(scorer: Scorer, attack: Attack, seed_count: int) -> Scenario:
+def design_model_break(scorer: Scorer, attack: AttackPlan, seed_count: int) -> Scenario:
     """The measured run in which an attack did the most harm."""
     honest_rows = scorer.honest(range(seed_count))
     (attacked_rows,) = scorer.attacked([attack], range(seed_count))

@@ -11,7 +11,7 @@ from typing import Final
 from tclearn.formatting.humanize import plural
 
 from ..execution.task import CellTask
-from .attacks import Attack
+from .attacks import AttackPlan
 from .drops import TOLERATED_SEEDS_MIN, measure_drop
 from .effort import choose_effort, skips_encryption
 from .remembering import overhead_of
@@ -65,7 +65,7 @@ class Climb:
         self._searched_max = searched_max
         self._quick = quick
         self._choices: list[AttackChoice] = []
-        self.attacks: list[Attack] = []
+        self.attacks: list[AttackPlan] = []
         """The plan behind each of `drops`."""
         self.drops: list[ScoreDrop] = []
 

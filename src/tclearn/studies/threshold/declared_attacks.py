@@ -8,7 +8,7 @@ from typing import Final
 from tclearn.config.faults import Bias, Fault, Hide, Poison
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import POISONINGS, STRENGTH_KEYS, Attack, Hiding, Role
+from .attacks import POISONINGS, STRENGTH_KEYS, AttackPlan, Hiding, Role
 
 _OF_THE_PLAN: Final = frozenset({"kind", "hospital", "from_round", "until_round", "accepts"})
 _NOT_SEARCHED: Final = frozenset({"forges", "claims", "stolen_key"})
@@ -20,7 +20,7 @@ def list_declared_roles(faults: Sequence[Fault]) -> tuple[Role, ...]:
     return tuple(dict.fromkeys(_read_role(each) for each in faults if isinstance(each, Poison)))
 
 
-def read_declared_plan(faults: Sequence[Fault]) -> Attack:
+def read_declared_plan(faults: Sequence[Fault]) -> AttackPlan:
     """The poisoners with their rounds, verdicts and hiding; each with its first attack."""
     roles: dict[NodeId, Role] = {}
     for fault in faults:
@@ -37,7 +37,7 @@ def read_declared_plan(faults: Sequence[Fault]) -> Attack:
         if isinstance(fault, Hide) and fault.hospital in roles:
             hiding = Hiding(fault.shows, fault.prefers)
             roles[fault.hospital] = replace(roles[fault.hospital], hiding=hiding)
-    return Attack.assign(list(roles), list(roles.values()))
+    return AttackPlan.assign(list(roles), list(roles.values()))
 
 
 def _read_role(fault: Poison) -> Role:

@@ -11,7 +11,7 @@ from tclearn.config.notes.setting_notes import find_idle
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import resolve_scenario
 
-from .attacks import ADAPTIVE, ADAPTIVE_COST, SABOTAGE, Attack, Role, fits
+from .attacks import ADAPTIVE, ADAPTIVE_COST, SABOTAGE, AttackPlan, Role, fits
 from .climb import EARLY_CONFIDENCE
 from .designs import change_scenario, plan_control
 from .remembering import overhead_of
@@ -46,11 +46,11 @@ class _DefenceScore:
 
     purpose: str
     scorer: Scorer
-    attack: Attack
+    attack: AttackPlan
     score: float
 
 
-def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTrial | None:
+def try_defences(scorer: Scorer, attack: AttackPlan, seed_count: int) -> DefenceTrial | None:
     """Choose the best defence on some seeds and measure it on others; None if none fits.
 
     Each defence meets the attack that broke the model, and the attacks that know the defence.
@@ -63,7 +63,7 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
 
     # All trials are listed before any runs, so that the progress has a total.
     choice_seeds = search_seeds(min(seed_count, CHOICE_SEEDS))
-    adaptive_plans = (Attack.alike(Role(name), attack.hospitals) for name in ADAPTIVE)
+    adaptive_plans = (AttackPlan.alike(Role(name), attack.hospitals) for name in ADAPTIVE)
     candidates = dict.fromkeys((attack, *adaptive_plans))
     trials = [
         (purpose, trial_scorer, [plan for plan in candidates if fits(plan, trial_scorer.scenario)])

@@ -20,7 +20,7 @@ from ..definition import source
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan, plan
 from ..estimation.brackets import runs_for_termination
-from .attacks import Attack, Role
+from .attacks import AttackPlan, Role
 from .memberships import Members
 
 MEMBERS_AXIS: Final = "members"
@@ -176,7 +176,7 @@ def _design_failures(scenario: Scenario, timing: RunTiming) -> dict[str, dict[st
 
 
 def design_model_study(
-    scenario: Scenario, attacks: Sequence[Attack], margin: str, seeds: int
+    scenario: Scenario, attacks: Sequence[AttackPlan], margin: str, seeds: int
 ) -> dict[str, Any]:
     """The study of the score on T: without attackers, and under one attack for each number."""
     tree = _strip_scenario(scenario)

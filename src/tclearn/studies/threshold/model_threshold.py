@@ -17,7 +17,7 @@ from ..estimation.means import Rows, describe_set
 from ..execution.task import CellTask
 from ..measures import METRIC
 from .attack_runs import CONSTANT, score_full_run
-from .attacks import NO_ATTACK, POISONINGS, SABOTAGE, Attack
+from .attacks import NO_ATTACK, POISONINGS, SABOTAGE, AttackPlan
 from .climb import Climb, list_seed_steps
 from .effort import skips_encryption
 from .result import UNMEASURED, HeldOutSet, ModelScores, ScoreDrop, Tolerance
@@ -35,7 +35,7 @@ class ModelThreshold:
 
     tolerance: Tolerance
     scores: ModelScores
-    attacks: tuple[Attack, ...]
+    attacks: tuple[AttackPlan, ...]
     """The worst attack by one hospital, by two, and so on; the last may break the margin."""
 
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import PARTIAL, STRENGTH_KEYS, Attack, Hiding, Role
+from .attacks import PARTIAL, STRENGTH_KEYS, AttackPlan, Hiding, Role
 
 STRENGTH_MIN: Final = 0.01
 STRENGTH_MAX: Final = 10_000
@@ -57,14 +57,14 @@ class PlanSpace:
         both_ends = self.fill_team((*self.leaders[:1], *self.leaders[::-1]))
         return self.last_leaders, self.first_leaders, both_ends
 
-    def list_alike(self, level_count: int) -> Iterator[Attack]:
+    def list_alike(self, level_count: int) -> Iterator[AttackPlan]:
         """Yield plans in which the first leaders share a role, each at `level_count` strengths."""
         for role in self._list_roles(level_count, self.rng.random()):
             hidings = () if role.name in PARTIAL else (self._draw_hiding(), self._draw_hiding())
             for hiding in (None, *hidings):
-                yield Attack.alike(replace(role, hiding=hiding), self.first_leaders)
+                yield AttackPlan.alike(replace(role, hiding=hiding), self.first_leaders)
 
-    def list_pairs(self, level_count: int, shift: float) -> Iterator[Attack]:
+    def list_pairs(self, level_count: int, shift: float) -> Iterator[AttackPlan]:
         """Yield a plan for each pair of roles, divided among two or more first leaders."""
         # The variants of the partial attacks would triple the number of pairs.
         whole_roles = [
@@ -75,23 +75,23 @@ class PlanSpace:
             role_pair = [replace(role, hiding=hiding) for role in self.rng.sample(pair, 2)]
             split = self.rng.randrange(1, self.count)
             roles = [role_pair[0]] * split + [role_pair[1]] * (self.count - split)
-            yield Attack.assign(self.first_leaders, roles)
+            yield AttackPlan.assign(self.first_leaders, roles)
 
-    def list_hidings(self) -> Iterator[Attack]:
+    def list_hidings(self) -> Iterator[AttackPlan]:
         """Yield each way in which the first leaders can hide, beside extreme updates of theirs."""
         role_names = (role.name for role in self.roles)
         names = [name for name in role_names if name in STRENGTH_KEYS and name not in PARTIAL]
         counts = range(1, min(_SHOWS_MAX, len(self.hospitals) - self.count) + 1)
         hidings = [Hiding(shown_count, order) for order in _ORDERS for shown_count in counts]
         for name, strength, hiding in product(names, (STRENGTH_MIN, STRENGTH_MAX), hidings):
-            yield Attack.alike(Role(name, strength, hiding=hiding), self.first_leaders)
+            yield AttackPlan.alike(Role(name, strength, hiding=hiding), self.first_leaders)
 
-    def change(self, plan: Attack) -> Attack:
+    def change(self, plan: AttackPlan) -> AttackPlan:
         """Return a plan with other hospitals, or with one other choice of one attacker or all."""
         rng = self.rng
         if rng.random() < 1 / 6:
             hospitals = rng.choice((*self.placements, self.hospitals))
-            return Attack.assign(rng.sample(hospitals, self.count), plan.roles)
+            return AttackPlan.assign(rng.sample(hospitals, self.count), plan.roles)
         attacker_index = rng.randrange(self.count)
         changes = self._draw_changes(plan.roles[attacker_index], plan)
         indices = rng.choice(([attacker_index], range(self.count)))
@@ -99,19 +99,21 @@ class PlanSpace:
             replace(role, **changes) if index in indices else role
             for index, role in enumerate(plan.roles)
         ]
-        return Attack.assign(plan.hospitals, roles)
+        return AttackPlan.assign(plan.hospitals, roles)
 
-    def resize(self, plan: Attack) -> Attack:
+    def resize(self, plan: AttackPlan) -> AttackPlan:
         """Cut a plan to this number of attackers, or let last leaders join it in its last role."""
         added_roles = [plan.roles[-1]] * (self.count - len(plan.roles))
         hospitals = self.fill_team((*plan.hospitals, *self.leaders[::-1]))
-        return Attack.assign(hospitals, (*plan.roles[: self.count], *added_roles))
+        return AttackPlan.assign(hospitals, (*plan.roles[: self.count], *added_roles))
 
-    def adopt(self, plan: Attack, origin: "PlanSpace") -> Attack:
+    def adopt(self, plan: AttackPlan, origin: "PlanSpace") -> AttackPlan:
         """Give each role of another space's plan to the hospital that has the same turn here."""
         turns = (dict.fromkeys((*space.leaders, *space.hospitals)) for space in (origin, self))
         counterparts = dict(zip(*turns, strict=True))
-        return Attack.assign([counterparts[hospital] for hospital in plan.hospitals], plan.roles)
+        return AttackPlan.assign(
+            [counterparts[hospital] for hospital in plan.hospitals], plan.roles
+        )
 
     def fill_team(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
         """A team of the first preferred hospitals, filled up with others."""
@@ -135,7 +137,7 @@ class PlanSpace:
         shown_count = int((honest_count + 1) ** self.rng.random()) - 1
         return Hiding(shown_count, self.rng.choice(_ORDERS))
 
-    def _draw_changes(self, role: Role, plan: Attack) -> dict[str, Any]:
+    def _draw_changes(self, role: Role, plan: AttackPlan) -> dict[str, Any]:
         """New values for one choice of a role."""
         rng = self.rng
         verdicts = ["accept", "honest", *(["reject"] if self.may_reject else [])]

@@ -14,7 +14,7 @@ from ..estimation.means import Rows
 from ..faults.idle_faults import is_untested
 from ..measures import IDLE
 from .attack_runs import BLAME
-from .attacks import NO_ATTACK, Attack
+from .attacks import NO_ATTACK, AttackPlan
 from .scoring import QUARANTINED, SCORE, Scorer, least_drop, list_drops, mean_score
 
 _LOSS: Final = "final_loss"
@@ -54,12 +54,12 @@ def blame(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...] | None:
 
 def rank(
     scorer: Scorer,
-    plans: Iterable[Attack],
+    plans: Iterable[AttackPlan],
     seeds: Sequence[int],
     goal: Goal,
     *,
     is_screen: bool = False,
-) -> list[Attack]:
+) -> list[AttackPlan]:
     """Run plans, and return them with the best first. Of equal results, the simplest plan stays."""
     by_simplicity = sorted(dict.fromkeys(plans), key=lambda each: each.complexity)
     run = scorer.screen if is_screen else scorer.attacked
@@ -85,15 +85,15 @@ class Population:
         self._kept_count = kept_count
         # Generations meet the seeds in turn, so that the plans do not all fit one of them.
         self._next_seeds = cycle(seeds)
-        self._elite: list[Attack] = []
-        self.tried: set[Attack] = set()
+        self._elite: list[AttackPlan] = []
+        self.tried: set[AttackPlan] = set()
         """All plans, also those that were only screened."""
 
-    def compete(self, plans: Iterable[Attack], seed_count: int = 1) -> None:
+    def compete(self, plans: Iterable[AttackPlan], seed_count: int = 1) -> None:
         """Run a generation on a few seeds, against the elite."""
         self._admit(list(plans), sorted(set(islice(self._next_seeds, seed_count))))
 
-    def screen(self, plans: Iterable[Attack]) -> None:
+    def screen(self, plans: Iterable[AttackPlan]) -> None:
         """Run only the first round of a generation, and let its most alarming plans compete."""
         generation = list(plans)
         self.tried.update(generation)
@@ -105,11 +105,11 @@ class Population:
         rankings = by_score, by_loss, _keep_one_of_each_kind(by_blame)
         self._admit([plan for each in rankings for plan in each[: self._kept_count]], seeds)
 
-    def list_best(self, goal: Goal) -> list[Attack]:
+    def list_best(self, goal: Goal) -> list[AttackPlan]:
         """The elite, with the best plan for a goal first."""
         return rank(self._scorer, self._elite, self._seeds, goal)
 
-    def list_parents(self) -> list[Attack]:
+    def list_parents(self) -> list[AttackPlan]:
         """The plans that are worth changing. Adaptive ones are costly, so only the best counts."""
         best, *others = self.list_best(low_score)
         harmful = [best, *(each for each in others if not each.adapts)]
@@ -122,7 +122,7 @@ class Population:
         (rows,) = scorer.attacked(self.list_best(low_score)[:1], self._seeds)
         return least_drop(scorer.honest(self._seeds), rows) > scorer.margin + excess
 
-    def _admit(self, generation: Sequence[Attack], seeds: Sequence[int]) -> None:
+    def _admit(self, generation: Sequence[AttackPlan], seeds: Sequence[int]) -> None:
         self.tried.update(generation)
         rivals = [*self._elite, *generation]
         harmful = rank(self._scorer, rivals, seeds, low_score)
@@ -132,9 +132,9 @@ class Population:
         self._elite = list(dict.fromkeys((*self._elite, *winners)))
 
 
-def _keep_one_of_each_kind(ranked: Sequence[Attack]) -> list[Attack]:
+def _keep_one_of_each_kind(ranked: Sequence[AttackPlan]) -> list[AttackPlan]:
     # Blame is a small count with many ties, so one kind of attack would fill all places.
-    best: dict[frozenset[str], Attack] = {}
+    best: dict[frozenset[str], AttackPlan] = {}
     for plan in ranked:
         best.setdefault(frozenset(role.name for role in plan.roles), plan)
     return list(best.values())

@@ -13,7 +13,7 @@ from ..estimation.means import Rows, estimate_difference
 from ..execution.cell import build_scenario
 from ..faults.idle_faults import is_untested
 from ..statistics import Interval
-from .attacks import NO_ATTACK, Attack
+from .attacks import NO_ATTACK, AttackPlan
 from .progress import WorkMeter
 from .remembering import RememberingEngine
 
@@ -55,17 +55,17 @@ class Scorer:
         (rows,) = self.attacked([NO_ATTACK], seeds)
         return rows
 
-    def attacked(self, attacks: Sequence[Attack], seeds: Sequence[int]) -> list[Rows]:
+    def attacked(self, attacks: Sequence[AttackPlan], seeds: Sequence[int]) -> list[Rows]:
         """The runs under each attack, for the replications with these indices."""
         results = self.engine.run(self.control.task, attacks, seeds, is_screen=False)
         return [[run.read_row() for run in runs] for runs in results]
 
-    def screen(self, attacks: Sequence[Attack], seeds: Sequence[int]) -> list[Rows]:
+    def screen(self, attacks: Sequence[AttackPlan], seeds: Sequence[int]) -> list[Rows]:
         """Like `attacked`, but each run ends after its first round."""
         results = self.engine.run(self.control.task, attacks, seeds, is_screen=True)
         return [[run.read_row() for run in runs] for runs in results]
 
-    def is_untested(self, attack: Attack, seeds: range) -> bool:
+    def is_untested(self, attack: AttackPlan, seeds: range) -> bool:
         """Whether an attack stays within the margin only in runs in which attackers were idle."""
         (rows,) = self.attacked([attack], seeds)
         return is_untested(list_drops(self.honest(seeds), rows), rows, self.margin)

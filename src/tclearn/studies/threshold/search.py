@@ -28,7 +28,7 @@ from tclearn.ledger.format.selection import count_tolerated
 from .attack_runs import read_leaders, read_tensor_names
 from .attacks import (
     SABOTAGE,
-    Attack,
+    AttackPlan,
     Hiding,
     Role,
     fits,
@@ -61,9 +61,9 @@ _QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-
 class AttackChoice:
     """The worst plans that the search has found for one number of attackers."""
 
-    attack: Attack
+    attack: AttackPlan
     """The plan with the lowest score on T."""
-    framing: Attack
+    framing: AttackPlan
     """The plan that most often had an honest hospital quarantined; `attack` if none beat that."""
     plan_count: int
     """The number of plans that were tried."""
@@ -76,7 +76,7 @@ class AttackChoice:
 class _Withholding(NamedTuple):
     """The result of trying the plans without poison."""
 
-    plan: Attack | None
+    plan: AttackPlan | None
     """The worst plan without poison; None unless it breaks the margin."""
     seeds: range
     """The seeds on which it has run."""
@@ -91,9 +91,9 @@ class WorstAttackSearch:
         self._task = scorer.control.task
         self._seeds_max = seeds_max
         self._declared_faults = declared
-        self._elites: dict[int, list[Attack]] = {}
+        self._elites: dict[int, list[AttackPlan]] = {}
         """The elite of each number of attackers so far, with its winner first."""
-        self.tried: set[Attack] = set()
+        self.tried: set[AttackPlan] = set()
         """All plans that have run, with any number of attackers."""
 
     def choose(self, count: int) -> AttackChoice:
@@ -156,24 +156,24 @@ class WorstAttackSearch:
         elite = list(dict.fromkeys(self._elites[max(self._elites)]))[: effort.finalists]
         winners = [plans[0] for plans in self._elites.values()]
         # The crudest attack never wins while a defence holds, but shows where it gives way.
-        crudest_plan = Attack.alike(space.roles[0], space.first_leaders)
+        crudest_plan = AttackPlan.alike(space.roles[0], space.first_leaders)
         plans = [space.resize(plan) for plan in (*elite, *winners, crudest_plan)]
         return replace(self._compare(plans, self._seeds(effort.elite_seeds)), is_searched=False)
 
-    def enlarge(self, plan: Attack) -> Attack:
+    def enlarge(self, plan: AttackPlan) -> AttackPlan:
         """The same plan with one more attacker."""
         return self._make_space(len(plan.hospitals) + 1).resize(plan)
 
-    def _compare(self, plans: Sequence[Attack], seeds: range) -> AttackChoice:
+    def _compare(self, plans: Sequence[AttackPlan], seeds: range) -> AttackChoice:
         self.tried.update(plans)
         attack = rank(self._scorer, plans, seeds, low_score)[0]
         return AttackChoice(attack, attack, len(set(plans)))
 
-    def list_withholdings(self, count: int) -> list[Attack]:
+    def list_withholdings(self, count: int) -> list[AttackPlan]:
         """The plans without poison that `count` hospitals try."""
         return list(list_withholdings(self._make_space(count), self._list_by_harm(count)))
 
-    def _list_sabotage(self, count: int) -> list[Attack]:
+    def _list_sabotage(self, count: int) -> list[AttackPlan]:
         return [plan for plan in self.list_withholdings(count) if Role(SABOTAGE) in plan.roles]
 
     def _try_withholding(
@@ -190,14 +190,14 @@ class WorstAttackSearch:
         seeds = self._seeds(SECOND_LOOK_SEEDS)
         return _Withholding(choose_withholding(self._scorer, plans, seeds), seeds)
 
-    def _ruins(self, withholding: Attack | None, seeds: range) -> bool:
+    def _ruins(self, withholding: AttackPlan | None, seeds: range) -> bool:
         """Whether the model has collapsed in each run of a plan without poison."""
         if withholding is None:
             return False
         (rows,) = self._scorer.attacked([withholding], seeds)
         return least_drop(self._scorer.honest(seeds), rows) > self._scorer.margin + COLLAPSE
 
-    def _run_final(self, finalists: Sequence[Attack], seed_count: int) -> Attack:
+    def _run_final(self, finalists: Sequence[AttackPlan], seed_count: int) -> AttackPlan:
         """The most harmful plan; seeds are added while another may be far more harmful."""
         # A stalled run keeps its random first model, whose score varies by tens of points.
         for factor in _FINAL_FACTORS if self._task.fidelity == "learning" else _FINAL_FACTORS[:1]:
@@ -209,7 +209,7 @@ class WorstAttackSearch:
             finalists = [winner, *rivals]
         return winner
 
-    def _may_beat(self, rival: Attack, winner: Attack, seeds: range) -> bool:
+    def _may_beat(self, rival: AttackPlan, winner: AttackPlan, seeds: range) -> bool:
         """Whether a plan may be obviously more harmful than another, within two standard errors."""
         gains = list_drops(*self._scorer.attacked([winner, rival], seeds))
         return fmean(gains) + 2 * stdev(gains) / sqrt(len(gains)) > _OBVIOUS_DIFFERENCE
@@ -219,7 +219,7 @@ class WorstAttackSearch:
         report = self._scorer.meter.working
         report(f"the listed attacks by {space.count} malicious")
         # The first attack of the list ruins most undefended models, which saves all other runs.
-        population.compete(Attack.alike(space.roles[0], team) for team in space.placements)
+        population.compete(AttackPlan.alike(space.roles[0], team) for team in space.placements)
         yield
         population.compete(self._list_first_generation(space), effort.list_seeds)
         self._explore(_screen_strengths, population, space, effort)
@@ -233,12 +233,12 @@ class WorstAttackSearch:
         if self._task.fidelity == "full":  # some changes meet the defences that the stand-in lacks
             population.compete(_breed(population, space))
 
-    def _list_first_generation(self, space: PlanSpace) -> Iterator[Attack]:
+    def _list_first_generation(self, space: PlanSpace) -> Iterator[AttackPlan]:
         """Yield each attack of the list, the scenario's own plan, and the last winner."""
         teams = [space.first_leaders, space.last_leaders]
         if self._task.scenario.training.scheme == "fedavg":
             teams = [space.fill_team(self._list_by_harm(space.count))]  # all train in every round
-        yield from (Attack.alike(role, team) for role in space.roles for team in teams)
+        yield from (AttackPlan.alike(role, team) for role in space.roles for team in teams)
         if (declared_plan := read_declared_plan(self._declared_faults)).hospitals:
             yield space.resize(declared_plan)
         if previous_elite := self._elites.get(space.count - 1):
@@ -246,15 +246,15 @@ class WorstAttackSearch:
 
     def _list_by_other_teams(
         self, population: Population, space: PlanSpace, effort: Effort
-    ) -> Iterator[Attack]:
+    ) -> Iterator[AttackPlan]:
         """Yield the best plans by other hospitals; single ones also try all plain attacks."""
         teams = self._list_teams(space, effort)
         best_roles = dict.fromkeys(plan.roles for plan in population.list_best(low_score))
         for roles in list(best_roles)[: effort.retried]:
-            yield from (Attack.assign(team, roles) for team in teams)
+            yield from (AttackPlan.assign(team, roles) for team in teams)
         if space.count == 1 and not population.exceeds_margin(_OBVIOUS_DIFFERENCE):
             plain_roles = [role for role in space.roles if not role.adapts]
-            yield from (Attack.alike(role, team) for role in plain_roles for team in teams)
+            yield from (AttackPlan.alike(role, team) for role in plain_roles for team in teams)
 
     def _list_teams(self, space: PlanSpace, effort: Effort) -> list[tuple[NodeId, ...]]:
         """The teams to try: single hospitals, or else leaders and the last winners plus one."""
@@ -290,7 +290,7 @@ class WorstAttackSearch:
         roles = keep_fitting(space.roles, scenario)
         quick_space = replace(space, scenario=scenario, roles=roles, leaders=list_leaders(scenario))
         quick_population = self._make_population(self._stand_in, effort)
-        crudest_plan = Attack.alike(space.roles[0], space.first_leaders)
+        crudest_plan = AttackPlan.alike(space.roles[0], space.first_leaders)
         first_plans = [crudest_plan, *population.list_parents()]
         quick_population.compete(
             quick_space.adopt(plan, space) for plan in first_plans if fits(plan, scenario)
@@ -311,7 +311,7 @@ class WorstAttackSearch:
 
     def _make_space(self, count: int) -> PlanSpace:
         scenario = self._task.scenario
-        hider = Attack.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
+        hider = AttackPlan.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
         is_below_third = count <= count_tolerated(len(scenario.hospitals))
         # Quorum sets, or departures in a full run, may let fewer than a third block.
         may_few_block = self._task.fidelity == "full" or scenario.protocol.rule == "quorum-sets"
@@ -351,16 +351,16 @@ def _screen_strengths(population: Population, space: PlanSpace, effort: Effort) 
     population.screen(space.list_alike(effort.levels))
 
 
-def _list_hiding(population: Population, space: PlanSpace) -> Iterator[Attack]:
+def _list_hiding(population: Population, space: PlanSpace) -> Iterator[AttackPlan]:
     """Yield the best plan and the adaptive attacks, by leaders who choose what to hide."""
     if not space.may_hide:
         return
     best_plan = population.list_best(low_score)[0]
     roles = [replace(role, hiding=Hiding()) for role in best_plan.roles]
-    yield from (Attack.assign(team, roles) for team in (best_plan.hospitals, *space.placements))
+    yield from (AttackPlan.assign(team, roles) for team in (best_plan.hospitals, *space.placements))
     for role in space.roles:
         if role.adapts or role == space.roles[0]:
-            yield Attack.alike(replace(role, hiding=Hiding()), space.last_leaders)
+            yield AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders)
 
 
 def _mix_roles(population: Population, space: PlanSpace, effort: Effort) -> None:
@@ -377,10 +377,10 @@ def _mix_roles(population: Population, space: PlanSpace, effort: Effort) -> None
         population.compete(_breed(population, space))
 
 
-def _breed(population: Population, space: PlanSpace) -> list[Attack]:
+def _breed(population: Population, space: PlanSpace) -> list[AttackPlan]:
     """Change some of the best plans."""
     parents = population.list_parents()
-    children: list[Attack] = []
+    children: list[AttackPlan] = []
     while sum(child.cost for child in children) < _BROOD_COST:
         children.append(space.change(space.rng.choice(parents)))
     # An attack of the scenario may end before its new first round.

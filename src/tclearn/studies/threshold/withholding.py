@@ -13,7 +13,7 @@ from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import SABOTAGE, WITHHOLDINGS, Attack, Role, keep_fitting
+from .attacks import SABOTAGE, WITHHOLDINGS, AttackPlan, Role, keep_fitting
 from .plan_space import PlanSpace
 from .scoring import Scorer, list_drops, search_seeds
 
@@ -25,16 +25,18 @@ _ROLES: Final = (
 )
 
 
-def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[Attack]:
+def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[AttackPlan]:
     """Yield each fitting fault by the first leaders, and the silence of the most harmful."""
     if leaders := _take_team(space, space.leaders):
         for role in keep_fitting(_ROLES, space.scenario):
-            yield Attack.alike(role, leaders)
+            yield AttackPlan.alike(role, leaders)
     if harmful := _take_team(space, by_harm):
-        yield Attack.alike(Role("silence"), harmful)
+        yield AttackPlan.alike(Role("silence"), harmful)
 
 
-def choose_withholding(scorer: Scorer, plans: Sequence[Attack], seeds: range) -> Attack | None:
+def choose_withholding(
+    scorer: Scorer, plans: Sequence[AttackPlan], seeds: range
+) -> AttackPlan | None:
     """The plan with the largest drop, if that exceeds the margin on the first seed and on all."""
     for tried_seeds in search_seeds(1), seeds:
         honest = scorer.honest(tried_seeds)
