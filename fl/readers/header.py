@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from ..errors import DataError
 from .missing_values import as_number
+from .redcap import number_form_labels
 from .table import COLUMN_COUNT_MAX
 from .text import normalise_text, unescape_cell
 from .text_rows import Row
@@ -61,6 +62,7 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
     Raises:
         DataError: There is no header, there are too many columns, or a name appears twice.
     """
+    rows = list(_number_repeated_labels(rows))
     first = last = find_header_row(rows, label)
     names = tuple(map(clean_column_name, rows[first].cells))
     remarks = []
@@ -74,6 +76,16 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
         remarks.append(f"the lines above the header in line {rows[first].line} are skipped")
     _check_names(f"{path}, line {rows[last].line}", names, label)
     return Header(names, last, tuple(remarks))
+
+
+def _number_repeated_labels(rows: Sequence[Row]) -> Iterator[Row]:
+    """Tell the columns of REDCap's forms apart, unless the row above names the forms."""
+    for index, row in enumerate(rows):
+        cells = number_form_labels(row.cells)
+        if cells == list(row.cells) or (index and _join_rows(rows[index - 1 :])):
+            yield row
+        else:
+            yield row._replace(cells=cells)
 
 
 def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:

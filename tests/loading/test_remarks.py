@@ -6,7 +6,9 @@ import pytest
 
 from tclearn.fl.data.unit_warnings import remark_on_units
 from tclearn.fl.errors import DataError
+from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
+from tclearn.loading.scenario import parse
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.places import ROOT
 
@@ -47,6 +49,8 @@ def test_the_event_of_redcap_is_no_outcome():
         ("Complete?", ["Complete", "Unverified"], True),
         ("Event Name", ["Baseline", "Month 6"], True),
         ("redcap_repeat_instance", [1, 2], True),
+        ("form_complete", [0, 1], True),
+        ("outcome_complete", [0, 1], True),
         ("response_complete", [0, 1], False),
     ],
 )
@@ -57,6 +61,32 @@ def test_bookkeeping_is_an_outcome_only_if_declared(tmp_path, name, values, is_b
     assert names_with("outcome", checked) == ["remission" if is_bookkeeping else name]
     assert sum("REDCap" in remark for remark in collect_remarks(checked)) == 1
     assert names_with("outcome", check(tmp_path, frame, f"data.label={name}")) == [name]
+
+
+@pytest.mark.parametrize(
+    ("columns", "outcome"),
+    [
+        ({"outcome_complete": [0, 1]}, "outcome_complete"),
+        ({"outcome_form_complete": [0, 1]}, "remission"),
+        ({"labs_complete": [0, 2, 2], "outcome_complete": [0, 1]}, "remission"),
+    ],
+)
+def test_a_status_of_0_and_1_needs_a_sign_of_redcap(tmp_path, columns, outcome):
+    frame = pd.read_csv(EXPORT, usecols=["crp", "score", "remission"])
+    for name, values in columns.items():
+        frame[name] = np.resize(values, len(frame))
+    assert names_with("outcome", check(tmp_path, frame)) == [outcome]
+
+
+def test_an_export_with_labels_may_repeat_those_of_its_forms(tmp_path):
+    frame = pd.read_csv(EXPORT)
+    labels = {"Complete?": ["Complete", "Incomplete"], "Survey Timestamp": ["2024-01-02 10:00"]}
+    for name, values in [*labels.items()] * 3:
+        frame.insert(frame.shape[1], name, np.resize(values, len(frame)), allow_duplicates=True)
+    checked = check(tmp_path, frame)
+    assert names_with("outcome", checked) == ["remission"]
+    scenario = parse(checked.first_scenario, str(tmp_path / "first.yaml"))
+    assert list(read_data(scenario.data).feature_names) == ["crp", "score"]
 
 
 def test_stray_cells_are_located(tmp_path):
