@@ -10,8 +10,10 @@ import pytest
 import tclearn
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
+from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, GUARD_FILES
 from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
 from tests.support.places import ROOT
+from tests.support.systems import needs_links
 
 pytestmark = pytest.mark.slow
 
@@ -61,3 +63,27 @@ def test_a_copy_does_not_leave_out_unreadable_evidence(run, tmp_path):
     (run / "evidence" / "fault.cbor").mkdir(parents=True)
     with pytest.raises(StoreError, match=r"fault\.cbor"):
         tclearn.share(run, tmp_path / "copy")
+
+
+def replace_by_link(path):
+    path.symlink_to("nowhere")
+
+
+@needs_links
+@pytest.mark.parametrize(
+    ("name", "spoil", "level", "verdict"),
+    [
+        ("run.json", replace_by_link, "L3", "INVALID"),
+        (SCORES_FILE, replace_by_link, "L4", "INCOMPLETE"),
+        (Path(SCORES_FILE).parts[0], replace_by_link, "L4", "INCOMPLETE"),
+        ("evidence", replace_by_link, "L3", "INCOMPLETE"),
+        ("evidence", Path.touch, "L3", "INCOMPLETE"),
+        (f"ledger/hospital-1/{CHECKPOINTS_FOLDER}", Path.touch, "L3", "INVALID"),
+        (f"ledger/hospital-1/{GUARD_FILES[0]}", replace_by_link, "L3", "INVALID"),
+    ],
+)
+def test_something_else_under_a_name_is_not_absent(run, tmp_path, name, spoil, level, verdict):
+    if (run / name).exists():
+        (run / name).rename(tmp_path / "aside")
+    spoil(run / name)
+    assert tclearn.audit(run, level=level).judgement == verdict

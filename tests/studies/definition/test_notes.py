@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.config.parsing.yaml_loader import as_yaml
+from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import load as load_scenario
 from tclearn.loading.scenario import resolve_scenario
 from tclearn.studies.definition.plan import plan
@@ -122,3 +123,13 @@ def test_the_studies_that_a_threshold_designs_have_no_notes():
     assert planned(as_yaml(design_ledger_study(scenario, [founders]))).notes == ()
     later = Members("later", {**keys, "hospitals": keys["hospitals"][1:]})
     assert plan_study(design_ledger_study(scenario, [founders, later])).notes == ()
+
+
+@pytest.mark.parametrize("spoil", [lambda file: file.mkdir(), lambda file: file.write_bytes(b"{")])
+def test_a_study_with_an_unreadable_record_is_not_taken_for_a_new_one(spoil, tmp_path):
+    shutil.copy(CASES / "stored-by-0.6.0.yaml", tmp_path / "study.yaml")
+    shutil.copy(CASES / "ward.csv", tmp_path)
+    load(tmp_path / "study.yaml")
+    spoil(tmp_path / "study.json")
+    with pytest.raises(StoreError, match=r"study\.json"):
+        load(tmp_path / "study.yaml")

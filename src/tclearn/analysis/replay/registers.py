@@ -12,6 +12,7 @@ from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.data_blocks import salted_root
 from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.durability import is_absent
 from tclearn.ledger.storage.folder_names import owner_of, private_file
 from tclearn.ledger.storage.record_list import RECORDS_FILE, RecordList, read_record_list
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE
@@ -98,7 +99,7 @@ def _read_list(work: Recomputation, node: NodeId) -> RecordList | None:
     try:
         return read_record_list(work.run / name)
     except StoreError as error:
-        if (work.run / name).exists():  # a hospital without an update has none
+        if not is_absent(work.run / name):  # a hospital without an update has none
             work.tally.leave(f"{name} was not compared: {error}")
         return None
 

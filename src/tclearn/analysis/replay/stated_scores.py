@@ -24,7 +24,7 @@ from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, BlobStore
-from tclearn.ledger.storage.durability import read_regular
+from tclearn.ledger.storage.durability import is_absent, read_regular
 from tclearn.simulation.coalition.evaluation import trigger_success
 from tclearn.simulation.coalition.held_out import HeldOutModel, score_held_out
 from tclearn.simulation.coalition.learning.scorable import reported_score
@@ -66,7 +66,7 @@ def check_test_scores(
     try:
         stated = read_summary(run)
     except ReportError as error:
-        if (run / SUMMARY_FILE).exists():  # a missing summary states nothing
+        if not is_absent(run / SUMMARY_FILE):  # a missing summary states nothing
             tally.leave(f"the scores on T were not compared: {error}")
         return
     coalition = inputs.coalition
@@ -197,10 +197,10 @@ class _FinalModel:
 
     def check_table(self, run: Path, name: str, stated: Performance | None) -> bool:
         """Report how a table on T differs, or why it was not compared; whether it was."""
+        if is_absent(run / name):
+            return False  # early releases wrote none, and a missing table states nothing
         try:
             table = read_regular(run / name, BLOB_SIZE_MAX)
-        except FileNotFoundError:
-            return False  # early releases wrote none, and a missing table states nothing
         except OSError as error:
             self.tally.leave(describe_unread(name, error))
             return False

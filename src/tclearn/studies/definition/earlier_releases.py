@@ -2,19 +2,33 @@
 
 import json
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
-from tclearn.config.parsing.document import Document, at, find, is_file, matches
+from tclearn.config.parsing.document import Document, at, find, matches
 from tclearn.config.schema.data_section import DataSection
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.durability import is_absent, read_regular
+
+_RECORD_SIZE_MAX: Final = 2**30
 
 
 def is_early_study(folder: Path) -> bool:
-    """Whether a release up to 0.6.0 wrote a study's folder: its record has no `semantics`."""
+    """Whether a release up to 0.6.0 wrote a study's folder: its record has no `semantics`.
+
+    Raises:
+        StoreError: The folder has a record that cannot be read.
+    """
     file = folder / "study.json"
-    try:
-        record = json.loads(file.read_bytes()) if is_file(file) else None
-    except (OSError, ValueError, RecursionError):
+    if is_absent(file):
         return False
+    try:
+        record = json.loads(read_regular(file, _RECORD_SIZE_MAX))
+    except (OSError, ValueError, RecursionError) as error:
+        reason = error.strerror if isinstance(error, OSError) else "it is not JSON"
+        raise StoreError(
+            f"cannot read {file}, which tells the release of this study: {reason}; "
+            "restore it, or remove it to take the study for a new one"
+        ) from None
     return isinstance(record, dict) and "identity" in record and "semantics" not in record
 
 
@@ -23,6 +37,8 @@ def spell_early_axes(document: Document) -> None:
 
     The document gets a note if some cells therefore have other data than the scenario.
     """
+    if not (_list_on_axes(document, "faulty") or _list_on_axes(document, "data")):
+        return  # all releases read it alike, so a damaged record does not matter
     if Path(document.file).name != "study.yaml" or not is_early_study(document.folder):
         return
     for faulty in _list_on_axes(document, "faulty"):
