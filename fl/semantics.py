@@ -29,7 +29,8 @@ class Semantics:
     keeps_token_ids: bool = True
     """Whether token ids are not scaled by default."""
     stratifies_by_rarest: bool = True
-    """Whether a patient with several classes is drawn by the rarest; otherwise by the last."""
+    """Whether splits rank alphabetical classes by size, and draw a patient with several classes by
+    the rarest; otherwise by the last."""
 
     # Images
     pairs_masks_anywhere: bool = True

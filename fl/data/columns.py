@@ -15,7 +15,7 @@ from ..errors import DataError
 from ..readers.cells import read_names, text_at
 from ..readers.codes import remark_on_merges, sort_codes
 from ..readers.measurements import read_measurements, refuse_missing
-from ..readers.missing_values import MissingValues
+from ..readers.missing_values import MissingValues, as_number
 from ..readers.names import concatenate_names, sort_names
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
@@ -75,6 +75,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     class_names: tuple[str, ...] = ("",)
     if spec.label:
         labels, class_names = read_classes(each, spec, places, site_names)
+    are_words = bool(spec.label) and any(as_number(text) is None for text in class_names)
     whose, unknown = read_patients(each, spec, places, site_names)
     days, odd_days = (None, ()) if spec.arrival is None else _read_days(each, spec.arrival, spec)
     reserved, overlaps = read_reserved(tables, spec, whose)
@@ -93,6 +94,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         has_doubtful_ids=bool(unknown),
         reserved=reserved,
         has_public_source=bool(spec.public),
+        has_alphabetical_classes=are_words and not spec.positive,
         targets=targets,
         target_names=spec.targets,
         remarks=(*_remarks(each), *merges, *unknown, *odd_days, *odd_events, *overlaps),

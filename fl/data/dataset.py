@@ -176,7 +176,10 @@ class Dataset:
     has_public_source: bool = False
     """Whether no rows but those reserved for G may be public, so that they give the root set."""
     stratifies_by_rarest: bool = True
-    """Whether a patient with several classes is drawn by the rarest; otherwise by the last."""
+    """Whether splits rank alphabetical classes by size, and draw a patient with several classes by
+    the rarest; otherwise by the last."""
+    has_alphabetical_classes: bool = False
+    """Whether only the words in a table's label column give the classes their order."""
 
     def __len__(self) -> int:
         return len(self.labels)

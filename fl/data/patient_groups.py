@@ -23,13 +23,13 @@ class PatientGroups(NamedTuple):
     of_rows: Rows
     """The patient of each row."""
     labels: Labels
-    """The stratum of each patient: their class, or with `are_mixed` the rank of their rarest."""
+    """The stratum of each patient: their class, or the rank of their rarest class."""
     sites: Labels
     """The index of each patient's site."""
     reserved: Labels
     """The set for which the file reserves each patient."""
     are_mixed: bool = False
-    """Whether the strata are ranks, because some patients have rows of several classes."""
+    """Whether some patients are ranked by the rarest of several classes."""
 
 
 def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGroups:
@@ -49,7 +49,8 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
     np.maximum.at(labels, of_rows, dataset.labels)
     may_rank = dataset.stratifies_by_rarest and dataset.targets is None
     are_mixed = may_rank and bool((labels[of_rows] != dataset.labels).any())
-    if are_mixed:
+    # The order of the strata decides ties in rounding and the direction of a drift.
+    if are_mixed or (may_rank and dataset.has_alphabetical_classes):
         labels = _rank_by_rarest_class(dataset.labels, of_rows)
     np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
     row_reserved = none if dataset.reserved is None else dataset.reserved.astype(np.int64)

@@ -188,7 +188,7 @@ class DriftSection(Section):
 
     population_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="population")
     """The fraction of patients who arrive sorted by class, so that the last class becomes more
-    common; not with `column`."""
+    common; not with `column`. Words in a table's label column are sorted with the rarest last."""
 
 
 class ArrivalsSection(Section):
