@@ -30,6 +30,8 @@ class PatientGroups(NamedTuple):
     """The set for which the file reserves each patient."""
     are_mixed: bool = False
     """Whether some patients are ranked by the rarest of several classes."""
+    are_ranked: bool = False
+    """Whether the strata are ranks, from the commonest class to the rarest."""
 
 
 def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGroups:
@@ -50,12 +52,13 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
     may_rank = dataset.stratifies_by_rarest and dataset.targets is None
     are_mixed = may_rank and bool((labels[of_rows] != dataset.labels).any())
     # The order of the strata decides ties in rounding and the direction of a drift.
-    if are_mixed or (may_rank and dataset.has_alphabetical_classes):
+    are_ranked = are_mixed or (may_rank and dataset.has_alphabetical_classes)
+    if are_ranked:
         labels = _rank_by_rarest_class(dataset.labels, of_rows)
     np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
     row_reserved = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
     np.maximum.at(reserved, of_rows, row_reserved)
-    return PatientGroups(of_rows, labels, sites, reserved, are_mixed)
+    return PatientGroups(of_rows, labels, sites, reserved, are_mixed, are_ranked)
 
 
 def count_patients_by_class(labels: Labels, of_rows: Rows) -> Labels:

@@ -163,7 +163,7 @@ def check_rows(
     for kept_for, name in _FRACTION_NAMES.items():
         reserved = np.flatnonzero(units.reserved == kept_for)
         set_size = sizes[kept_for]
-        drawn = _count_strata(units, reserved) if len(reserved) else _quotas(left, set_size)
+        drawn = _count_strata(units, reserved) if len(reserved) else _quotas(units, left, set_size)
         if kept_for == FOR_G or set_size or len(reserved):
             in_strata = np.flatnonzero(drawn.sum(axis=1)[units.labels])
             candidates = reserved if len(reserved) else in_strata
@@ -223,7 +223,7 @@ def _check_public_source(dataset: Dataset, units: PatientGroups, root_size: int)
         name = dataset.class_names[int(absent[0])]
         raise SplitError("public", f"its rows have none of class {name!r}, and G needs every class")
     by_class = _count_strata(units, public).sum(axis=1)
-    left = by_class - _apportion(by_class, min(root_size, len(public)))
+    left = by_class - _apportion_classes(units, by_class, min(root_size, len(public)))
     if np.count_nonzero(left) < np.count_nonzero(by_class):
         raise SplitError(
             "root_ppm",
@@ -308,7 +308,7 @@ def _draw_stratified(
     Both come back in the order of the data set, so that a set of rows has one digest.
     """
     drawn = [pool[:0]]
-    for (label, site), quota in np.ndenumerate(_quotas(_count_strata(units, pool), count)):
+    for (label, site), quota in np.ndenumerate(_quotas(units, _count_strata(units, pool), count)):
         alike = pool[(units.labels[pool] == label) & (units.sites[pool] == site)]
         if len(alike):
             drawn.append(rng.permutation(alike)[:quota])
@@ -323,10 +323,17 @@ def _count_strata(units: PatientGroups, patients: Rows) -> Labels:
     return counts
 
 
-def _quotas(table: Labels, count: int) -> Labels:
+def _quotas(units: PatientGroups, table: Labels, count: int) -> Labels:
     """How many of each class and site are drawn: the classes first, so that none is left out."""
-    of_classes = _apportion(table.sum(axis=1), count)
+    of_classes = _apportion_classes(units, table.sum(axis=1), count)
     return np.stack([_apportion(*each) for each in zip(table, of_classes.tolist(), strict=True)])
+
+
+def _apportion_classes(units: PatientGroups, sizes: Labels, count: int) -> Labels:
+    """Share out a count over classes. Among ranks, the rarer wins a tie: it may get no other."""
+    if units.are_ranked:
+        return _apportion(sizes[::-1], count)[::-1]
+    return _apportion(sizes, count)
 
 
 def _apportion(sizes: Labels, count: int) -> Labels:

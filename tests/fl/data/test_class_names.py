@@ -10,7 +10,6 @@ from tclearn.fl.data.arrivals import blocks_by_rate
 from tclearn.fl.data.patient_groups import group_patients
 from tclearn.fl.data.sources import read_described
 from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.errors import SplitError
 from tclearn.fl.semantics import SEMANTICS
 
 FRACTIONS = Fractions(100_000, 200_000, 100_000)
@@ -38,9 +37,9 @@ def test_renamed_classes_keep_their_sets_and_their_drift(tmp_path, sizes, partit
 
 
 @pytest.mark.parametrize("names", [("a", "b"), ("b", "a")])
-def test_a_class_is_too_rare_under_any_name(tmp_path, names):
-    with pytest.raises(SplitError, match=f"none of class '{names[0]}'"):
-        divide(read(tmp_path, names, (5, 95)), 3, Iid(), Fractions(100_000, 200_000), 1)
+def test_a_rare_class_wins_a_tie_under_any_name(tmp_path, names):
+    division = divide(read(tmp_path, names, (5, 95)), 3, Iid(), Fractions(100_000, 200_000), 1)
+    assert (division.global_rows < 5).sum() == 1
 
 
 @pytest.mark.parametrize(
