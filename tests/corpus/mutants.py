@@ -77,7 +77,6 @@ _CHOSEN = (
     "ledger/reputation:_left_out_of",
     "ledger/reputation:_refusers",
     "ledger/audit/coverage:measure_coverage",  # unlike lengths: test_attack_coverage
-    "ledger/audit/run:_recorded",  # evidence beside a first replica that cannot be read
 )
 """Where the conditions of comprehensions choose what no case of the corpus has."""
 _WRITERS = {"LedgerWriter"}
@@ -315,7 +314,7 @@ def _load_libraries() -> None:
     for algorithm in (Algorithm.ED25519, Algorithm.ML_DSA_44):
         key = private_key(algorithm, bytes(32))
         verify(key.public_key, sign(key, b""), b"")
-    assert not [name for name in sys.modules if name.partition(".")[0] == "ledger"]
+    assert not [name for name in sys.modules if name.startswith("tclearn.ledger")]
 
 
 def main(directory: Path, numbers: list[int]) -> None:
