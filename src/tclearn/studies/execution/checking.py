@@ -32,7 +32,9 @@ def check_cells(plan: StudyPlan, engine: Engine, stopped: Callable[[], bool]) ->
             flights.append((cell, engine.submit(replications, cell.task, 0, 0)))
         # In the order of the study, so that the same cell is named with any number of workers.
         cell, future = flights[0]
-        if not wait([future], POLL_S).done:
+        # `wait` never reports a call that was cancelled with its pool, so ask the future itself.
+        if not future.done():
+            wait([future], POLL_S)
             continue
         flights.popleft()
         if not future.cancelled() and future.exception() is None:

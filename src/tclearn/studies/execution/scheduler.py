@@ -180,9 +180,10 @@ class _Coordinator:
 
     def _gather(self, engine: Engine, timeout_s: float) -> None:
         """Wait up to `timeout_s` for a batch to finish, and process all that have."""
-        done_futures, _ = wait(self._submissions, timeout_s, FIRST_COMPLETED)
-        # In the order in which they were launched, so that progress reads well.
-        for future in [future for future in self._submissions if future in done_futures]:
+        wait(self._submissions, timeout_s, FIRST_COMPLETED)
+        # `wait` never reports a call that was cancelled with its pool, so ask each future.
+        # They are taken in the order of their launch, so that progress reads well.
+        for future in [future for future in self._submissions if future.done()]:
             submission = self._submissions.pop(future)
             if future.cancelled() or future.exception() is not None:
                 self._handle_failure(engine, future, submission)
