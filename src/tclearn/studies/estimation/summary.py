@@ -125,7 +125,7 @@ def summarise_rows(
     if runs_max is not None:
         facts = _mark_provisional(facts, runs_max)
 
-    # An early pass has too few runs to refute an expectation.
+    # Later passes may still change the result, so an early pass refutes no expectation.
     expectations = [
         outcome
         if outcome.met or outcome.skipped or runs_max is None

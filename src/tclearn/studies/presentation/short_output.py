@@ -118,9 +118,13 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
         if has_new_caveat or not (each.met or (each.undecided and results.provisional)):
             yield show_expectation(each)
     counts = []
-    if checked:
-        met_count = sum(each.met for each in checked)
-        counts.append(f"{met_count} of {plural(len(checked), 'expectation')} met")
+    met_count = sum(each.met for each in checked)
+    open_count = sum(each.undecided and not each.met for each in checked)
+    if open_count:
+        counts.append(f"too few runs to judge {plural(open_count, 'expectation')}")
+    if judged_count := len(checked) - open_count:
+        noun = "other" if open_count else "expectation"
+        counts.append(f"{met_count} of {plural(judged_count, noun)} met")
     if partly := sum(each.met and PARTLY_CHECKED in each.found for each in checked):
         counts.append(f"{partly} of them checked only in part")
     if skipped := len(results.expectations) - len(checked):
