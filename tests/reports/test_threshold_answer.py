@@ -121,5 +121,6 @@ def test_an_undecided_break_is_not_stated_as_a_failure(most, halt, verb, cell, t
     result = store_result(tmp_path, model=model, halt=Tolerance(tolerated=halt - 1, breaks=halt))
     _, sentence, _, table, *_ = tolerance_parts(result)
     assert sentence.startswith(f"The coalition {verb} below")
+    assert ("'model' may break" in sentence) == cell.endswith("?")
     assert table.rows[0][3] == f"{cell} (29 %)"
     assert tolerance_page(tmp_path).verdict.state == ("bad" if verb == "fails" else "unsure")

@@ -160,12 +160,12 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
         if not each.has_open_break
     )
     below = [each for each in breaks if each[0] < 1 / 3]
-    rows: dict[str, list[str]] = {}
+    rows: dict[tuple[str, bool], list[str]] = {}
     for _, count, size, name in below or [each for each in breaks if each[0] == breaks[0][0]]:
-        rows.setdefault(f"{count} of {size}{_share(size, count)}", []).append(f"'{name}'")
+        share = f"{count} of {size}{_share(size, count)}"
+        rows.setdefault((share, thresholds[name].may_tolerate_break), []).append(f"'{name}'")
     clauses = "; ".join(
-        f"{join_names(names)} {'breaks' if len(names) == 1 else 'break'} at {share}"
-        for share, names in rows.items()
+        _describe_break(names, share, is_open=is_open) for (share, is_open), names in rows.items()
     )
     model = thresholds.get("model")
     is_model_judged = model is not None and model.is_measured and not model.is_void
@@ -177,6 +177,11 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
     if clauses:
         clauses = f": {clauses}" if below else f". From there on, {clauses}"
     return f"{answer} below one third of the hospitals{clauses}{doubt}."
+
+
+def _describe_break(names: list[str], share: str, *, is_open: bool) -> str:
+    verb = "breaks" if len(names) == 1 else "break"
+    return f"{join_names(names)} {'may break' if is_open else verb} at {share}"
 
 
 def fails_below_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> bool:
