@@ -95,6 +95,14 @@ def test_a_forged_verdict_convicts_nobody_and_hides_nobody(
     assert not any(each.culprits for each in report.findings)
 
 
+def test_a_liar_cannot_escape_by_spoiling_its_own_copy_of_the_signature(scene, forge, blocks):
+    whole(scene.run, forge, told(forge, blocks, contrary=True, signed=False), ["h4"])
+    report = audit_run(scene.run)
+    (charge,) = list_proven_faults(report.findings, report.recorded)
+    assert charge.heights == (1, 2)
+    assert check_evidence(report.evidence[charge.evidence], blocks[0]).culprits == ("h4",)
+
+
 def test_whom_the_chain_convicts_is_named_and_no_finding(tmp_path: Path, forge: Forge) -> None:
     """The coalition dealt with it: that its lies stand in the seals as well is no news."""
     scene = staged(tmp_path, forge, forge.blocks())

@@ -136,7 +136,8 @@ def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> No
     found = dict(outcomes(cases, numbers))
     assert sorted(found) == numbers
     survivors = {everything[number].name for number in numbers if found[number] == SURVIVED}
-    assert sorted(survivors - EQUIVALENT.keys()) == []
+    unguarded = sorted(survivors - EQUIVALENT.keys())
+    assert not unguarded, "\n".join(unguarded)
     if CAMPAIGN:
         assert sorted(EQUIVALENT.keys() - survivors) == []
 

@@ -26,6 +26,7 @@ from tclearn.ledger.format.collection import (
     decode_pledge,
     encode_pledge,
 )
+from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.notice import Action, RollBackNotice, membership
 from tclearn.ledger.membership import RefusedChange
 from tclearn.ledger.state import ChainState, epoch_of
@@ -104,6 +105,19 @@ def test_a_model_follows_its_collection_and_both_are_one_round(forge: Forge) -> 
     )
     assert (done.round_count, done.accepted_count, done.collection) == (1, 1, None)
     assert (collected.is_new, done.is_new) == (True, True)
+
+
+def test_a_chain_has_no_keys_before_its_first_epoch(forge):
+    with pytest.raises(Violation, match="BAD_EPOCH"):
+        epoch_of(start(forge.genesis()))
+
+
+def test_a_guided_step_needs_a_guide_in_the_genesis(forge):
+    state = with_keys(forge)
+    state = after(state, collection(forge, state))
+    candidate = replace(model(forge, state), guide=GuidedStep(1, 1))
+    with pytest.raises(Violation, match="BAD_GUIDE"):
+        after(state, recorded(forge, state, RecordType.ACCEPTED, candidate))
 
 
 def test_a_collection_that_leads_to_nothing_is_a_round_and_the_next_may_be_smaller(

@@ -220,4 +220,33 @@ CHECKS = (
         "f'a count of {counted} short updates', str(claimed))",
         "tests/simulation/coalition/test_search.py::test_the_audit_finds_a_false_count",
     ),
+    Check(
+        "ledger/candidates:_check_guided_step: raise Violation(Code.BAD_GUIDE, 'no guided step "
+        "without a guide', 'one')",
+        "tests/ledger/test_collection.py::test_a_guided_step_needs_a_guide_in_the_genesis",
+    ),
+    Check(
+        "ledger/state:epoch_of: raise Violation(Code.BAD_EPOCH, 'keys that members have for "
+        "each other', 'none')",
+        "tests/ledger/test_collection.py::test_a_chain_has_no_keys_before_its_first_epoch",
+    ),
+    Check(
+        "ledger/membership:quorum_sets_after: raise _refuse_change(*mismatch)",
+        "tests/simulation/coalition/test_quorum_slices.py::"
+        "test_each_change_must_leave_slices_of_two_thirds",
+    ),
+    Check(
+        "ledger/audit/consent:check_consent: "
+        "result.findings.append(Finding(Code.RECORDS_DIFFER, *place, expected, root.hex()))",
+        "tests/simulation/coalition/test_records.py::"
+        "test_the_audit_counts_only_in_lists_that_open_the_ledger",
+    ),
+    Check(
+        "ledger/audit/equivocation:_find_contradictions: {(each.node, each.statement): each for"
+        " each in sources if each.node in suspects and "
+        "self._verify(signature_check(Code.BAD_SIGNATURE, each, context)) is None} without "
+        "self._verify(signature_check(Code.BAD_SIGNATURE, each, context)) is None",
+        "tests/ledger/test_attack_equivocation.py::"
+        "test_a_liar_cannot_escape_by_spoiling_its_own_copy_of_the_signature",
+    ),
 )
