@@ -2,15 +2,12 @@
 
     python -m benchmarks.gains tour [--seeds 8]
     python -m benchmarks.gains heart --heart DATA/heart [--seeds 8]
-    python -m benchmarks.gains kept --studies NAME ...
 
 `tour` compares its attackers with persistent ones. `heart` makes each site in turn the public set
 G, and counts what that does to the vote. A gain has its standard error over the seeds.
-`kept` trains the baseline *hospital with G* of studies again, and compares it with docs/results.
 """
 
 import argparse
-import json
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -21,18 +18,12 @@ from typing import Final
 
 import tclearn
 from tclearn.config.scenario import Scenario
-from tclearn.fl.models.model import from_bytes
-from tclearn.fl.training.baselines import train_baselines
 from tclearn.loading.scenario import load
-from tclearn.simulation.coalition.baselines import list_run_learners
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.evaluation import HeldOutScores, score_on_test
+from tclearn.simulation.coalition.evaluation import HeldOutScores
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.studies.definition import plan, source
-from tclearn.studies.execution.task import replication_seed
 
 from .baselines import HEART_SITES, load_heart
-from .checkout import ROOT
 
 _FIRST_SEED: Final = 53_001
 """No setting of the scenarios was chosen on these seeds."""
@@ -48,7 +39,6 @@ _SIGN_FLIP: Final = (
     "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 20, from_round: 5}]"
 )
 _POISONED_ROUNDS: Final = 4
-_BASELINE_KEYS: Final = ("seed", "hospitals", "rounds", "data", "model", "training")
 
 
 def measure(scenarios: Sequence[Scenario]) -> tuple[list[HeldOutScores], int]:
@@ -127,59 +117,16 @@ def print_heart(folder: Path, seeds: range) -> None:
         print(f"|{site or '10 % of each site'}|{'|'.join(cells)}|", flush=True)
 
 
-def print_kept(studies: Sequence[str]) -> None:
-    """Print each distinct kept score of a hospital with G, and today's on the same patients."""
-    print(f"|study|first cell|kept|today|\n{'|---' * 4}|")
-    scores: dict[str, int] = {}
-    for name in studies:
-        kept = json.loads((ROOT / "docs" / "results" / f"{name}.json").read_bytes())
-        families = plan.plan(source.load(name)).families
-        printed = set()
-        for cell in kept["cells"]:
-            family = next(f for f in families if f.axes.items() <= cell["axes"].items())
-            scores_ppm = []
-            for index in range(cell["replications"]):
-                scenario = _strip(family.task.scenario, replication_seed(kept["seed"], index))
-                key = scenario.model_dump_json(include=set(_BASELINE_KEYS))
-                if key not in scores:
-                    scores[key] = _score_with_global(scenario)
-                scores_ppm.append(scores[key])
-            pair = _mean([cell["measures"]["test_local_with_global"]["mean"]]), _mean(scores_ppm)
-            if pair not in printed:
-                printed.add(pair)
-                axes = ", ".join(map(str, family.axes.values()))
-                print(f"|{name}|{axes}|{'|'.join(pair)}|", flush=True)
-
-
-def _strip(scenario: Scenario, seed: int) -> Scenario:
-    """The scenario of one seed, without slow settings on which no baseline depends."""
-    training = scenario.training.model_copy(update={"scheme": "fedavg"})
-    return scenario.model_copy(update={"seed": seed, "training": training, "privacy": None})
-
-
-def _score_with_global(scenario: Scenario) -> int:
-    coalition = bootstrap(scenario)
-    spec, training = coalition.plan.model, coalition.plan.training
-    learners = list_run_learners(scenario, coalition)
-    learners = [learner for learner in learners if learner.baseline == "local_with_global"]
-    start = from_bytes(spec, coalition.first_model.file)
-    (models,) = train_baselines(spec, start, learners, training, scenario.rounds).values()
-    return sum(score_on_test(coalition, model) for model in models) // len(models)
-
-
 def main() -> None:
     """Print one of the tables."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("table", choices=("tour", "heart", "kept"))
-    parser.add_argument("--studies", nargs="+", default=[], help="the studies of `kept`")
+    parser.add_argument("table", choices=("tour", "heart"))
     parser.add_argument("--heart", type=Path, default=Path(), help="the folder of its four files")
     parser.add_argument("--seeds", type=int, default=8, help="at least 2")
     options = parser.parse_args()
     seeds = range(_FIRST_SEED, _FIRST_SEED + options.seeds)
     if options.table == "tour":
         print_tour(seeds)
-    elif options.table == "kept":
-        print_kept(options.studies)
     else:
         print_heart(options.heart.resolve(), seeds)
 

@@ -6,8 +6,7 @@
 
 `keep` copies the main measures to docs/results/NAME.json. It refuses a study whose definition and
 sources are not those of a commit. docs/results/tables.yaml selects what a page shows between
-`<!-- results: NAME -->` and `<!-- end -->`. Its key `retrained` maps a kept score of the hospital
-with G to today's, as `python -m benchmarks.gains kept` prints them. Remove it with a new result.
+`<!-- results: NAME -->` and `<!-- end -->`.
 """
 
 import argparse
@@ -47,6 +46,7 @@ MAIN_MEASURES = {"test_score", "test_gain", "rejected", *BESIDE["test_score"]}
 """Kept in addition to the measures of the question and the table."""
 PROSE = {"two-faced": "equivocating"}
 """The manual's words for labels of axes."""
+_BASELINE = "test_local_with_global"
 
 Tree = Mapping[str, Any]
 
@@ -183,9 +183,6 @@ def render_pages() -> dict[Path, str]:
 
 def section(results: Tree, table: Tree) -> str:
     """One table in Markdown, followed by the expectations that were not met."""
-    retrained = table.get("retrained", {})
-    if retrained:
-        results = {**results, "cells": [_move_gain(cell, retrained) for cell in results["cells"]]}
     entries = _select_entries(results["thresholds"] or results["cells"], table.get("where", {}))
     columns = _columns(results, table)
     names = {**PROSE, **table.get("names", {})}
@@ -198,27 +195,17 @@ def section(results: Tree, table: Tree) -> str:
     unmet = [f"\nNot met: {e['expects']}." for e in results["expectations"] if not e["met"]]
     caption = [f"{table['caption']}:\n"] if "caption" in table else []
     rows = ("|" + "|".join(line) + "|" for line in lines)
-    return "\n".join([*caption, *rows, *_note_retraining(retrained), *unmet])
+    return "\n".join([*caption, *rows, *_state_baseline(entries, columns), *unmet])
 
 
-def _move_gain(cell: Tree, retrained: Mapping[float, float]) -> Tree:
-    """A cell whose baseline and gain are moved to today's score of the hospital with G."""
-    measures = dict(cell["measures"])
-    kept_ppm = measures["test_local_with_global"]["mean"]
-    percent = retrained.get(round(kept_ppm / 10_000, 1))
-    for name, sign in (("test_local_with_global", 1), ("test_gain", -1)):
-        kept = measures.pop(name)  # without today's score, no table may show it
-        if percent is not None:
-            shift_ppm = sign * (10_000 * percent - kept_ppm)
-            measures[name] = {end: kept[end] + shift_ppm for end in ("mean", "low", "high")}
-    return {**cell, "measures": measures}
-
-
-def _note_retraining(retrained: Mapping[float, float]) -> list[str]:
-    if not retrained:
+def _state_baseline(cells: Sequence[Tree], columns: Tree) -> list[str]:
+    """The score of the hospital with G, under a table that shows only the gain over it."""
+    measures = {column.get("of") for column in columns.values()}
+    if "test_gain" not in measures or _BASELINE in measures:
         return []
-    ends = dict.fromkeys(f"{end(retrained.values()):.1f}" for end in (min, max))
-    return [f"\nThe hospital with G reaches {' to '.join(ends)} %.‡"]
+    percents = [cell["measures"][_BASELINE]["mean"] / 10_000 for cell in cells]
+    ends = dict.fromkeys(f"{end(percents):.1f}" for end in (min, max))
+    return [f"\nThe hospital with G reaches {' to '.join(ends)} %."]
 
 
 def _tables() -> Tree:

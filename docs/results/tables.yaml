@@ -114,7 +114,6 @@ proof-cost:
     ms verifying, whole run: {of: check_proof_us}
     MB of proofs: {of: proof_bytes}
 price-of-secrecy:
-  retrained: {83.8: 84.3}
   names:
     clear, mean: plaintext, mean
     clear, robust rules: plaintext, filters and robust rules
@@ -134,7 +133,6 @@ tclearn-levels:
   where: {protection: [TCLearn-A, TCLearn-B, TCLearn-C]}
   columns: {accuracy: {}, ms per block: {of: round_us}, MB sent: {of: bytes}}
 task-difficulty:
-  retrained: {78.9: 83.1, 82.7: 83.2, 96.5: 96.7}
   caption: Accuracy
   title: task
   rows: [task]
@@ -159,7 +157,6 @@ real-votes:
   rows: [models, patients]
   columns: {"0": {faulty: 0}, "1": {faulty: 1}, "2": {faulty: 2}, "3": {faulty: 3}, "4": {faulty: 4}, "5": {faulty: 5}}
 honest-majority:
-  retrained: {82.6: 83.2}
   names: {nothing: label flip, the rules and G: adaptive attack}
   caption: Gain, by the number of attackers
   title: rule and attack
@@ -172,7 +169,6 @@ honest-majority:
     "5": {faulty: 5, of: test_gain}
     "7": {faulty: 7, of: test_gain}
 rules-against-attacks:
-  retrained: {81.8: 82.7}
   names:
     turned labels: label flip
     turned update x5: sign flip x5
@@ -183,7 +179,6 @@ rules-against-attacks:
   rows: [combined by]
   columns: {no attack: {attack: none}, worst attack: {of: worst}, hospital with G: {attack: none, of: test_local_with_global}}
 checks-against-attacks:
-  retrained: {82.6: 83.2}
   names:
     votes by accuracy: validation by accuracy
     votes by likelihood: validation by likelihood
@@ -199,7 +194,6 @@ checks-against-attacks:
     honest updates left out: {attack: turned labels, of: honest_left_out}
     "% backdoor success": {attack: backdoor, of: trigger_rate}
 validation-ablation:
-  retrained: {81.6: 85.4}
   names:
     none: no check
     G 1 %: 1 % on G
@@ -217,7 +211,6 @@ validation-ablation:
     gain under sign flip: {attack: sign-flip, of: test_gain}
     gain under scaling: {attack: scaling, of: test_gain}
 knows-the-rule:
-  retrained: {83.0: 84.8}
   caption: Gain, by attack
   title: the hospitals check
   rows: [judged by]
@@ -232,7 +225,6 @@ selection:
   rows: [defence]
   columns: {no attack: {attack: none}, sign flip: {attack: sign flip}, just kept: {attack: just kept}}
 usual-losses:
-  retrained: {83.5: 84.5, 83.7: 84.5}
   names:
     fixed, 3 %: fixed tolerance of 3 %
     length: limit on length
@@ -244,14 +236,12 @@ usual-losses:
     "% sign flips rejected": {attack: sign-flip, of: detection_rate}
     gain under adaptive attack: {attack: knows the rules, of: test_gain}
 unlike-hospitals:
-  retrained: {81.7: 81.7}
   names: {by class: for each class, by mean over classes: for the mean over the classes}
   title: limit on loss
   rows: [admission]
   where: {attack: sign-flip}
   columns: {"honest hospitals quarantined, of 5": {}, "% sign flips stopped": {of: detection_rate}, gain: {of: test_gain}}
 norm-bound-sweep:
-  retrained: {82.8: 85.3}
   title: bound
   rows: [proof.norm_bound]
   keep: [detection_rate, poisoned_over_rate]
@@ -273,7 +263,6 @@ zkfl-pq:
   rows: [protocol]
   columns: training.learning_rate
 peer-review:
-  retrained: {94.8: 94.8}
   title: data
   rows: [data are]
   columns: {gain: {of: test_gain}, effect of reviews: {of: difference}, noisy updates accepted: {of: poisoned_accepted}}
@@ -288,7 +277,6 @@ federated-pooled-local:
     hospital with G: {of: test_local_with_global}
     pooled: {of: test_pooled}
 non-iid:
-  retrained: {84.5: 84.8, 83.8: 84.3, 83.4: 83.9, 82.0: 82.4, 81.2: 81.4}
   title: α
   rows: [data.alpha]
   keep: [mean_score, false_alarm_rate]
@@ -307,7 +295,6 @@ sequential-vs-fedavg:
     hospital with G: {training.scheme: fedavg, of: test_local_with_global}
     gain, fedavg: {training.scheme: fedavg, of: test_gain}
 price-of-privacy:
-  retrained: {81.4: 83.5}
   title: ε
   rows: [privacy.epsilon]
   columns:

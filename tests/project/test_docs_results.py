@@ -82,7 +82,7 @@ def test_values_are_written_with_their_interval(of, value, low, high, text):
     assert results.written({"value": value, "low": low, "high": high}, of) == text
 
 
-def test_a_stronger_baseline_lowers_the_gain_that_a_table_shows():
+def test_a_table_of_gains_states_their_baseline():
     measures = {
         "test_local_with_global": {"mean": 800_000, "low": 790_000, "high": 810_000},
         "test_gain": {"mean": 50_000, "low": 40_000, "high": 60_000},
@@ -90,7 +90,7 @@ def test_a_stronger_baseline_lowers_the_gain_that_a_table_shows():
     cell = {"axes": {"n": 4}, "estimate": {"of": "test_score"}, "measures": measures}
     kept = {"thresholds": [], "cells": [cell], "expectations": []}
     table = {"title": "n", "rows": ["n"], "columns": {"gain": {"of": "test_gain"}}}
-    assert "|4|2.0±1.0|" in results.section(kept, {**table, "retrained": {80.0: 83.0}})
+    assert results.section(kept, table).endswith(" 80.0 %.")
 
 
 def test_only_a_committed_study_with_committed_sources_is_kept(tmp_path):

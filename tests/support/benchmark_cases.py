@@ -58,7 +58,6 @@ CASES = (
     Case("fine_tuning --sides 8 --rounds 1", "| 8 | # | # | # | equal |"),
     Case("gains tour --seeds 2", "2 of 2 tours: accepted accepted rejected evidence …"),
     Case("gains heart --heart DATA/heart --seeds 2", "|va|#|…|# of 16|# of 8|"),
-    Case("gains kept --studies price-of-secrecy", "|price-of-secrecy|…|#|#|"),
     Case("growth --hospitals --rounds 2", "| 5 | 2 | # | # | # | # | # |"),
     Case("guide honest --tasks tiny-hospitals --seeds 2", "|tiny-hospitals|#|…|no sites|"),
     Case("image_memory --images 8", "8 test images: # MB, # CPU s"),
