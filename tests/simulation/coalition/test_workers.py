@@ -11,7 +11,7 @@ import pytest
 
 from tclearn.config.library import SCENARIOS
 from tclearn.loading.scenario import load, parse, read_plugin_sources
-from tclearn.osutil.engines.engine import EngineError
+from tclearn.osutil.engines.engine import EngineError, await_result
 from tclearn.osutil.engines.local import LocalEngine
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.run import simulate
@@ -186,13 +186,13 @@ def test_images_that_are_converted_when_read_travel(workers, monkeypatch):
 
 def test_all_trainings_of_a_round_begin_before_the_first_is_awaited(workers, monkeypatch):
     begun_at_first_wait = []
-    before, wait = workers.engine.call_count, Workers._wait
+    before = workers.engine.call_count
 
-    def counting_wait(self, future):
+    def counting_wait(*arguments):
         begun_at_first_wait.append(workers.engine.call_count - before)
-        wait(self, future)
+        return await_result(*arguments)
 
-    monkeypatch.setattr(Workers, "_wait", counting_wait)
+    monkeypatch.setattr("tclearn.simulation.coalition.workers.await_result", counting_wait)
     play(small(rounds=1), workers)
     assert begun_at_first_wait[0] == 4
 
