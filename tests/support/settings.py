@@ -247,7 +247,8 @@ def write_inputs(folder: Path) -> None:
         columns = {"patient": np.arange(count) // 2, "a": a, "b": b, "c": c, "d": d, **outcome}
         rows, header = np.column_stack([*columns.values()]), ",".join(columns)
         np.savetxt(folder / f"{name}.csv", rows, "%.4g", ",", header=header, comments="")
+    count = 600  # with fewer images, the noise of DP-SGD can outweigh a round of training
     upper_half = np.repeat(np.uint8([1, 0]), 8).reshape(4, 4)
-    masks = np.stack([np.rot90(upper_half, turns) for turns in rng.integers(4, size=300)])
+    masks = np.stack([np.rot90(upper_half, turns) for turns in rng.integers(4, size=count)])
     images = masks + 0.2 * rng.normal(size=masks.shape)
-    np.savez(folder / "images.npz", features=images, targets=masks, patients=np.arange(300) // 2)
+    np.savez(folder / "images.npz", features=images, targets=masks, patients=np.arange(count) // 2)
