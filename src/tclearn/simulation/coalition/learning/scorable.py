@@ -83,8 +83,8 @@ def explain_withdrawal(
         return None
     return (
         f"in round {round_number}, G has too few different outcomes for the {score}: withdrawals "
-        f"leave {len(remaining)} of its {row_count} rows; raise data.global_fraction, or withdraw "
-        "fewer patients"
+        f"leave {len(remaining)} of its {row_count} rows; give G more rows, or withdraw fewer "
+        "patients"
     )
 
 
