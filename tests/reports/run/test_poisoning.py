@@ -23,11 +23,24 @@ CASES = {
     "hospital-4 sent 2 poisoned updates; the ledger forked, so the outcome may differ by branch": [
         "faults=[{kind: split}, {kind: poison, hospital: 4, attack: sign-flip}]"
     ],
+    "hospital-2 poisoned rounds 1, 2, 3 and 4; all 4 updates became part of the model": [
+        f"faults=[{POISON}]",
+        "validation.checks=[]",
+        "training.scheme=fedavg",
+        "notices=[{kind: opinion, hospital: 1, from_round: 2}]",
+    ],
+    "hospital-2 sent 1 poisoned update, but only for rounds that were postponed": [
+        "faults=[{kind: poison, hospital: 2, attack: sign-flip, from_round: 4}]",
+        "hospitals=5",
+        "training.scheme=fedavg",
+        "notices=[{kind: leave, hospital: 2, from_round: 3}]",
+    ],
 }
+IDS = ["absent", "rollback", "halt", "fork", "notice", "only-a-notice"]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("sentence", CASES, ids=["absent", "rollback", "halt", "fork"])
+@pytest.mark.parametrize("sentence", CASES, ids=IDS)
 def test_the_outcome_of_poisoned_updates(tmp_path, sentence):
     run = load_run(recorded(tmp_path, *CASES[sentence]))
     assert list(describe_poisoning(run)) == [sentence]

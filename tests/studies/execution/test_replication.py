@@ -194,6 +194,21 @@ def test_poisoned_candidates_are_counted_where_they_end() -> None:
 
 
 @pytest.mark.usefixtures("temporary")
+def test_the_slots_of_reviews_neither_detect_poison_nor_lose_models() -> None:
+    reviewed = QUICK | {
+        "training": {"epochs": 1, "scheme": "fedavg"},
+        "validation": {"checks": []},
+        "review": {"reviewers": 2, "every": 2},
+    }
+    row = full_row(scenario(**reviewed))
+    assert (row["accepted"], row["honest_models"], row["lost_models"]) == (3, 3, 0)
+    assert (row["honest_count"], row["honest_left_out"]) == (12, 0)
+    poison = {"kind": "poison", "hospital": "hospital-2", "attack": "sign-flip"}
+    row = full_row(scenario(**reviewed, faults=[poison]))
+    assert (row["poisoned_count"], row["detection_rate"], row["adopted_rate"]) == (3, 0, 1)
+
+
+@pytest.mark.usefixtures("temporary")
 def test_forged_proofs_are_refused_one_by_one() -> None:
     forge = {
         "kind": "poison",

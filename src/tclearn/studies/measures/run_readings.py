@@ -70,9 +70,10 @@ class RunReadings:
         self.outcome = outcome
         self.on_test = outcome.on_test
         self.statuses = {name.value: each.status.value for name, each in outcome.findings.items()}
-        self.honest = _count_updates([row for row in outcome.updates if not row.origin.poisoned])
-        self.poisoned = _count_updates([row for row in outcome.updates if row.origin.poisoned])
-        self.votes = _count_votes(outcome.updates)
+        updates = [row for row in outcome.updates if not row.is_postponed]
+        self.honest = _count_updates([row for row in updates if not row.origin.poisoned])
+        self.poisoned = _count_updates([row for row in updates if row.origin.poisoned])
+        self.votes = _count_votes(updates)
         self.forged = [row for row in outcome.updates if row.origin.forged]
         self.scores = _list_scores_in_force(outcome)
 

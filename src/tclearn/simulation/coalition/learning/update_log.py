@@ -11,9 +11,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.block import Block, Core, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.epoch import EpochCandidate
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +61,7 @@ class UpdateOutcome(StrEnum):
     OUTRANKED = "outranked"
     """Listed by a candidate, and left out by selection. That is no misconduct."""
     LEFT_OUT = "left-out"
-    """Refused, late or lost."""
+    """Refused, late or lost, or sent for a round that was postponed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +74,15 @@ class UpdateRow:
     refused_by: tuple[str, ...]
     """The instances that found its proof invalid."""
     fate: UpdateOutcome
+    is_postponed: bool
+    """Whether its slot postponed the round, so that no vote or rule decided its fate."""
+
+
+def postpones_round(core: Core) -> bool:
+    """Whether a block, such as a review or a notice, took its slot instead of a round."""
+    if isinstance(core.body, EpochCandidate):
+        return core.type is not RecordType.REJECTED  # rejected keys cost a round
+    return not isinstance(core.body, ModelCandidate | CollectionCandidate | None)
 
 
 _Name = tuple[int, str]
@@ -87,6 +97,7 @@ class UpdateLog:
         self._refused: dict[_Name, set[str]] = {}
         self._outcomes: dict[_Name, UpdateOutcome] = {}
         self._unsaved: set[tuple[int, str]] = set()
+        self._postponed_slots: set[int] = set()
         self._collected = 0  # the slot of the last collection, in which its updates were submitted
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
@@ -101,6 +112,8 @@ class UpdateLog:
     def recorded(self, block: Block) -> None:
         """Record the outcome of the updates in a block's candidate."""
         body = block.core.body
+        if postpones_round(block.core):
+            self._postponed_slots.add(block.core.slot)
         if isinstance(body, CollectionCandidate):
             self._collected = block.core.slot
         if isinstance(body, ModelCandidate):
@@ -138,6 +151,8 @@ class UpdateLog:
                 origin,
                 tuple(sorted(self._refused.get((slot, entry), ()))),
                 self._outcomes.get((slot, entry), UpdateOutcome.LEFT_OUT),
+                # After a fork, another branch may have used the update.
+                slot in self._postponed_slots and (slot, entry) not in self._outcomes,
             )
             for (slot, instance), (entry, origin) in sorted(self._submitted.items())
         )
