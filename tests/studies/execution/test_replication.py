@@ -206,6 +206,11 @@ def test_the_slots_of_reviews_neither_detect_poison_nor_lose_models() -> None:
     poison = {"kind": "poison", "hospital": "hospital-2", "attack": "sign-flip"}
     row = full_row(scenario(**reviewed, faults=[poison]))
     assert (row["poisoned_count"], row["detection_rate"], row["adopted_rate"]) == (3, 0, 1)
+    # This forger is refused during the reviews, and convicted before the next round.
+    forgery = poison | {"hospital": "hospital-1", "factor": 20, "from_round": 2, "forges": True}
+    row = full_row(scenario(5, **reviewed, proof={"norm_bound": 1}, faults=[forgery]))
+    assert row["poisoned_count"] == row["forged_refused"] > 0
+    assert (row["detection_rate"], row["poisoned_models"]) == (1, 0)
 
 
 @pytest.mark.usefixtures("temporary")

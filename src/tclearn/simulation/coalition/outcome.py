@@ -201,6 +201,11 @@ class Outcome:
     """A sentence for each crash and partition that took place."""
 
     @property
+    def counted_updates(self) -> list[UpdateRow]:
+        """The updates that could enter a model, and those whose proof was refused in any slot."""
+        return [row for row in self.updates if row.refused_by or not row.is_postponed]
+
+    @property
     def accepted_count(self) -> int:
         """Models accepted."""
         return sum(row.type is RecordType.ACCEPTED for row in self.rounds)

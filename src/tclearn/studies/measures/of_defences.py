@@ -21,9 +21,15 @@ def _share(count: int, total: int) -> float | None:
     return count / total if total else None
 
 
+_COUNTED: Final = "In the slot of a review or another record, only refused updates count."
+
 UPDATES: Final = {
     "honest_count": Measure(
-        "honest updates submitted", NUMBER, None, learning=lambda run: run.honest.submitted
+        "honest updates submitted",
+        NUMBER,
+        None,
+        detail=_COUNTED,
+        learning=lambda run: run.honest.submitted,
     ),
     "honest_rejected": Measure(
         "honest updates in rejected candidates",
@@ -60,7 +66,11 @@ UPDATES: Final = {
         full=lambda run: run.honest.share(run.honest.over_bound),
     ),
     "poisoned_count": Measure(
-        "poisoned updates submitted", NUMBER, None, learning=lambda run: run.poisoned.submitted
+        "poisoned updates submitted",
+        NUMBER,
+        None,
+        detail=_COUNTED,
+        learning=lambda run: run.poisoned.submitted,
     ),
     "poisoned_accepted": Measure(
         "poisoned updates in accepted models",

@@ -70,11 +70,11 @@ class RunReadings:
         self.outcome = outcome
         self.on_test = outcome.on_test
         self.statuses = {name.value: each.status.value for name, each in outcome.findings.items()}
-        updates = [row for row in outcome.updates if not row.is_postponed]
+        updates = outcome.counted_updates
         self.honest = _count_updates([row for row in updates if not row.origin.poisoned])
         self.poisoned = _count_updates([row for row in updates if row.origin.poisoned])
-        self.votes = _count_votes(updates)
-        self.forged = [row for row in outcome.updates if row.origin.forged]
+        self.votes = _count_votes([row for row in updates if not row.is_postponed])
+        self.forged = [row for row in updates if row.origin.forged]
         self.scores = _list_scores_in_force(outcome)
 
     def list_attacked_scores(self) -> list[int]:

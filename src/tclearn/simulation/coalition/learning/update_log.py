@@ -75,7 +75,7 @@ class UpdateRow:
     """The instances that found its proof invalid."""
     fate: UpdateOutcome
     is_postponed: bool
-    """Whether its slot postponed the round, so that no vote or rule decided its fate."""
+    """Whether its slot postponed the round, so that it could not enter a model."""
 
 
 def postpones_round(core: Core) -> bool:

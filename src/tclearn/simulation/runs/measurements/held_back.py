@@ -52,7 +52,7 @@ def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome
                 "model; check training.learning_rate"
             )
         return
-    yield from _warn_of_harmful_updates(outcome.updates)
+    yield from _warn_of_harmful_updates(outcome.counted_updates)
     honest = [row for row in outcome.updates if not row.origin.poisoned]
     used = [row for row in honest if row.fate is UpdateOutcome.ACCEPTED]
     if any(row.origin.kept_share < 1 for row in used):

@@ -70,13 +70,14 @@ def measure_proofs(run: StoppedRun) -> NormProofs | None:
     norm, outcome = run.coalition.plan.norm, run.outcome
     if norm is None:
         return None
-    proven = [row for row in outcome.updates if row.fate != "left-out"]
-    honest = [row for row in outcome.updates if not row.origin.poisoned]
+    updates = outcome.counted_updates
+    proven = [row for row in updates if row.fate != "left-out"]
+    honest = [row for row in updates if not row.origin.poisoned]
     slots = {row.slot for row in proven}
     judges = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
     return NormProofs(
         norm_bound=norm.quantizer.clip,
-        updates=len(outcome.updates),
+        updates=len(updates),
         proven=len(proven),
         poisoned=sum(row.origin.poisoned for row in proven),
         honest=len(honest),

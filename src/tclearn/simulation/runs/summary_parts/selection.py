@@ -33,7 +33,7 @@ def measure_selection(run: StoppedRun) -> SelectionResult | None:
     """Count the outcomes of a run's updates; None if the run has no selection."""
     if run.scenario.selection is None:
         return None
-    updates = [row for row in run.outcome.updates if not row.is_postponed]
+    updates = run.outcome.counted_updates
     ranked = Counter(hospital_of(row.instance) for row in updates if row.fate != "left-out")
     outranked = Counter(hospital_of(row.instance) for row in updates if row.fate == "outranked")
     hospitals = sorted(ranked, key=natural_sort_key)
