@@ -1,6 +1,7 @@
 """A run says when the floor or the step limit has held it back, and its advice helps."""
 
 import re
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -91,3 +92,12 @@ def test_a_hospital_with_wrong_units_is_named():
     fault = poison("hospital: 3, attack: wrong-preprocessing")
     assert "hospital-3 (3 of 3)" in warnings_of(WIDE, "rounds=21", fault)
     assert "hospital-3" not in warnings_of(WIDE, "rounds=21")
+
+
+def test_updates_for_postponed_rounds_are_not_counted_as_harmful():
+    scenario = seven(WIDE, "rounds=21", poison("hospital: 3, attack: wrong-preprocessing"))
+    coalition = bootstrap(scenario)
+    outcome = learn(scenario, coalition)
+    updates = tuple(replace(row, is_postponed=row.slot == 3) for row in outcome.updates)
+    warnings = list_warnings(scenario, coalition, replace(outcome, updates=updates))
+    assert "hospital-3 (2 of 2)" in "\n".join(warnings)
