@@ -11,7 +11,7 @@ its predecessor in the new terms.
     v7   tclearn 0.4.0, commit 6faf8ad3
     v8   tclearn 0.5.0, commit ed90b2c8
     v9   tclearn 0.6.0, commit b7dd51da
-    v10  tclearn 0.7.0
+    v10  tclearn 0.7.0, commit ceaaec87
 
 Formats 2 and 3 were never released. Source: docs/spec/ledger-format.md, versions.
 """
