@@ -90,8 +90,12 @@ def comparison_parts(replay: Replay) -> Iterator[Part]:
         rows = [(name, *_ends(pair, whole=replay.whole)) for name, pair in replay.replicas.items()]
         yield from (Table(("replica", "recorded", "replayed"), rows), "")
     if replay.trace is not None:
-        lines = f"{replay.trace.line_count} lines of {TRACE_FILE} are identical"
-        yield lines if replay.trace.parting is None else f"the first {lines}"
+        count = replay.trace.line_count
+        if count == 1:
+            yield f"the first line of {TRACE_FILE} is identical"
+        else:
+            lines = f"{count} lines of {TRACE_FILE} are identical"
+            yield lines if replay.trace.parting is None else f"the first {lines}"
     if replay.replayed and not replay.whole:
         yield _AS_FAR[replay.status in WHOLE]
     for each in replay.differences[:SHOWN_COUNT_MAX]:
