@@ -133,3 +133,18 @@ def test_a_study_with_an_unreadable_record_is_not_taken_for_a_new_one(spoil, tmp
     spoil(tmp_path / "study.json")
     with pytest.raises(StoreError, match=r"study\.json"):
         load(tmp_path / "study.yaml")
+
+
+@pytest.mark.parametrize(
+    ("measure", "keys", "count"),
+    [
+        ("test_score", "data.semantics: 5", 1),
+        ("test_score", "data.semantics: 6", 0),
+        ("test_score", "data.semantics: 5, training.baselines: none", 0),
+        ("latency_us", "data.semantics: 5", 0),
+    ],
+)
+def test_the_weak_baselines_of_earlier_releases_are_noted_once(measure, keys, count):
+    text = f"study: x\nscenario: {{{keys}}}\nsweep: {{hospitals: [4, 5]}}\n"
+    study = planned(text + f"question: {{kind: mean, of: {measure}}}")
+    assert sum("baselines" in note for note in study.notes) == count

@@ -1,4 +1,4 @@
-"""The notes on a scenario's settings: those that cannot act, and those that were dropped."""
+"""The notes on a scenario's settings: those that cannot act, were dropped, or are outdated."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
@@ -16,6 +16,15 @@ def note_settings(document: Document, scenario: Scenario, grammar: Grammar) -> t
     idle = find_idle(scenario, list_chosen(document, grammar))
     losses = list_dropped(document, grammar)
     return (*document.notes, *describe_dropped(losses), *describe_idle(idle))
+
+
+def warn_of_weak_baselines(scenario: Scenario) -> Iterator[str]:
+    """Yield a sentence if a scenario trains the baselines of an earlier release."""
+    if scenario.training.baselines != "none" and not scenario.data.behaviour.has_fair_baselines:
+        yield (
+            "a 'data.semantics' below 6 trains weaker baselines, so gains may be overstated; "
+            "set it to 6, which may also change the split and the model"
+        )
 
 
 def find_idle(

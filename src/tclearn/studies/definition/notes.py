@@ -15,7 +15,12 @@ from tclearn.config.notes.choices import (
     list_leaves,
 )
 from tclearn.config.notes.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
-from tclearn.config.notes.setting_notes import describe_idle, find_idle, is_within
+from tclearn.config.notes.setting_notes import (
+    describe_idle,
+    find_idle,
+    is_within,
+    warn_of_weak_baselines,
+)
 from tclearn.config.parsing.document import Assignment, Document, find
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
@@ -39,6 +44,7 @@ class SettingNotes:
         }
         # An appendix makes full runs at any fidelity.
         self._left_out = () if study.appendix else LEFT_OUT[study.fidelity]
+        self._trains = study.fidelity != "protocol"
         self._written = _list_written(file)
         self._shared = list_chosen(Document("", dict(file.scenario)), scenario_grammar())
         self._notes = dict.fromkeys(file.document.notes)
@@ -55,6 +61,8 @@ class SettingNotes:
         self._losses += list_dropped(own, grammar(), defaults)
         for document in (values, own):
             self._notes |= dict.fromkeys(self._note_overruled(document))
+        if self._trains:
+            self._notes |= dict.fromkeys(warn_of_weak_baselines(scenario))
 
         # A base is a scenario for full runs, so it is no mistake that a study leaves parts out.
         omitting = (*IN_STUDIES, *self._left_out)
