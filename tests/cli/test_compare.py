@@ -3,6 +3,7 @@
 import json
 import shutil
 from dataclasses import replace
+from itertools import permutations
 from pathlib import Path
 from typing import Any
 
@@ -176,3 +177,28 @@ def test_runs_of_one_name_are_told_apart_by_their_paths(
     show(compare_command([one, other, one]))
     header = capfd.readouterr().out.splitlines()[0]
     assert header.split() == [str(one), str(other), str(one)]
+
+
+@pytest.mark.slow
+def test_a_table_is_the_same_setting_in_two_runs_until_it_changes(tmp_path):
+    table = tmp_path / "ward.csv"
+    rows = [f"{row % 37},{int(row % 37 > 18)},{row % 11}\n" for row in range(300)]
+    settings = f"data.source={table}", "data.label=ill", "rounds=1", "faults=[]"
+    runs = []
+    for name, row_count in (("first", 300), ("again", 300), ("shorter", 280)):
+        table.write_text("x,ill,z\n" + "".join(rows[:row_count]), "utf-8")
+        runs.append(recorded(tmp_path / name, *settings))
+    assert compared(*runs[:2])["scenario"] == {}
+    assert compared(*runs[1:])["scenario"].keys() == {"data.source", "data.sha256"}
+
+
+@pytest.mark.slow
+def test_the_copies_of_an_input_are_compared_by_their_content(tmp_path):
+    file = tmp_path / "delays.csv"
+    runs = []
+    for name, delay in (("first", 20), ("again", 20), ("slower", 30)):
+        rows = (f"hospital-{a},hospital-{b},{delay}\n" for a, b in permutations(range(1, 5), 2))
+        file.write_text("from,to,ms\n" + "".join(rows), "utf-8")
+        runs.append(recorded(tmp_path / name, f"network.latencies={file}"))
+    assert compared(*runs[:2])["scenario"] == {}
+    assert compared(*runs[1:])["scenario"].keys() == {"network.latencies"}

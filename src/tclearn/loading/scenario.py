@@ -292,6 +292,20 @@ def committed_scenario_digest(scenario: Scenario, ledger_format: int) -> Digest:
     return digest(DIGEST_LABEL, fields)
 
 
+def input_digest(scenario: Scenario, path: YamlPath, file: Path) -> Digest:
+    """Return the digest of the file that a scenario names at `path`; a stated one is trusted.
+
+    Raises:
+        ScenarioError: The file cannot be read.
+    """
+    if is_data(path):
+        stated = scenario.data.digests.get(site_of(path))
+        return Digest(bytes.fromhex(stated)) if stated else source_digest(scenario.data, file)
+    if scenario.data.behaviour.hashes_sibling_modules:
+        return content_digest(file, FILE_SIZE_MAX)
+    return sha256(read_content(file, FILE_SIZE_MAX))
+
+
 def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     fields: dict[str, Any] = canonical(scenario.model_dump(mode="python"))
     del fields["data"]["sha256"], fields["data"]["semantics"]
@@ -303,14 +317,7 @@ def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):
-        if not is_data(path) and not scenario.data.behaviour.hashes_sibling_modules:
-            file_digest = sha256(read_content(file, FILE_SIZE_MAX))
-        elif not is_data(path):
-            file_digest = content_digest(file, FILE_SIZE_MAX)
-        elif stated := scenario.data.digests.get(site_of(path)):
-            file_digest = Digest(bytes.fromhex(stated))
-        else:
-            file_digest = source_digest(scenario.data, file)
+        file_digest = input_digest(scenario, path, file)
         section = at(fields, path[:-1])
         _, name = file_part(section[path[-1]])
         section[path[-1]] = ["sha256", file_digest, *([name[1:]] if name else [])]

@@ -5,6 +5,7 @@ record it, for example because it was killed.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence, Sized
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal
@@ -15,9 +16,10 @@ from tclearn.config.parsing.yaml_loader import REMOVABLE
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import AUTO
 from tclearn.config.schema.timeouts import LEAST_LENGTHS, may_grow
+from tclearn.errors import Error
 from tclearn.ledger.audit.target import identify_target
 from tclearn.ledger.errors import StoreError
-from tclearn.loading.scenario import resolve_scenario
+from tclearn.loading.scenario import input_digest, iter_files, resolve_scenario
 from tclearn.osutil.unpacked import packed_path
 from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
 from tclearn.simulation.runs.errors import ReportError
@@ -108,10 +110,11 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
 def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """The keys in which the scenarios differ; the name counts, the description does not."""
     flat = [_list_settings(run.scenario) for run in runs]
+    identities = [_identify_settings(run.scenario) for run in runs]
     names = dict.fromkeys(name for each in flat for name in each if name != "description")
     for name in names:
         values = tuple(each.get(name) for each in flat)
-        if any(value != values[0] for value in values):
+        if any(identity.get(name) != identities[0].get(name) for identity in identities):
             yield ComparisonRow(
                 name, "text", tuple(None if each is None else str(each) for each in values)
             )
@@ -125,6 +128,21 @@ def _list_settings(scenario: Scenario) -> dict[str, Any]:
         for key in LEAST_LENGTHS if semantics.fits_timeouts else ():
             if prefix + key in settings and may_grow(section, f"{key}_us", semantics):
                 settings[prefix + key] = AUTO
+    return settings
+
+
+def _identify_settings(scenario: Scenario) -> dict[str, Any]:
+    """The settings with digests instead of paths, because each run has its own path to a file."""
+    digests = {}
+    for field, file in iter_files(scenario):
+        with suppress(Error):  # an unreadable file keeps its path
+            digests[str(file)] = input_digest(scenario, field, file).hex()
+
+    settings = _list_settings(scenario)
+    for path in sorted(digests, key=len, reverse=True):  # one path may begin with another
+        for key, value in settings.items():
+            if isinstance(value, str):
+                settings[key] = value.replace(path, digests[path])
     return settings
 
 
