@@ -111,6 +111,10 @@ class Aggregation(ABC):
         """Whether this hospital has the keys that it needs to contribute."""
         return True
 
+    def charge_payload_signature(self) -> Effects:
+        """Spend the time for signing the payload of an own update, if it is signed apart."""
+        return ()
+
     def note_arrivals(self, authors: Set[NodeId]) -> None:  # noqa: B027 (an optional hook)
         """Learn whose valid updates had arrived when the leader's wait ended."""
 

@@ -199,9 +199,7 @@ class TrainingRound:
             cost = {**cost, **slot.incarnation.signing}
         if not cost:
             return self._submit(self._own_contribution.result())
-        signs_ciphertexts = isinstance(self.aggregation, EncryptedAggregation)
-        second_signature = slot.incarnation.charge_signature() if signs_ciphertexts else ()
-        return (*second_signature, Compute(cost, _PROVEN, slot.number))
+        return (*self.aggregation.charge_payload_signature(), Compute(cost, _PROVEN, slot.number))
 
     def _abstain(self, reason: str) -> Effects:
         """Send no update; a leader still collects those of the others."""
