@@ -20,7 +20,6 @@ from tclearn.ledger.seal_verification import (
     check_restart,
     check_seal,
     check_votes,
-    find_seal_violation,
 )
 from tclearn.ledger.state import ChainState
 
@@ -145,13 +144,15 @@ class CatchUp:
         verifier.check_all(check_restart(block, state))
 
         own_context = build_seal_context(state, self._incarnation.node)
-        violation = find_seal_violation(block, value, own_context, state.leader)
+        checks = list(check_seal(block, value, own_context, state.leader))
+        violation = next((check for check in checks if isinstance(check, Violation)), None)
         if violation is not None and violation.code is Code.NO_QUORUM and block.seal.votes:
             # A false signature in the pool would spoil the certificates of honest peers.
             any_context = build_seal_context(state, None)
             verifier.check_all(check_votes(block, value, any_context))
             block = self._votes.join(peer, block, value)
-        verifier.check_all(check_seal(block, value, own_context, state.leader))
+            checks = list(check_seal(block, value, own_context, state.leader))
+        verifier.check_all(checks)
         return block
 
     def _take_first_model(self, file: bytes, state: ChainState) -> None:
