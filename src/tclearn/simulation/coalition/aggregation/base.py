@@ -16,6 +16,7 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.norm import NormRule, ProofFile, check_committed
+from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext
 
@@ -211,7 +212,7 @@ class Aggregation(ABC):
                 check_committed(rule, entry, file)
         except Violation as violation:
             if violation.code == Code.BAD_PROOF:
-                slot.accuse_of_update(message)
+                slot.accuse_of_update(message, Misconduct.NORM)
             raise
         return file
 

@@ -9,6 +9,7 @@ from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.codec import check_reads_back, codec
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.norm import check_committed
+from tclearn.ledger.format.notice import Misconduct
 
 from ..state.slot import Slot
 from ..wire.messages import Draft, UpdateMessage
@@ -28,7 +29,7 @@ def check_update(slot: Slot, message: UpdateMessage) -> None:
     check_reads_back(_ENTRY, entry)
     slot.verifier.check_update(state, message.base, entry, message.signature)
     if _has_false_count(slot, entry):
-        slot.accuse_of_update(message)
+        slot.accuse_of_update(message, Misconduct.ROWS)
     check_updates(state, message.base, (entry,))
     if not slot.leads or entry.author not in slot.invited:
         expected = f"an update for {slot.leader} by an author whose turn it is"
@@ -43,8 +44,10 @@ def accuse_false_authors(slot: Slot, draft: Draft) -> None:
     proofs = chain(draft.proofs, repeat(b""))
     for entry, seal, proof in zip(candidate.entries, draft.attestations, proofs, strict=False):
         update = UpdateMessage(slot.number, candidate.base, entry, b"", seal.signature, proof)
-        if _has_false_count(slot, entry) or _has_false_proof(slot, update):
-            slot.accuse_of_update(update)
+        if _has_false_count(slot, entry):
+            slot.accuse_of_update(update, Misconduct.ROWS)
+        elif _has_false_proof(slot, update):
+            slot.accuse_of_update(update, Misconduct.NORM)
 
 
 def _has_false_count(slot: Slot, entry: UpdateEntry) -> bool:

@@ -7,6 +7,7 @@ hospitals that reject everything cannot exclude an honest author.
 """
 
 from collections.abc import Callable, Iterator
+from typing import Literal, TypeAlias
 
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND, Proposal, Statement
@@ -29,7 +30,13 @@ from tclearn.ledger.evidence.verify import (
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.notice import NO_SUBJECT, Action, EvidenceNotice, MembershipNotice
+from tclearn.ledger.format.notice import (
+    NO_SUBJECT,
+    Action,
+    EvidenceNotice,
+    MembershipNotice,
+    Misconduct,
+)
 from tclearn.ledger.reputation import Rejection
 from tclearn.ledger.state import ChainState
 
@@ -40,6 +47,8 @@ from .kept_requests import KeptEvidence
 NOTICE_REASON = "notice"
 """Reason of a verdict on a notice that this hospital cannot confirm."""
 
+FalseClaim: TypeAlias = Literal[Misconduct.ROWS, Misconduct.NORM]
+"""What a single update can prove against its author: a false row count, or a false proof."""
 
 _UpdateFields = tuple[int, Digest, Digest, UpdateEntry]
 """A signed update: slot, parent, base, entry."""
@@ -110,14 +119,16 @@ class EvidencePool:
         nonce = self._nonce_of(first.statement.slot)
         self.keep(Equivocation(state.chain_id, first, second, nonce), state)
 
-    def accuse_of_update(self, message: UpdateMessage, state: ChainState) -> bool:
-        """Keep an update for the slot after a chain, if its row count or its proof convicts."""
+    def accuse_of_update(
+        self, message: UpdateMessage, claim: FalseClaim, state: ChainState
+    ) -> bool:
+        """Keep an update for the slot after a chain, if its false claim convicts its author."""
         entry = message.entry
         fields = (state.chain_id, message.slot, state.head, message.base, entry, message.signature)
         nonce = self._nonce_of(message.slot)
-        false_count = FalseRowCount(*fields, restart_nonce=nonce)
-        false_proof = FalseProof(*fields, message.proof, restart_nonce=nonce)
-        return self.keep(false_count, state) or self.keep(false_proof, state)
+        if claim is Misconduct.ROWS:
+            return self.keep(FalseRowCount(*fields, restart_nonce=nonce), state)
+        return self.keep(FalseProof(*fields, message.proof, restart_nonce=nonce), state)
 
     def compare_updates(self, message: StatementMessage | UpdateMessage, state: ChainState) -> None:
         """Keep the update that each author signed for the open slot; a second one convicts it.

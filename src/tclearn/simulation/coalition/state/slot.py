@@ -34,6 +34,7 @@ from ..learning.prover import Prover
 from ..wire.block_builder import absent_core, accepted_core, add_vote, proposal_of
 from ..wire.messages import Draft, UpdateMessage
 from .draft_rules import find_invited
+from .evidence_pool import FalseClaim
 from .incarnation import Incarnation
 from .proposals import KnownProposal, ProposalTable
 
@@ -141,9 +142,9 @@ class Slot:
         """Read an update of this slot; see `plain_updates.read_update`."""
         return read_update(self.plan.model, self.rules.norm, entry, file, proof)
 
-    def accuse_of_update(self, message: UpdateMessage) -> None:
+    def accuse_of_update(self, message: UpdateMessage, claim: FalseClaim) -> None:
         """Keep an update with a false row count or a false proof, if it convicts its author."""
-        if self.incarnation.evidence.accuse_of_update(message, self.state):
+        if self.incarnation.evidence.accuse_of_update(message, claim, self.state):
             self.incarnation.note("accuse", node=message.entry.author)
 
     def keep(self, signed: Signed[Statement]) -> bool:
