@@ -68,7 +68,9 @@ class ProposalTable:
     def admit(self, signer: NodeId, proposal: Proposal, draft: Draft | None) -> KnownProposal:
         """Check that a proposal can be recorded, whatever the vote decides, and add it.
 
-        Rejected candidates are audited too, so all of this comes before their validation.
+        Rejected candidates are audited too, so all of this comes before their validation. A known
+        proposal is checked again: its values do not cover the seals and attachments of its draft,
+        so a repetition may carry other ones.
 
         Raises:
             SignatureError: An author's signature is invalid.
