@@ -167,7 +167,10 @@ def _rows(sheet: Any, *, with_units: bool = False) -> Iterable[tuple[int, Cells]
 
 
 def _read_with_unit(cell: Any) -> Any:
-    """Return the value of an openpyxl cell; a duration becomes text such as `20000 us`."""
+    """Return the value of an openpyxl cell; a duration becomes text such as `20000 us`.
+
+    openpyxl reads Excel's formats of time only to the millisecond.
+    """
     value = cell.value
     if isinstance(value, time):  # a format such as mm:ss.000
         value = datetime.combine(date.min, value) - datetime.combine(date.min, time.min)
