@@ -1,4 +1,27 @@
-"""What a user should know about a run even though its invariants came out as expected."""
+"""What a user should know about a run even though its invariants came out as expected.
+
+The module of each warning has its limits as constants. A run warns in these cases:
+
+- No model is accepted although there are no faults, or most honest rounds are rejected although
+  nobody is Byzantine.
+- The model is no better than a constant: the best guess from the outcomes in G, or zeros for a
+  user's task. Or it is clearly worse than the initial model, the local baselines or, without
+  faults, the pooled one. The comparison uses the score that the run reports. Except against the
+  pooled model, a classifier is judged by its balanced accuracy, unless the run reports the AUROC.
+- A classifier predicts one class for everybody. A run that reports the AUROC warns instead if the
+  mean risk is far from the observed rate.
+- Honest updates are not finite. Norm proofs and hospital-level privacy replace them by zeros.
+- A hospital that is not Byzantine is stranded, often late, or left out of a key exchange.
+- A hospital's updates often exceed the step limit and would fail on G if unclipped, which suggests
+  wrong units or non-IID data.
+- The norm bound is loose. The root set has few events, or its reference update diverges or changes
+  nothing. The floor or the step limit holds learning back, or the trial gave no step limit.
+- A timeout is too short, routes lead through a crashed hospital or across a partition, or links
+  take no length or speed from their graph file.
+- A request stays open, or a withdrawal is refused or leaves no rows. A change of membership lowers
+  the tolerance against halts or forks; a large trust graph may get only bounds.
+- A fault never acted, or so many hospitals use encryption that false shares could stop training.
+"""
 
 from collections import Counter
 from collections.abc import Iterator
