@@ -20,6 +20,9 @@ from tclearn.studies.definition.schema import json_schema as study_schema
 from . import ROOT, combinations, measures, methods, python_api
 
 Schema = dict[str, Any]
+Keys = tuple[str, ...]
+Variant = tuple[Schema, dict[str, str]]
+"""One form of a section, and the row of each of its keys."""
 
 HEADER = ("| key | value | default | meaning |", "|---|---|---|---|")
 TYPES = {"string": "text", "boolean": "`true`, `false`", "object": "mapping", "array": "list"}
@@ -62,8 +65,19 @@ def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
         "`make docs` generates this page from the JSON Schema.",
     ]
     for path, variants in sections:
-        lines += ["", f"## {path or 'Top level'}", "", *_tables(variants, links)]
+        lines += ["", f"## {path or 'Top level'}", ""]
+        if len(variants) == 1:
+            lines += _introduce(variants[0], "\n".join(lines))
+            lines += _table(variants[0], links)
+        else:
+            lines += _tables(variants, links)
     return "\n".join(lines).replace(f"({file}#", "(#") + "\n"
+
+
+def _introduce(section: Schema, above: str) -> list[str]:
+    """Return the description of a section, unless the row that links to it begins with the same."""
+    description = _description(section)
+    return [] if f"| {description.removesuffix('.')}" in above else [description, ""]
 
 
 def _inherit_descriptions(schema: Schema) -> None:
@@ -110,36 +124,64 @@ def _references(value: object, definitions: Schema) -> Iterator[str]:
 
 
 def _tables(variants: list[Schema], links: dict[str, str]) -> Iterator[str]:
-    """Describe one section, or its variants with their shared keys first."""
+    """Describe the variants of a section, with their shared keys first."""
     rows = [{key: _row(each, key, links) for key in each["properties"]} for each in variants]
-    if len(variants) == 1:
-        yield from (_description(variants[0]), "", *HEADER, *rows[0].values())
-        return
     counts = Counter(pair for each in rows for pair in each.items() if pair[0] not in KIND_KEYS)
     shared: dict[str, str] = {}
     for (key, row), count in counts.most_common():
         if count >= SHARED_MIN:
             shared.setdefault(key, row)
+    pairs = zip(variants, rows, strict=True)
+    families = [list(family) for _, family in groupby(pairs, lambda pair: _tags(pair[0])[:1])]
+    usual, _ = Counter(_list_shared(family, shared) for family in families).most_common(1)[0]
     if shared:
         yield from ("Shared keys:", "", *HEADER, *shared.values(), "")
+    if usual:
+        yield from (f"A kind has the shared keys {_quote(usual)}, unless its row lists others.", "")
     yield from HEADER
-    for _, family in groupby(zip(variants, rows, strict=True), lambda pair: _tags(pair[0])[:1]):
-        yield from _family(list(family), shared)
+    for family in families:
+        yield from _family(family, shared, usual)
 
 
-def _family(variants: list[tuple[Schema, dict[str, str]]], shared: dict[str, str]) -> Iterator[str]:
+def _table(section: Schema, links: dict[str, str]) -> Iterator[str]:
+    """Describe the keys of a section; values that many keys all share are stated once."""
+    fields = section["properties"]
+    values = {_value(field, links) for field in fields.values()}
+    if len(values) > 1 or len(fields) < SHARED_MIN:
+        yield from (*HEADER, *(_row(section, key, links) for key in fields))
+        return
+    yield from (f"All keys take the same values: {values.pop()}.", "")
+    yield from ("| key | default | meaning |", "|---|---|---|")
+    for key, field in fields.items():
+        yield f"| `{key}` | {_default(section, key)} | {_description(field)} |"
+
+
+def _list_shared(variants: list[Variant], shared: dict[str, str]) -> Keys:
+    """Return the shared keys that all of these variants have."""
+    _, first = variants[0]
+    in_first = [key for key in first if key in shared]
+    return tuple(
+        key for key in in_first if all(rows.get(key) == shared[key] for _, rows in variants)
+    )
+
+
+def _family(variants: list[Variant], shared: dict[str, str], usual: Keys) -> Iterator[str]:
     """Describe the variants of one kind; the shared keys that all of them have are named once."""
-    common = [[key for key, row in rows.items() if shared.get(key) == row] for _, rows in variants]
-    of_all: list[str] = []
+    of_all = _list_shared(variants, shared)
+    of_kind = "" if of_all == usual else f" Shared keys: {_quote(of_all) or 'none'}."
     if len(variants) > 1:
-        of_all = [key for key in common[0] if all(key in each for each in common)]
-        yield _format_heading(_tags(variants[0][0])[0], "Needs one of the attacks below.", of_all)
-    for (variant, rows), keys in zip(variants, common, strict=True):
+        yield _format_heading(_tags(variants[0][0])[0], f"Needs one of the attacks below.{of_kind}")
+    for variant, rows in variants:
+        keys = _list_shared([(variant, rows)], shared)
         fields = variant["properties"]
         tags = [key for key in KIND_KEYS if "const" in fields.get(key, {})]
         meaning = _description(fields[tags[-1]] if tags else variant) or _description(variant)
         title = _tags(variant)[-1] if tags else "mapping"
-        yield _format_heading(title, meaning, [key for key in keys if key not in of_all])
+        if len(variants) == 1:
+            meaning += of_kind
+        elif further := tuple(key for key in keys if key not in of_all):
+            meaning += f" It also has {_quote(further)}."
+        yield _format_heading(title, meaning)
         yield from (row for key, row in rows.items() if key not in (*tags, *keys))
 
 
@@ -151,19 +193,26 @@ def _tags(variant: Schema) -> list[str]:
     ]
 
 
-def _format_heading(title: str, meaning: str, shared: list[str]) -> str:
-    also = f" Shared keys: {', '.join(f'`{key}`' for key in shared)}." if shared else ""
-    return f"| **{title}** | | | {meaning}{also} |"
+def _format_heading(title: str, meaning: str) -> str:
+    return f"| **{title}** | | | {meaning} |"
+
+
+def _quote(keys: Keys) -> str:
+    return ", ".join(f"`{key}`" for key in keys)
 
 
 def _row(section: Schema, key: str, links: dict[str, str]) -> str:
     field = section["properties"][key]
-    default = "required" if key in section.get("required", ()) else ""
-    if (default_value := field.get("default", "")) not in ("", [], {}):
-        default = (
-            f"`{default_value if isinstance(default_value, str) else json.dumps(default_value)}`"
-        )
-    return f"| `{key}` | {_value(field, links)} | {default} | {_description(field)} |"
+    return (
+        f"| `{key}` | {_value(field, links)} | {_default(section, key)} | {_description(field)} |"
+    )
+
+
+def _default(section: Schema, key: str) -> str:
+    default = section["properties"][key].get("default", "")
+    if default in ("", [], {}):
+        return "required" if key in section.get("required", ()) else ""
+    return f"`{default if isinstance(default, str) else json.dumps(default)}`"
 
 
 def _description(schema: Schema) -> str:
