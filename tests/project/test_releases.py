@@ -313,7 +313,7 @@ def test_commands_end_with_the_statuses_of_the_release(stored, written_today):
 
 
 def test_no_command_that_writes_a_record_is_refused(written_today):
-    """A record leaves out refused commands, so the next release would lack their files."""
+    """`make release` would stop at a refused command, so it is found earlier."""
     _, statuses, _ = written_today
     assert [line for line in COMMANDS["write"] if statuses[line] == REFUSED] == []
 

@@ -22,6 +22,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+import tomllib
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -71,8 +72,11 @@ def public_imports(checkout: Path) -> list[str]:
     return sorted(found)
 
 
-def record(commit: str, target: Path) -> None:
-    """Check out a commit, run the commands with it, and write the three files."""
+def record(commit: str, target: Path) -> list[str]:
+    """Check out a commit, run the commands with it, and write the three files.
+
+    Returns the commands that the commit refused, which the record leaves out.
+    """
     with TemporaryDirectory() as folder:
         checkout, work, stored = (Path(folder, each) for each in ("checkout", "work", "stored"))
         result = Path(folder, "result.json")
@@ -103,6 +107,12 @@ def record(commit: str, target: Path) -> None:
     ]
     (target / "commands.jsonl").write_text("\n".join(lines) + "\n", "utf-8")
     (target / "public.txt").write_text("\n".join(names) + "\n", "utf-8")
+    return [
+        command
+        for outcomes in seen.values()
+        for command, outcome in outcomes.items()
+        if outcome["status"] == REFUSED
+    ]
 
 
 def _anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
@@ -116,19 +126,30 @@ def release() -> None:
     tag = f"v{__version__}"
     if git("status", "--porcelain"):
         sys.exit("the working tree has changes: commit them first")
-    if (HERE / tag).exists():
+    if (HERE / tag).exists() or git("tag", "--list", tag):
         sys.exit(f"{tag} is released already: raise the number in src/tclearn/version.py")
     if Version(__version__).is_devrelease:
         sys.exit(f"{tag} is a development version: change it in src/tclearn/version.py")
 
-    record("HEAD", HERE / tag)
-    size = sum(file.stat().st_size for file in (HERE / tag).iterdir())
-    if size > RECORD_BYTES_MAX:
+    refused = record("HEAD", HERE / tag)
+    if flaw := find_flaw(HERE / tag, refused):
         shutil.rmtree(HERE / tag)
-        sys.exit(f"the record has {size:,} bytes, over {RECORD_BYTES_MAX:,}: shorten its runs")
+        sys.exit(flaw)
     git("add", str(HERE / tag))
     git("commit", "--message", f"Release {__version__}")
     git("tag", "--annotate", "--message", f"tclearn {__version__}", tag)
+
+
+def find_flaw(folder: Path, refused: list[str]) -> str | None:
+    """Why a new record must not be released, if it must not."""
+    expected = tomllib.loads((HERE / "commands.toml").read_text("utf-8"))["refused"]
+    if broken := [command for command in refused if command not in expected]:
+        advice = "mend them, or list them under 'refused' in commands.toml"
+        return "\n  ".join([f"these commands were refused; {advice}:", *broken])
+    size = sum(file.stat().st_size for file in folder.iterdir())
+    if size > RECORD_BYTES_MAX:
+        return f"the record has {size:,} bytes, over {RECORD_BYTES_MAX:,}: shorten its runs"
+    return None
 
 
 def git(*words: str) -> str:
