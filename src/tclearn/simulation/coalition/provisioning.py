@@ -12,7 +12,7 @@ from tclearn.crypto.keys.signature import PublicKey
 from ..adversaries import FaultTimeline
 from ..engine.directory import RunStore
 from .bootstrap import Coalition
-from .learning.batch_training import BatchTraining, TrainingJob
+from .learning.batch_training import BatchTraining
 from .learning.local_data import OwnData
 from .learning.loop_states import LoopStates
 from .learning.own_training import OwnTraining
@@ -20,6 +20,7 @@ from .learning.planning import for_one_hospital
 from .learning.prover import OwnRandomness
 from .learning.round_numbers import RoundNumbers
 from .learning.trainer import Trainer
+from .learning.training_job import TrainingJob
 from .learning.vote_preview import Voters
 from .state.private import OwnDisk, PrivateContext
 from .workers import NO_WORKERS, Workers

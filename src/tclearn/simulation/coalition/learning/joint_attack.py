@@ -1,0 +1,148 @@
+"""From the trainings of a round to the updates that colluders submit instead of their own.
+
+Colluders see the honest updates here, outside of any message. This is the worst case of the
+literature.
+"""
+
+from collections.abc import Mapping, Sequence, Set
+from dataclasses import dataclass, replace
+
+import torch
+
+from tclearn.config.faults import hospital_of
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.attacks.attack import Attack, collude
+from tclearn.fl.data import Samples
+from tclearn.fl.data.dataset import concatenate_samples
+from tclearn.fl.validation.validate import AcceptanceThreshold, longest_step, min_global_score
+from tclearn.ledger.format.data_blocks import rounded_count
+
+from .building import ModelBuilder
+from .colluders import ObservedRound, Sender, VoteLimits, choose_attack
+from .hiding import Deltas, Turn
+from .norms import Norm
+from .plan import TrainingPlan
+from .poisoning import overstate
+from .step_limit import author_limits
+from .training_job import TrainingJob, inform_attack
+from .vote_preview import Voters, attack_vote
+
+
+def find_vote_limits(
+    plan: TrainingPlan, threshold: AcceptanceThreshold, round_number: int
+) -> VoteLimits:
+    """What a candidate must meet to get the vote of a hospital with this threshold."""
+    rules = plan.thresholds
+    score_min = min_global_score(rules, threshold) if "global" in plan.checks else 0
+    lengths_max = author_limits(plan, round_number)
+    return VoteLimits(score_min, longest_step(rules, threshold), lengths_max)
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class JointAttack:
+    """An attack in one round, as one of its colluders computes it."""
+
+    attack: Attack
+    instance: str
+    """The colluder."""
+    threshold: AcceptanceThreshold
+    """The acceptance threshold of its hospital."""
+    plan: TrainingPlan
+    """The settings of learning, with this round's G."""
+    slot: int
+    round_number: int
+    base_file: bytes
+    """The file of the current model."""
+    norm: Norm | None
+    """The norm rule at this round's bound; None without proofs."""
+    turn: Turn | None
+    """Who leads and who contributes; an audit has none, and guesses."""
+    jobs: Mapping[str, TrainingJob]
+    """The jobs of all instances, with this round's records."""
+    deltas: Mapping[str, torch.Tensor]
+    """The update of each instance that trains in the round, float32[n_params]."""
+    voters: Voters
+
+    def choose_updates(self) -> tuple[Deltas, Set[NodeId] | None]:
+        """The updates of some colluders, and the authors that their leader is told to show."""
+        attack = self.attack
+        turn = self.turn
+        observed = self._observe()
+        if attack.goal is not None:
+            pooled = replace(observed, own_set=self._pool_records())
+            voters = self.voters if turn is None else self.voters.after(turn.state)
+            delta = attack_vote(attack.goal, pooled, voters, self.threshold)
+            return {NodeId(hospital_of(self.instance)): delta}, None
+
+        plan = self.plan
+        attack = inform_attack(attack, plan, self.round_number, self.base_file, plan.global_set)
+        if turn is None or not attack.adapts:
+            return observed.assign(collude(attack, observed.knowledge())), None
+        deltas, shown = choose_attack(attack, observed, turn)
+        # Of two adaptive attacks, the leader follows the same one whichever is computed first.
+        attacks = (each for author in sorted(turn.authors) for each in self._attacks(author))
+        is_followed = attack == next((each for each in attacks if each.adapts), None)
+        return deltas, shown if is_followed else None
+
+    def _observe(self) -> ObservedRound:
+        """What the colluders see of the round."""
+        deltas = self.deltas
+        builder = self._foresee_leader()
+        instances = list(deltas)
+        if self.turn is not None:
+            authors = {hospital_of(self.instance), *self.turn.authors}
+            instances = [each for each in instances if hospital_of(each) in authors]
+        # Colluders that are not drawn send nothing, but still lend their records.
+        allies = [each for each in deltas if self.attack in self._attacks(each)]
+        honest = [each for each in instances if not self._attacks(each)]
+        # A leader takes one update of each hospital, also of one that has a twin.
+        senders = {NodeId(hospital_of(each)): each for each in instances}
+        return ObservedRound(
+            builder=builder,
+            slot=self.slot,
+            honest=_rows(deltas, honest).reshape(-1, len(builder.base)),
+            deltas={node: deltas[each] for node, each in senders.items()},
+            senders={node: Sender(each, self._claim_rows(each)) for node, each in senders.items()},
+            allies={node for node, each in senders.items() if each in allies},
+            own_set=concatenate_samples([self.jobs[each].samples for each in allies]),
+            limits=find_vote_limits(self.plan, self.threshold, self.round_number),
+        )
+
+    def _foresee_leader(self) -> ModelBuilder:
+        """The builder that the round's leader will use."""
+        turn = self.turn
+        hospitals = set(map(hospital_of, self.jobs))
+        return ModelBuilder(
+            plan=self.plan,
+            base_file=self.base_file,
+            round_number=self.round_number,
+            is_retry=turn is not None and turn.is_retry,
+            contributor_count=len(hospitals if turn is None else turn.state.contributors),
+            norm=self.norm,
+            estimates_costs=True,
+        )
+
+    def _claim_rows(self, instance: str) -> int:
+        """The number of rows that an instance will claim for its update."""
+        job = self.jobs[instance]
+        count = len(job.samples)
+        if self.voters.records is not None:
+            count = rounded_count(count)
+        return overstate(count, job.poisonings_in(self.round_number))
+
+    def _pool_records(self) -> Samples:
+        """The training sets of all instances that have the attack, in whichever rounds."""
+        allies = [
+            job
+            for job in self.jobs.values()
+            if any(each.attack == self.attack for each in job.poisonings)
+        ]
+        return concatenate_samples([job.samples for job in allies])
+
+    def _attacks(self, instance: str) -> tuple[Attack, ...]:
+        return self.jobs[instance].attacks(self.round_number)
+
+
+def _rows(trained: Mapping[str, torch.Tensor], instances: Sequence[str]) -> torch.Tensor:
+    """The deltas of some instances, float32[n, n_params]; float32[0] if there are none."""
+    return torch.stack([trained[each] for each in instances]) if instances else torch.zeros(0)

@@ -1,0 +1,45 @@
+"""What one instance trains on, and the attacks with which it trains."""
+
+from dataclasses import dataclass
+
+from tclearn.fl.attacks.attack import Attack
+from tclearn.fl.attacks.public_round import PublicRound
+from tclearn.fl.data import Samples
+from tclearn.fl.models.model import flatten, from_bytes
+
+from .plan import TrainingPlan
+from .plugins import with_public
+from .poisoning import Poisoning
+from .step_limit import author_limits
+
+
+@dataclass(frozen=True, slots=True)
+class TrainingJob:
+    """The training of one instance."""
+
+    samples: Samples
+    """The training set."""
+    poisonings: tuple[Poisoning, ...]
+    """Its attacks, with their rounds."""
+    respects_consent: bool
+    """False if it keeps training on patients who withdrew."""
+
+    def poisonings_in(self, number: int) -> list[Poisoning]:
+        """Its poisonings that are active in a round."""
+        return [each for each in self.poisonings if each.active(number)]
+
+    def attacks(self, number: int) -> tuple[Attack, ...]:
+        """Its attacks in a round."""
+        return tuple(each.attack_in(number) for each in self.poisonings_in(number))
+
+
+def inform_attack(
+    attack: Attack, plan: TrainingPlan, round_number: int, base_file: bytes, global_set: Samples
+) -> Attack:
+    """Give a user's attack what it may read of a round."""
+    if attack.own is None:
+        return attack
+    base = flatten(from_bytes(plan.model, base_file))
+    limit, _ = author_limits(plan, round_number)
+    public = PublicRound(plan.model, base, global_set, round_number, step_limit=limit)
+    return with_public(attack, public)
