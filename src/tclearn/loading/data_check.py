@@ -6,11 +6,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from tclearn.config.constraints.source_checks import describe_unsupported_file
 from tclearn.config.errors import ScenarioError
 from tclearn.config.parsing.document import read_document
 from tclearn.config.parsing.input_files import is_folder
 from tclearn.config.scenario import BY_SITE, Scenario
-from tclearn.config.schema.data_section import DATA_SETS, DataSection, describe_unsupported_file
+from tclearn.config.schema.data_section import DATA_SETS, DataSection
 from tclearn.fl.data import Dataset, Preparation
 from tclearn.fl.data.advice.dictionary import ColumnDictionary, build_dictionary
 from tclearn.fl.data.images.folders import list_folder

@@ -18,14 +18,7 @@ from tclearn.fl.readers.suffixes import (
 
 from ..errors import sanitise_input
 from ..parsing.site_names import hospital_name
-from ..schema.data_section import (
-    DATA_SETS,
-    PLANNING,
-    DataSection,
-    describe_unsupported_file,
-    problems_in_source,
-    table_settings,
-)
+from ..schema.data_section import DATA_SETS, PLANNING, DataSection
 from ..schema.fields import NAME_PATTERN
 from ..schema.learning_sections import ValidationSection
 from ..schema.models import MlpModel, Model
@@ -34,6 +27,7 @@ from ..schema.sections import (
     ProtocolSection,
     QuorumSetSection,
 )
+from .source_checks import describe_unsupported_file, problems_in_source, table_settings
 
 Path: TypeAlias = tuple[str | int, ...]
 """The keys and indices that lead to a value of a scenario file."""

@@ -6,7 +6,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from ..errors import sanitise_input, suggestion
-from ..schema.data_section import DataSection, table_settings
+from ..schema.data_section import DataSection
 from ..schema.fields import AUTO
 from ..schema.learning_sections import (
     CLASSIFICATION,
@@ -16,6 +16,7 @@ from ..schema.learning_sections import (
 )
 from ..user_code.plugin_refs import is_plugin
 from .checks import Problem, find_repeats
+from .source_checks import table_settings
 
 IMAGES_AT_ONCE: Final = 8
 """The default `validation.batch_size` of image files and masks, which bounds their memory."""
