@@ -74,6 +74,8 @@ class Measure:
     """Whether the measure is a status (held, violated, undecided), or a number that may be null."""
     measured_on: Literal["T", "G"] | None = None
     """The set of patients that the measure scores, whose origin decides its interval."""
+    follows_metric: bool = False
+    """Whether the scenario chooses the metric: that of a score, or of a gain in one."""
     has_jackknife: bool = False
     """Whether the measure's interval covers other patients even if the data name its set."""
     protocol: OfTrial | None = None
@@ -92,11 +94,6 @@ class Measure:
     def sign(self) -> int:
         """The factor that makes a better value the larger one: -1 if lower is better, else 1."""
         return -1 if self.better == "lower" else 1
-
-    @property
-    def follows_metric(self) -> bool:
-        """Whether the scenario chooses the metric: that of a score, or of a gain in one."""
-        return self.measured_on is not None and ("score" in self.heading or "gain" in self.heading)
 
     @property
     def meaning(self) -> str:

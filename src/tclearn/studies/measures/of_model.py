@@ -23,7 +23,15 @@ _ROOT_SET: Final = "A reference update adds its root set."
 
 def _score_on_g(what: str, compute: OfRun, detail: str = "") -> Measure:
     heading = f"{what} on the validation set G"
-    return Measure(heading, SCORE, "higher", detail=detail, measured_on="G", learning=compute)
+    return Measure(
+        heading,
+        SCORE,
+        "higher",
+        detail=detail,
+        measured_on="G",
+        follows_metric=True,
+        learning=compute,
+    )
 
 
 def _loss_on_g(model: str, compute: OfRun) -> Measure:
@@ -46,10 +54,15 @@ def _score_on_t(what: str, compute: OfRun, detail: str = "") -> Measure:
         "higher",
         detail=detail,
         measured_on="T",
+        follows_metric=True,
         missing="it was not measured on T",
         has_jackknife=True,
         learning=compute,
     )
+
+
+def _fixed_metric_on_t(what: str, compute: OfRun) -> Measure:
+    return replace(_score_on_t(what, compute), follows_metric=False)
 
 
 def _baseline(name: str, detail: str) -> dict[str, Measure]:
@@ -97,8 +110,8 @@ MODEL: Final = {
     "test_score": _score_on_t(
         "score of the final model", lambda run: run.on_test.coalition if run.on_test else None
     ),
-    "test_auroc": _score_on_t("AUROC of the final model", lambda run: run.score_auroc()),
-    "test_recall": _score_on_t(
+    "test_auroc": _fixed_metric_on_t("AUROC of the final model", lambda run: run.score_auroc()),
+    "test_recall": _fixed_metric_on_t(
         "recall of the worst class",
         lambda run: min(run.on_test.recalls.values(), default=None) if run.on_test else None,
     ),
