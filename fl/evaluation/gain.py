@@ -61,6 +61,17 @@ class Assignment:
         parts = [rows for model, rows in pairs if model.score(Metric(name, name), rows) is not None]
         return np.concatenate(parts) if parts else np.empty(0, np.intp)
 
+    def weigh_patient(self, name: Score, strata: NDArray[np.int64]) -> int:
+        """About how far one patient can move a score, given the stratum of each patient."""
+        if name == "accuracy":  # a mean over patients
+            return MILLION // len(strata)
+        counts = np.unique(strata, return_counts=True)[1]  # other scores rest on the rarest stratum
+        return MILLION // (len(counts) * int(counts.min()))
+
+    def clip_interval(self, low: int, high: int) -> tuple[int, int]:
+        """Cut the interval of a lead to what is possible, since scores lie between 0 and 1."""
+        return max(-MILLION, low), min(MILLION, high)
+
 
 class SquaredErrors(Assignment):
     """Regression models, scored by an R² that may be negative.
@@ -75,6 +86,14 @@ class SquaredErrors(Assignment):
         if subset is not None:
             errors = errors[np.isin(rows, subset)]
         return math.floor((1 - errors.mean()) * MILLION) if len(errors) else None
+
+    def weigh_patient(self, name: Score, strata: NDArray[np.int64]) -> int:
+        """An equal share, because the score is a mean over patients."""
+        return MILLION // len(strata)
+
+    def clip_interval(self, low: int, high: int) -> tuple[int, int]:
+        """The whole interval, because the score has no lower bound."""
+        return low, high
 
     @cached_property
     def _errors(self) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
@@ -116,17 +135,12 @@ def estimate_leads(joint: Assignment, rivals: Sequence[Assignment], score: Score
             return [(lead, None) for lead in leads]
         replicates.append(replicate)
 
-    patient_ppm = MILLION // len(first_rows)
-    if score != "accuracy" and not isinstance(joint, SquaredErrors):  # no mean over patients
-        patient_ppm = _weigh_rarest_patient(samples.labels[rows[first_rows]])
+    patient_ppm = joint.weigh_patient(score, samples.labels[rows[first_rows]])
     estimates: list[Estimate] = []
     for lead, own_replicates in zip(leads, zip(*replicates, strict=True), strict=True):
         variance = standard_error(own_replicates) ** 2 + 2 * patient_ppm**2
         radius = math.ceil(_T_QUANTILE * math.sqrt(variance))
-        low, high = lead - radius, lead + radius
-        if not isinstance(joint, SquaredErrors):  # other scores lie between 0 and 1
-            low, high = max(-MILLION, low), min(MILLION, high)
-        estimates.append((lead, (low, high)))
+        estimates.append((lead, joint.clip_interval(lead - radius, lead + radius)))
     return estimates
 
 
@@ -154,9 +168,3 @@ def _measure_leads(
             return None
         leads.append(joint_ppm - rival_ppm)
     return leads
-
-
-def _weigh_rarest_patient(strata: NDArray[np.int64]) -> int:
-    """About how far one patient can move a score that rests on its rarest stratum."""
-    counts = np.unique(strata, return_counts=True)[1]
-    return MILLION // (len(counts) * int(counts.min()))
