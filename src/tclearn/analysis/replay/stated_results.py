@@ -5,7 +5,6 @@ being listed here, and a user's own files are never read. `stated_scores` needs 
 Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
-import json
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import fields, replace
 from itertools import groupby
@@ -29,7 +28,7 @@ from tclearn.simulation.engine.findings import Ending, Status
 from tclearn.simulation.engine.resume_point import BARRIER_FOLDER
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.inputs import RunInputs
-from tclearn.simulation.runs.stored.preprocessing_file import PREPROCESSING_FILE
+from tclearn.simulation.runs.stored.preprocessing_file import PREPROCESSING_FILE, parse_content
 from tclearn.simulation.runs.summary import (
     FAILED,
     PARTS,
@@ -229,7 +228,7 @@ def _compare_file(ours: Path, theirs: Path) -> Iterator[Mismatch]:
 def _compare_content(ours: bytes, theirs: bytes) -> list[Mismatch]:
     """The differences of two stored preprocessings, but for the digest, which rounding changes."""
     try:
-        return list(compare_json("", json.loads(ours)["content"], json.loads(theirs)["content"]))
+        return list(compare_json("", parse_content(ours), parse_content(theirs)))
     except (ValueError, LookupError, TypeError, RecursionError):
         return []  # the files then differ as wholes
 

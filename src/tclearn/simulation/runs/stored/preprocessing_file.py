@@ -80,6 +80,11 @@ def read_cut_off(run: Path, genesis: Genesis, model: bytes) -> float | None:
     return _read(run, genesis, decode)
 
 
+def parse_content(file: bytes) -> Any:
+    """Return what such a file stores, without checking its digest; raises if it is malformed."""
+    return json.loads(file)["content"]
+
+
 def _read(run: Path, genesis: Genesis, decode: Callable[[Mapping[str, Any]], _T]) -> _T | None:
     file = run / PREPROCESSING_FILE
     try:
