@@ -11,6 +11,7 @@ import pytest
 import torch
 
 import tclearn
+from tclearn.ledger.audit import Judgement
 from tclearn.loading.data import split_cohort
 from tclearn.simulation.runs.reading.results import RunResult
 
@@ -85,6 +86,19 @@ def test_results_print_a_table_in_which_text_stays_text() -> None:
     assert "models accepted" in repr(tclearn.compare(run, other.path))
     assert '<table id="table-design">' in tclearn.compare(run, other)._repr_html_()
     assert "quorum" in repr(tclearn.quorums(SMALL))
+
+
+def test_an_audit_and_a_replay_are_true_only_if_they_pass() -> None:
+    run = tclearn.run(SMALL)
+    assert tclearn.audit(run)
+    assert tclearn.replay(run)
+    segment = run.path / "ledger" / "hospital-1" / "00000000.seg"
+    whole = segment.read_bytes()
+    segment.write_bytes(whole[:200] + bytes([whole[200] ^ 1]) + whole[201:])
+    damaged = tclearn.audit(run)
+    assert (damaged.exit_status, bool(damaged)) == (1, False)
+    assert not tclearn.replay(run)
+    assert not replace(damaged, judgement=Judgement.INCOMPLETE)
 
 
 def test_what_a_user_can_mend_is_a_tclearn_error() -> None:

@@ -47,6 +47,10 @@ _Kind = TypeVar("_Kind")
 class PrintedAudit(Displayable, AuditReport):
     """An audit report that shows itself in a terminal or a notebook."""
 
+    def __bool__(self) -> bool:
+        """Whether the run is valid, so that `assert tclearn.audit(run)` checks something."""
+        return self.exit_status == 0
+
     def parts(self) -> Iterable[Part]:
         """The judgement, the findings, and what was not ruled out."""
         rows = [("finding", str(each)) for each in self.findings[:FINDINGS_MAX]]
@@ -60,6 +64,10 @@ class PrintedAudit(Displayable, AuditReport):
 
 class PrintedReplay(Displayable, Replay):
     """A run compared with its repetition."""
+
+    def __bool__(self) -> bool:
+        """Whether everything was compared, and is equal."""
+        return self.exit_status == 0
 
     def parts(self) -> Iterable[Part]:
         """Return what ``tclearn replay`` prints."""

@@ -279,6 +279,8 @@ def audit(
 ) -> "AuditReport":
     """Audit a run, as ``tclearn audit`` does.
 
+    In a condition, the report is true only if its judgement is ``VALID``.
+
     Args:
         directory: The directory or archive of a run, or what `run` returned.
         level: ``L0`` to ``L3`` check the ledger. ``L4`` repeats the validation, and ``L5`` also
@@ -322,6 +324,8 @@ def replay(
     directory: "RunResult | str | Path", *, data: str | Path | None = None, allow_code: bool = False
 ) -> "Replay":
     """Repeat a run from its inputs, and compare its blocks, models, trace, summary and tables.
+
+    In a condition, the result is true only if its exit status is 0.
 
     Args:
         directory: The directory or archive of a run, or what `run` returned.
