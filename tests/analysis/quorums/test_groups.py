@@ -39,6 +39,14 @@ def test_every_spelling_of_organisation_finds_every_other(tag, word):
     assert list_group_members(graph_of(**{tag: COUNTRIES}).groups(word)) == COUNTRIES
 
 
+def test_an_untagged_hospital_is_no_member_of_a_group_with_its_name():
+    graph = graph_of(land={"fr-1": COUNTRIES["be"], "de-1": COUNTRIES["de"]})
+    groups = list_group_members(graph.groups("land"))
+    alone = [[hospital] for hospital in COUNTRIES["fr"]]
+    assert list(groups.values()) == [COUNTRIES["be"], *alone, COUNTRIES["de"]]
+    assert list(groups) == ["fr-1", "fr-1 (no land)", "fr-2", "fr-3", "fr-4", "de-1"]
+
+
 @pytest.mark.parametrize("text", ["fr,de", "land=fr, land = de", "Land=fr,de", "de,fr-1,fr"])
 def test_the_groups_of_any_tag_can_fail(text):
     graph = graph_of(land=COUNTRIES, vendor=VENDORS)

@@ -149,8 +149,15 @@ class TrustGraph:
             TrustError: No node has the attribute.
         """
         attribute, names = self.find_attribute(word), self.names()
+        shared = {each.attributes.get(attribute) for each in self.members}
+
+        def name_alone(node: NodeId) -> str:
+            # Groups are told apart by name, so a namesake would count as one of their members.
+            return f"{names[node]} (no {attribute})" if names[node] in shared else names[node]
+
         return {
-            each.node: each.attributes.get(attribute, names[each.node]) for each in self.members
+            each.node: each.attributes.get(attribute, name_alone(each.node))
+            for each in self.members
         }
 
     def remarks(self, groups: Mapping[NodeId, str] | None = None) -> list[str]:
