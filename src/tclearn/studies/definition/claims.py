@@ -109,7 +109,7 @@ class OtherCells(Section):
     """The axis values in which the reference differs from the compared cell."""
 
     of: Line | None = None
-    """The measure in the reference cells; by default the same one."""
+    """The metric in the reference cells; by default the same one."""
 
 
 class Expectation(Section):
@@ -136,7 +136,7 @@ class Expectation(Section):
     """The cells, selected by axis values; all by default."""
 
     of: Line | None = None
-    """The measure whose rate or mean is compared; by default the question's estimate."""
+    """The metric whose rate or mean is compared; by default the question's estimate."""
 
     at_least: Bound | None = None
     """The lowest value that the selected cells may have."""

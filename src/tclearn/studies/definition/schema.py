@@ -170,7 +170,7 @@ class FaultySection(Section):
     """With a `split`: the hospitals are corrupted one after another during the run."""
 
     incentives: IncentivesSection | None = None
-    """Utilities for the measures `attack_cost` and `least_deposit`."""
+    """Utilities for the metrics `attack_cost` and `least_deposit`."""
 
 
 class VerdictsSection(Section):
@@ -227,7 +227,7 @@ class QuestionSection(Section):
     seeds without faulty hospitals."""
 
     of: Line | None = None
-    """The measure; required unless an axis sets it."""
+    """The metric; required unless an axis sets it."""
 
     status: Literal["held", "violated", "undecided"] = Field(default="held", alias="is")
     """The status whose rate each cell estimates. A threshold always asks where `held` ends."""
@@ -236,7 +236,7 @@ class QuestionSection(Section):
     """The quantile to estimate."""
 
     level_ppm: OpenFractionPpm | None = Field(default=None, alias="level")
-    """For a threshold: the rate below which the measure is broken. By default it is 50 %, except
+    """For a threshold: the rate below which the metric is broken. By default it is 50 %, except
     for `termination`: one run that does not decide breaks it, and it holds after 299 distinct runs
     (59 above 16 hospitals). One violation always breaks safety."""
 

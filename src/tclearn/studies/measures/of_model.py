@@ -88,14 +88,14 @@ def _compute_epsilon(run: "RunReadings") -> float | None:
 
 MODEL: Final = {
     **define_status("containment", "no poisoned update is part of an accepted model", "learning"),
-    "first_score": _score_on_g("score of the first model", lambda run: run.outcome.first_score),
+    "first_score": _score_on_g("score of the initial model", lambda run: run.outcome.first_score),
     "final_score": _score_on_g("score of the final model", lambda run: run.outcome.final_score),
     "best_score": _score_on_g(
         "score of the best model",
         lambda run: max([run.outcome.first_score, *(score for _, score in run.scores)]),
-        "The first model and all accepted models count.",
+        "The initial model and all accepted models count.",
     ),
-    "first_loss": _loss_on_g("first", lambda run: finite_or_none(run.outcome.first_loss)),
+    "first_loss": _loss_on_g("initial", lambda run: finite_or_none(run.outcome.first_loss)),
     "final_loss": _loss_on_g("final", lambda run: finite_or_none(run.outcome.final_loss)),
     "accepted": Measure(
         "accepted models", NUMBER, None, learning=lambda run: run.outcome.accepted_count
