@@ -100,8 +100,9 @@ def read_graph(
     standard deviation, which makes it lognormal), a ``loss`` and a ``bandwidth``; in GraphML, the
     default of such a key applies to every edge without a value. A name may carry its unit, as in
     ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself. Of parallel links,
-    the fastest is kept. Lengths and link speeds stand in for a latency and a bandwidth that neither
-    the edge nor the `network` gives. An ``rtt`` is twice the latency.
+    that with the least latency and then the highest bandwidth is kept. Lengths and link speeds
+    stand in for a latency and a bandwidth that neither the edge nor the `network` gives. An ``rtt``
+    is twice the latency.
 
     Raises:
         ScenarioError: The file is not such a graph.
