@@ -673,7 +673,7 @@ CHANGES: list[tuple[Callable[[Genesis], Genesis], str, str]] = [
     (
         lambda genesis: replace(genesis, model=replace(genesis.model, tensors=Digest(bytes(32)))),
         "MODEL_DIFFERS",
-        "a first model of tensors ",
+        "an initial model of tensors ",
     ),
 ]
 

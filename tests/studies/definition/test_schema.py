@@ -22,7 +22,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     ("", (), "x.yaml: expected a study, found nothing; begin with 'study: …'"),
     ("study: x\nswep: {}\n", (), "x.yaml:2: swep: unknown key; did you mean 'sweep'?"),
     ("study: X\n", (), "x.yaml:1: study: expected lower-case letters, digits and '-'"),
-    (HEAD, (), "x.yaml:1: question.of: missing; name a measure: agreement, validity, termination"),
+    (HEAD, (), "x.yaml:1: question.of: missing; name a metric: agreement, validity, termination"),
     (
         ASKED + "replications: many\n",
         (),
@@ -149,12 +149,12 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {of: agrement}\n",
         (),
-        "x.yaml:3: question.of: unknown measure: 'agrement'; did you mean 'agreement'?",
+        "x.yaml:3: question.of: unknown metric: 'agrement'; did you mean 'agreement'?",
     ),
     (
         HEAD + "question: {of: final_score}\nfidelity: protocol\n",
         (),
-        "x.yaml:3: question.of: no measure of fidelity 'protocol': 'final_score'; write 'fidelity",
+        "x.yaml:3: question.of: no metric of fidelity 'protocol': 'final_score'; write 'fidelity",
     ),
     (
         HEAD
@@ -293,7 +293,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "expect:\n  - {of: latency, at_least: 1 s}\n",
         (),
-        "x.yaml:5: expect.0.of: unknown measure: 'latency'; did you mean 'latency_us'?",
+        "x.yaml:5: expect.0.of: unknown metric: 'latency'; did you mean 'latency_us'?",
     ),
 ]
 

@@ -236,7 +236,7 @@ def _tolerate_first_model(
         inputs,
         unopened=tuple(reason for reason in inputs.unopened if reason != objection),
         # It remains a possible cause of differences, so that a tolerance blames nobody.
-        uncommitted=(*inputs.uncommitted, "a first model that is only within the tolerance"),
+        uncommitted=(*inputs.uncommitted, "an initial model that is only within the tolerance"),
     )
 
 

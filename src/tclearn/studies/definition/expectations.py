@@ -82,7 +82,7 @@ def list_mistakes(claims: Sequence[Claim]) -> Iterator[Problem]:
         if check := next((check for check in claim.checks if check.mistake), None):
             yield ("expect", index, check.relation), f"cannot be met: {check.mistake}"
         elif expectation.of is not None and not expectation.relations:
-            yield ("expect", index, "of"), "has no effect; theory predicts the question's measure"
+            yield ("expect", index, "of"), "has no effect; theory predicts the question's metric"
 
 
 def _resolve(expectation: Expectation, grid: Grid) -> Claim:
@@ -174,5 +174,5 @@ def _find_measure_problems(
 ) -> Iterator[Problem]:
     measures = measures_of(file.study.fidelity)
     if measure is not None and measure not in measures:
-        problem = "unknown measure" if measure not in MEASURES else "no measure of this fidelity"
+        problem = "unknown metric" if measure not in MEASURES else "no metric of this fidelity"
         yield path, f"{problem}: '{sanitise_input(measure)}'; {suggest_known(measure, measures)}"

@@ -26,14 +26,14 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     fidelity = file.study.fidelity
     if section.of is None:
         measure_names = ", ".join(measures_of(fidelity))
-        raise MisfitError(("question", "of"), f"missing; name a measure: {measure_names}")
+        raise MisfitError(("question", "of"), f"missing; name a metric: {measure_names}")
     measure = MEASURES.get(section.of)
     of: YamlPath = ("question", "of")
     if measure is None:
-        raise MisfitError(of, f"unknown measure: '{section.of}'{_advise_on(section.of, fidelity)}")
+        raise MisfitError(of, f"unknown metric: '{section.of}'{_advise_on(section.of, fidelity)}")
     if fidelity not in measure.fidelities:
         cheapest = next(name for name in get_args(Fidelity) if name in measure.fidelities)
-        problem = f"no measure of fidelity '{fidelity}': '{section.of}'"
+        problem = f"no metric of fidelity '{fidelity}': '{section.of}'"
         raise MisfitError(of, f"{problem}; write 'fidelity: {cheapest}'")
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
     is_score = measure.unit == "ppm" and measure.better == "higher"
@@ -73,7 +73,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
 
 
 def _advise_on(typed: str, fidelity: Fidelity) -> str:
-    """The end of the message on an unknown measure."""
+    """The end of the message on an unknown metric."""
     if standard_value(typed) in MEASURES:
         return suggestion(typed, MEASURES)
     question = advise_on_word(("question",), typed)

@@ -191,7 +191,7 @@ def _note_untrained(results: StudyFacts) -> Iterator[str]:
     if untrained_axes:
         place = name_ties(untrained_axes, [cell.axes for cell in results.cells], results.unit)
         where = f" with {place}" if place else ""
-        yield f"No model was accepted{where}; those scores are the first model's"
+        yield f"No model was accepted{where}; those scores are the initial model's"
 
 
 def _note_mixed_metrics(results: StudyFacts, cells: Sequence[Cell]) -> Iterator[str]:

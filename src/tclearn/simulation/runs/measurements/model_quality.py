@@ -87,7 +87,7 @@ def _list_better_models(
     first = from_bytes(spec, coalition.first_model.file)
     alone = (on_test.baselines or {}).get("local", ())
     alternatives = {
-        "the first model": [tally(spec, first, comparison.samples, comparison.score)],
+        "the initial model": [tally(spec, first, comparison.samples, comparison.score)],
         "the mean of the hospitals training alone": [each.tallies for each in alone],
     }
     for name, models in alternatives.items():

@@ -57,4 +57,4 @@ def _describe_data(what: str, commitment: Digest | None) -> str:
 
 
 def _describe_model(model: ModelFile) -> str:
-    return f"a first model of tensors {model.tensors.hex()} in a file of {model.file.hex()}"
+    return f"an initial model of tensors {model.tensors.hex()} in a file of {model.file.hex()}"
