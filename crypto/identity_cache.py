@@ -2,6 +2,13 @@
 
 Hospitals in one process receive the same object, and replicas that are read side by side share
 theirs. Identity costs no hashing, and unlike equality it never confuses ``True`` with ``1``.
+
+One process thus encodes, decodes, verifies or measures a value once for all hospitals, each of
+which still spends the simulated time. The CPU time of a simulation therefore understates that of a
+real coalition, which cost profiles model. An audit still reads every byte of every replica, and
+reuses the result for a signature only if the key and the signed fields are the same.
+
+Compiling `consensus/` with mypyc for more speed would need a wheel for each Python and platform.
 """
 
 from collections.abc import Callable

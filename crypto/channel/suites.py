@@ -4,6 +4,10 @@ HPKE does not authenticate the sender, so messages are also signed. The context 
 sender, receiver) goes into ``info``, as RFC 9180, section 8.1, advises. Decryption with a different
 ``info`` fails.
 
+X-Wing is used although it is only an Internet-Draft, because combining the two key exchanges
+ourselves is easy to get wrong, and TLS needs sockets. It adds 1,120 bytes to each message of a
+handshake.
+
 Sources: RFC 9180; draft-ietf-hpke-pq (KEM 0x647a); draft-connolly-cfrg-xwing-kem, section 5.
 """
 

@@ -4,6 +4,9 @@ Neither name nor length suffices, because a dishonest member chooses both. A rep
 audited at level L2 before it is chosen. The others are only skimmed, so the choice costs about one
 replica for each branch of the ledger. It is no audit of the run: damage to a replica that was never
 a candidate goes unnoticed.
+
+The last certificate alone would not do, because it covers no earlier verdict. An audit of all
+replicas would make every command as slow as the audit.
 """
 
 from collections.abc import Iterator, Sequence

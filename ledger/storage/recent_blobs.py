@@ -1,6 +1,8 @@
 """Keeps the newest files of a blob store in memory, for the hospitals that share the store.
 
 Each hospital stores and reads the same models and proofs within a slot. Audits read the disk.
+
+Only an audit therefore notices a file that is damaged while it is kept here.
 """
 
 from typing import Final

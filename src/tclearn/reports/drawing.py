@@ -2,6 +2,10 @@
 
 The only module that loads vl-convert, which contains Vega, a JavaScript engine and fonts. The same
 chart and the same version of vl-convert give the same bytes.
+
+Charts are Vega-Lite specifications that are drawn once, so pages and papers get the same figure. A
+chart library in the page would add megabytes, and controls that can upload data. Our own SVG would
+need axes and legends. The price is a wheel of 33 MB, and that charts cannot be zoomed.
 """
 
 import re

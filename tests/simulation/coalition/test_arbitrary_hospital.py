@@ -1,4 +1,9 @@
-"""One hospital of four alters any field of any message, and does the others no harm."""
+"""One hospital of four alters any field of any message, and does the others no harm.
+
+It also moves messages into other slots. The honest ledgers must still agree and pass the audit, and
+no honest hospital may be blamed or lose a further round. Attacks of several steps are in
+`test_lying_senders.py`.
+"""
 
 import re
 from pathlib import Path

@@ -3,6 +3,10 @@
 A computation begins with its simulated time, and is awaited when that time ends. It depends on its
 arguments alone, so the number of workers changes no result. Training needs processes, because it
 seeds global generators. Proofs use threads, because they spend their time in numpy and hashlib.
+
+Each call carries all of its inputs, so a lost worker is simply replaced. A training set is
+therefore sent again in every round. A fork would avoid that, but torch does not survive one, and it
+cannot reach a cluster. Hospitals work side by side only where their simulated times overlap.
 """
 
 import pickle

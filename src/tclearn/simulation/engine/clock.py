@@ -2,6 +2,9 @@
 
 Time is an integer of microseconds, and simultaneous events run in the order in which they were
 scheduled. Full runs use `simpy_clock`; consensus-only trials use the faster `calendar_clock`.
+
+Both must give the same trace, which tests check. A faster loop over simpy's private queue could
+break with any of its releases.
 """
 
 from collections.abc import Callable, Iterable

@@ -4,6 +4,10 @@ A host runs one consensus node in simulated time. A *payload* is what is agreed 
 ledger (`simulation.coalition`), or digests alone (`simulation.consensus_only`). The host asks it;
 it answers with values, and with *effects*: what the host is to do, in order. A payload starts
 nothing by itself and knows no clock, no network and no other host.
+
+One host thus serves runs and studies. Separate engines would drift apart, and in one engine with
+switches every feature would have to handle every switch. The price is that a payload cannot wait:
+it returns effects, and is called again.
 """
 
 from collections.abc import Callable, Mapping, Sequence

@@ -1,4 +1,7 @@
-"""The searches of `tclearn explore` as adversaries."""
+"""The searches of `tclearn explore` as adversaries.
+
+The numbers of runs below are for four hospitals, and fall with the cube of their number.
+"""
 
 from dataclasses import asdict, dataclass
 from functools import lru_cache

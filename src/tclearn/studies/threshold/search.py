@@ -7,6 +7,10 @@
    random changes alone would rarely find such a hole.
 5. Changes: the best plans are changed, one choice at a time.
 
+A screen runs each plan for one round, and only the most alarming plans to the end. Pairs leave out
+the attacks on a part of an update. Generations 2, 4 and 5 cannot afford full runs, so they use the
+scenario of `design_stand_in`.
+
 A final on more seeds chooses the winner, which the best plan of `withholding` may then beat. The
 winner's harm on these seeds is overstated, because it won on them; `drops` measures it on others.
 Every draw depends on the scenario's seed alone.

@@ -49,7 +49,10 @@ def choose_withholding(
 
 
 def estimate_silence(scorer: Scorer, silence: AttackPlan) -> float:
-    """The drop in one run. A large coalition omits its messages, which grow with its square."""
+    """The drop in one run. A large coalition omits its messages, which grow with its square.
+
+    It thus misses the rounds that silent hospitals spoil only by late agreement.
+    """
     seeds = search_seeds(1)
     run = scorer.attacked if len(scorer.scenario.hospitals) <= _UNSCREENED_MAX else scorer.screen
     (drop,) = list_drops(scorer.honest(seeds), *run([silence], seeds))

@@ -3,6 +3,9 @@
 A card shows whose keys its owner has received. Nothing is forwarded until one shows a gap, so a
 timely exchange over working links has no further messages.
 
+A member can claim false gaps. Each hospital then sends it every card at most twice; only the leader
+also gets the later versions with more commitments.
+
 Source: docs/spec/secure-aggregation.md, epochs.
 """
 
