@@ -36,4 +36,6 @@ Read first:
 
 The hospital is in `tclearn.simulation.coalition.hospital`. The effects of its node are carried out
 by `tclearn.simulation.engine.driver`.
+
+The package stays plain Python, because mypyc would need a wheel for each Python and platform.
 """

@@ -7,8 +7,6 @@ One process thus encodes, decodes, verifies or measures a value once for all hos
 which still spends the simulated time. The CPU time of a simulation therefore understates that of a
 real coalition, which cost profiles model. An audit still reads every byte of every replica, and
 reuses the result for a signature only if the key and the signed fields are the same.
-
-Compiling `consensus/` with mypyc for more speed would need a wheel for each Python and platform.
 """
 
 from collections.abc import Callable

@@ -106,7 +106,8 @@ class Semantics:
     directs_by_task_loss: bool = True
     """Whether the direction in norm proofs descends the task's loss; otherwise cross-entropy."""
     clips_in_selection: bool = True
-    """Whether selection clips the updates, and keeps those that do no harm on G."""
+    """Whether selection clips the updates, and keeps those that do no harm on G; otherwise it
+    clips nothing, and always leaves out the f costliest."""
     demands_honest_majority: bool = True
     """Whether every rule that compares updates needs so many that most of them are honest."""
     shortens_partial_sums: bool = True
@@ -158,7 +159,8 @@ class Semantics:
     fits_timeouts: bool = True
     """Whether default timeouts grow to fit the largest hospital and the slowest route."""
     holds_written_timeouts: bool = True
-    """Whether only timeouts that are `auto` grow; otherwise all that have their default length."""
+    """Whether only timeouts that are `auto` grow; otherwise all that have their default length,
+    and the other written ones still grow by the work of a large model."""
     dates_by_shorter_timeout: bool = True
     """Whether an empty block is dated by `vote_timeout` if that is below `proposal_timeout`."""
     hashes_sibling_modules: bool = True

@@ -9,7 +9,7 @@ Cards are signed. Their decryption keys derive from a secret that each epoch rep
 disk reveals no earlier epoch. A leader proposes the members whose commitments all match
 (`ledger.format.epoch`). With masks, it attaches the signed summaries of their cards.
 
-Source: RFC 9180 with X-Wing for the encryption; docs/spec/secure-aggregation.md, epochs.
+Source: RFC 9180 with X-Wing for the encryption; docs/spec/secure-aggregation.md, key periods.
 """
 
 from collections.abc import Iterable, Mapping, Sequence, Set

@@ -2,11 +2,12 @@
 
 A repeated simulation writes all results by the code of a run, so a new result is compared without
 being listed here, and a user's own files are never read. `stated_scores` needs no simulation.
-Source: docs/spec/recomputation.md, results beside the ledger.
 
 A signed manifest would prove nothing, because whoever has the folder has the keys. Digests in the
 anchor would show that files are unchanged, but not that they are right. The price is that every
 result must follow from the run's inputs alone.
+
+Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -6,7 +6,7 @@ timely exchange over working links has no further messages.
 A member can claim false gaps. Each hospital then sends it every card at most twice; only the leader
 also gets the later versions with more commitments.
 
-Source: docs/spec/secure-aggregation.md, epochs.
+Source: docs/spec/secure-aggregation.md, key periods.
 """
 
 from bisect import bisect

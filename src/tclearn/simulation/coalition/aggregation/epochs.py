@@ -1,6 +1,6 @@
 """The key exchange of an epoch: hospitals exchange cards, and the leader proposes them.
 
-Source: docs/spec/secure-aggregation.md, epochs.
+Source: docs/spec/secure-aggregation.md, key periods.
 """
 
 from collections.abc import Iterator, Sequence
