@@ -8,7 +8,7 @@ from typing import NamedTuple, get_args
 from tclearn.config.constraints.needs import NEEDS
 from tclearn.config.faults.poisoning import Attack
 from tclearn.fl.aggregation.chain import RULES
-from tclearn.fl.attacks.attack import ATTACKS
+from tclearn.fl.attacks.attack import ATTACKS, AttackKind, CollusionAttack
 
 
 class Method(NamedTuple):
@@ -187,9 +187,10 @@ Four things differ from many papers:
 """
 
 ATTACKER_KNOWLEDGE = """\
-`mimic` and the attacks below it know the honest updates of the round, and hospitals with the same
-attack act together. The two adaptive attacks try their updates on the real aggregation, with its
-weights, rules and server step. They assume that the update of every drawn hospital arrives.
+Hospitals that know the honest updates of the round act together if they have the same attack. The
+two adaptive attacks try their updates on the real aggregation, with its weights, rules and server
+step. They assume that the update of every drawn hospital arrives.
+[Defences](../defences.md#robust-aggregation) shows how to run ALIE and FLTrust.
 
 With a `fraction`, `label-flip` and `missed-class` relabel the same rows in every round. If records
 arrive or leave, the share stays the same, so a few rows may join or drop out. `backdoor` draws its
@@ -202,15 +203,24 @@ def page() -> str:
     lines += ["| name | usual name | source | departure |", "|---" * 4 + "|"]
     lines += [_write_row(name, *RULE_METHODS[name]) for name in RULES]
     lines += ["", "## Attacks", ""]
-    lines += ["| name | usual name | source | departure | needs |", "|---" * 5 + "|"]
+    lines += ["| name | usual name | source | departure | knows | needs |", "|---" * 6 + "|"]
     needs = _describe_needs()
-    lines += [_write_row(name, *ATTACK_METHODS[name], needs[name]) for name in ATTACKS]
+    for name in ATTACKS:
+        knowledge = _describe_knowledge(name)
+        lines.append(_write_row(name, *ATTACK_METHODS[name], knowledge, needs[name]))
     lines += ["", ATTACKER_KNOWLEDGE]
     lines += ["", "## Sources", ""]
     lines += ["Each method was compared with the last column, not with the text of its paper."]
     lines += ["", "| source | title | compared with |", "|---" * 3 + "|"]
     lines += [f"| {name} | {title} | {read} |" for name, (title, read) in SOURCES.items()]
     return "\n".join([*lines, ""])
+
+
+def _describe_knowledge(name: AttackKind) -> str:
+    """Return what an attack uses beyond the hospital's own data and the global model."""
+    if ATTACK_METHODS[name].usual_name == _ADAPTIVE:
+        return "the honest updates, the defence and the shared validation set"
+    return "the honest updates" if isinstance(ATTACKS[name], CollusionAttack) else ""
 
 
 def _describe_needs() -> dict[str, str]:
