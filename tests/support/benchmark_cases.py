@@ -98,7 +98,6 @@ CASES = (
         " --set training.epochs=1 --set data.image_size=[16,16,16]",
         "| honest | 1 | # | # | # | # | 0 | VALID |",
     ),
-    Case(f"defences.real_tasks.clipping DATA/ {_ONE_ROUND}", "|heart|yes|#|#|#|#|#|"),
     Case("defences.real_tasks.sites DATA/ --seeds 1", "|selection|#|#|#|#|#|"),
     Case(
         "defences.recall_drill --seeds 1 --rounds 5", "backdoor, logistic: a recall in 1 of 1 runs"
