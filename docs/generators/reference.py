@@ -180,7 +180,7 @@ def _family(variants: list[Variant], shared: dict[str, str], usual: Keys) -> Ite
         if len(variants) == 1:
             meaning += of_kind
         elif further := tuple(key for key in keys if key not in of_all):
-            meaning += f" It also has {_quote(further)}."
+            meaning += f" Further shared keys: {_quote(further)}."
         yield _format_heading(title, meaning)
         yield from (row for key, row in rows.items() if key not in (*tags, *keys))
 
