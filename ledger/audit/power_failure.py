@@ -31,8 +31,8 @@ _LOST_WRITES: Final = frozenset(
 )
 """The findings that missing or zeroed bytes can cause."""
 _NO_BARRIER: Final = (
-    "The run is unfinished. A power failure can leave such findings; without a barrier to resume "
-    "from, run it again."
+    "The run is unfinished. A power failure can leave such findings; without a resume point, "
+    "run it again."
 )
 
 
@@ -58,9 +58,9 @@ def excuse_lost_writes(
         replica.drop_findings()
     if excused:
         yield (
-            f"The run is unfinished, and writes after its barrier at height {barrier.height} are "
-            f"lost in {', '.join(replica.name for replica in excused)}, as after a power failure. "
-            "`tclearn run RUN --resume` repairs that; then audit again."
+            f"The run is unfinished, and writes after its resume point at height {barrier.height} "
+            f"are lost in {', '.join(replica.name for replica in excused)}, as after a power "
+            "failure. `tclearn run RUN --resume` repairs that; then audit again."
         )
 
 

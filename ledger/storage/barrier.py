@@ -45,7 +45,7 @@ def read_barrier(run: Path) -> tuple[Barrier, Mapping[str, int]]:
         return barrier, {str(name): int(size) for name, size in record["segments"].items()}
     except FileNotFoundError:
         raise StoreError(
-            "it was stopped before its first barrier; run it again, or set a lower "
+            "it was stopped before its first resume point; run it again, or set a lower "
             "ledger.barrier_every"
         ) from None
     except OSError as error:

@@ -90,7 +90,10 @@ def test_a_block_tells_rejecting_members_from_absent_ones(tmp_path):
     assert (block["replica"], block["absent"]) == ("hospital-2", ["hospital-7"])
     lines = show(run, "3", "--replica", "hospital-2")
     assert lines[0] == "replica hospital-2"
-    assert "verdicts 0 accepted, 6 rejected (the score on G is too low), 1 absent" in lines
+    assert (
+        "verdicts 0 accepted, 6 rejected (the shared validation score is too low), 1 absent"
+        in lines
+    )
     score, needed = (
         block["verdicts"][0]["scores"][each] / 1e4 for each in ("global", "global-min")
     )
@@ -107,7 +110,7 @@ def test_a_hospital_is_not_absent_before_it_joins(tmp_path):
 def test_a_narrow_miss_is_shown_with_all_its_digits():
     scores = (("global", 916_666), ("global-min", 916_667))
     verdict = VerdictSeal("a", b"c" * 32, False, "global-score", scores, b"s")
-    (table,) = tabulate_verdicts([verdict], [])
+    table, _ = tabulate_verdicts([verdict], [])
     assert table.rows[0][3:5] == ("91.6666 %", "91.6667 %")
 
 

@@ -61,7 +61,7 @@ def test_the_bar_of_a_run_counts_the_work_after_its_rounds(monkeypatch, baseline
         shown.baselines(5, 10)
         shown.baselines(10, 10)
     assert [int(re.search(r"(\d+) %", line)[1]) for line in said] == expected
-    assert said[-1].startswith("scoring on T")
+    assert said[-1].startswith("scoring on the test set")
 
 
 @pytest.mark.slow

@@ -63,7 +63,7 @@ def test_dates_make_the_blocks_and_a_file_withdraws_every_visit_of_its_patients(
 
 def test_ids_are_only_in_the_hospitals_own_folders(folder):
     assert tclearn("report", "run", "--out", "run/page.html", cwd=folder).returncode == 0
-    assert "Score on T over the years" in (folder / "run" / "page.html").read_text("utf-8")
+    assert "Test score over the years" in (folder / "run" / "page.html").read_text("utf-8")
     files = [each for each in (folder / "run").rglob("*") if each.is_file()]
     with_ids = [each for each in files if b"PAT-0" in each.read_bytes()]
     assert {each.parent.parent.name for each in with_ids} == {"hospitals"}

@@ -158,7 +158,7 @@ def test_the_report_of_a_copy_shows_its_ledger_and_other_commands_say_what_it_is
     done = tclearn("report", copy, "--out", tmp_path / "page.html")
     assert (done.returncode, done.stdout.splitlines()[0]) == (0, "Audit: VALID")
     page = (tmp_path / "page.html").read_text()
-    for words in ("report of a shared copy", "Score of each accepted model on G", "north"):
+    for words in ("report of a shared copy", "validation score of each accepted model", "north"):
         assert words in page
     assert tclearn("ledger", "log", copy).returncode == 0
     for words in (["principles"], ["share", "--out", "again"], ["export-model"], ["screen"]):

@@ -373,7 +373,7 @@ def test_an_outcome_with_many_numbers_gets_a_regression_starter(name, settings):
     scenario, dataset, remarks = propose(*settings)
     assert scenario.task == "regression"
     assert dataset.targets[:, 0] == pytest.approx(STAY)
-    assert "so the starter predicts it by regression" in remarks
+    assert "so the scenario predicts it by regression" in remarks
 
 
 def test_regression_is_offered_where_no_label_or_a_doubtful_one_is_found():

@@ -199,7 +199,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
 def test_a_scenario_without_a_test_set_has_no_row_for_the_model():
     done = tclearn("threshold", "small.yaml", "--set", "data.test_fraction=0 %")
     assert done.returncode == 3, done.stderr
-    assert "not measured: the scenario has no score on T" in done.stdout
+    assert "not measured: the scenario has no test score" in done.stdout
 
 
 def test_a_quick_answer_is_provisional_and_says_so_on_its_page(tmp_path):

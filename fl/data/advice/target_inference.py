@@ -180,7 +180,7 @@ def _reconsider_label(table: Table, spec: TableSpec, task: str | None = None) ->
     if task is None and class_rows.min() >= _CLASS_ROWS_MIN:
         return Proposal(spec)
     remark = (
-        f"{name!r} has {count} different numbers, so the starter predicts it by regression; "
+        f"{name!r} has {count} different numbers, so the scenario predicts it by regression; "
         "--set task=classification makes classes of them"
     )
     spec = _with_complete_rows(table, replace(spec, label="", targets=(name,)))
@@ -275,8 +275,8 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
         if any(map(suggests_outcome, others)):
             return Proposal(spec, remarks=(remark,))
         obstacle = (
-            "No starter is proposed for a table that nearly is survival; follow the remark above, "
-            "or classify with --set data.label=COLUMN"
+            "No scenario is generated for a table that resembles survival data; follow the advice "
+            "above, or classify with --set data.label=COLUMN"
         )
         return Proposal(spec, remarks=(remark,), obstacle=obstacle)
     return Proposal(_with_complete_rows(table, found), "survival", tuple(remarks))

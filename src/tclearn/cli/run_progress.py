@@ -66,7 +66,7 @@ class RunProgress:
 
     def baselines(self, done: int, total: int) -> None:
         """Show how many of the baselines are trained."""
-        self._what = "training the baselines" if done < total else "scoring on T"
+        self._what = "training the baselines" if done < total else "scoring on the test set"
         self._baselines_done = done / total
         self._draw()
 

@@ -74,7 +74,7 @@ class DataCheck:
     """For a bare table, a scenario that trains on it; for a frame, the call that does. Empty if
     there is no label to learn.
     """
-    first_step: str = "A starter scenario; save it as a .yaml file, and run it:"
+    first_step: str = "A generated scenario; save it as a .yaml file, and run it:"
     """Instructions for using that scenario."""
     obstacle: str = ""
     """Why that scenario is empty, if it is."""
@@ -263,7 +263,7 @@ def _with_starter(
         try:
             sites = fit_sites(sites, reread, fractions, data.wards)
         except DataError as error:
-            remark = f"the starter ignores the sites, and divides the patients at random: {error}"
+            remark = f"the scenario ignores the sites, and divides the patients at random: {error}"
             check = _with_remarks(check, [remark])
         else:
             count = None

@@ -95,7 +95,7 @@ def read_request(source: str, settings: Sequence[str]) -> StarterRequest:
 
 def apply_settings(tree: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
     """Change a scenario's values as `--set` does, and return them. Paths stay as they are typed."""
-    document = Document("the starter", tree)
+    document = Document("the generated scenario", tree)
     override(document, settings, grammar(), "data.label=outcome")
     return document.tree
 

@@ -27,7 +27,7 @@ def comparison_page(comparison: Comparison) -> Page:
         for number, name in enumerate(names)
     ]
     parting = "" if comparison.parting is None else f" {comparison.parting.sentence}"
-    about = f"{LEGEND}.{parting} The measures of security prove nothing."
+    about = f"{LEGEND}.{parting} The security metrics prove nothing."
     radar = [radar_chart(measures)] if security else []
     parts: tuple[Part, ...] = (comparison_table(comparison), *radar)
     title = join_names(names)
@@ -39,7 +39,7 @@ def comparison_page(comparison: Comparison) -> Page:
         verdict=None,
         facts=(),
         sections=(
-            PageSection("runs", "All measures", about, parts, is_stated=True, is_folded=True),
+            PageSection("runs", "All metrics", about, parts, is_stated=True, is_folded=True),
         ),
         repeat=(("repeat", command_line(["tclearn", "compare", *comparison.runs])),),
         picture=design_table(comparison),

@@ -133,7 +133,7 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineCh
         )
     return LineChart(
         "loss",
-        "Loss of each candidate on G",
+        "Validation loss of each candidate",
         "The scale is logarithmic. An infinite loss is a gap.",
         ChartAxis("height", whole=True),
         ChartAxis(title, log=True),

@@ -139,7 +139,7 @@ def test_scores_that_are_left_out_are_named(run):
     (run / "test-set" / "scores.csv").unlink()
     remarks = " ".join(audit(run, "L4").not_ruled_out)
     assert "these classes: malignant." in remarks
-    assert "these sites: all of T." in remarks
+    assert "these sites: the whole test set." in remarks
 
 
 def test_missing_secrets_are_not_compared_with_their_substitute(run):

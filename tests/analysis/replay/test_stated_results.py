@@ -221,7 +221,7 @@ def pretend(monkeypatch, **changes):
 def test_an_edited_score_on_t_is_found_by_any_version_on_the_same_machine(run, monkeypatch):
     edit_summary(run, test_score=read_summary(run).test_score | {"coalition": 999_000})
     assert any(
-        f"{STATED}, and were not checked: the scores on T," in each
+        f"{STATED}, and were not checked: the test scores," in each
         for each in tclearn.audit(run).limits
     )
     assert found_in(tclearn.audit(run, level="L5")) == [("SUMMARY_DIFFERS", "run.json")]
@@ -285,7 +285,7 @@ def test_a_score_on_t_of_a_replica_that_lags_is_named(tmp_path):
     end = read_summary(run).replicas["hospital-4"]
     edit_summary(run, chain_head=end.chain_head)
     limits = tclearn.audit(run, level="L4").limits
-    assert any(f"T refers to height {end.height}." in each for each in limits)
+    assert any(f"test score refers to height {end.height}." in each for each in limits)
 
 
 def test_a_screening_is_compared_as_far_as_plaintext_determines_it(tmp_path):

@@ -50,7 +50,7 @@ def test_an_unread_table_is_not_called_checked(run, name, spoil, verdict):
     spoil(run / name)
     report = tclearn.audit(run, level="L4")
     assert report.judgement == verdict
-    assert "scores and predictions on T" not in " ".join(report.not_ruled_out)
+    assert "test scores and predictions" not in " ".join(report.not_ruled_out)
 
 
 def test_unreadable_scores_in_the_summary_leave_the_audit_incomplete(run):

@@ -140,7 +140,7 @@ def test_a_page_describes_the_learning_and_hides_a_site_of_two_patients(run):
     page = run_page(run)
     charts = {chart.key: chart for chart in collect_charts(page)}
     sites, stated = charts["site-scores"], run.test_scores.iloc[0]
-    assert sites.categories == ("all of T", "north", "south", "west")
+    assert sites.categories == ("whole test set", "north", "south", "west")
     coalition, pooled, *_ = sites.bars
     assert coalition.values[0] == stated.coalition_score_fraction
     assert coalition.low[0] == stated.low_score_fraction

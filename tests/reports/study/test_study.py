@@ -123,7 +123,7 @@ def test_the_key_results_of_estimates_are_their_extremes() -> None:
 def test_the_means_of_several_measures_have_a_heading() -> None:
     results = quantile_results()
     results["question"] |= {"kind": "mean", "of": None}
-    assert cell_table(typed(results), 10).title == "Mean value of each measure"
+    assert cell_table(typed(results), 10).title == "Mean value of each metric"
 
 
 def test_a_study_of_one_cell_has_a_figure_too() -> None:

@@ -110,7 +110,7 @@ def test_only_an_untrained_network_can_still_be_erased_as_the_manual_says(
 
 
 def test_a_goal_needs_turns():
-    with pytest.raises(ScenarioError, match="'harm' needs hospitals that train in turn"):
+    with pytest.raises(ScenarioError, match="'harm' needs sequential training"):
         seven("training.scheme=fedavg", poison("hospital: 1, attack: within, goal: harm"))
 
 

@@ -157,7 +157,7 @@ def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> N
 def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_path: Path) -> None:
     settings = ("rounds=4", "faults=[]", "signature=Ed25519", "ledger.barrier_every=2")
     stopped_after(tmp_path, load("quickstart", settings), events=100)
-    with pytest.raises(StoreError, match="stopped before its first barrier; run it again"):
+    with pytest.raises(StoreError, match="stopped before its first resume point; run it again"):
         resume(tmp_path)
     assert read_summary(tmp_path).status == "interrupted"
 

@@ -104,7 +104,7 @@ def test_a_swept_number_of_faulty_hospitals_is_named_once(tmp_path):
 
 
 def test_the_output_says_what_was_simulated():
-    assert "simulated training alone, in 2 runs" in words(summarise_scores("sweep.rounds=[1, 2]"))
+    assert "simulated only training, in 2 runs" in words(summarise_scores("sweep.rounds=[1, 2]"))
 
 
 def test_a_failed_expectation_counts_one_hospital_in_the_singular(tmp_path):

@@ -214,7 +214,7 @@ def test_the_worst_site_and_class_are_the_worst_in_the_measured_runs():
     scores = find_model_threshold(given(ChangingVictims, "hospitals=2"), 3).scores
     lines = [line for _, line in describe_model(scores)]
     loss = "loses 7.0 points (no interval) under this attack"
-    assert f"worst site: south {loss}, with 83 patients in T" in lines
+    assert f"worst site: south {loss}, with 83 test patients" in lines
     assert f"worst class: the recall of 'well' {loss}" in lines
 
 

@@ -65,13 +65,13 @@ def check_test_scores(
         stated = read_summary(run)
     except ReportError as error:
         if not is_absent(run / SUMMARY_FILE):  # a missing summary states nothing
-            tally.leave(f"the scores on T were not compared: {error}")
+            tally.leave(f"the test scores were not compared: {error}")
         return
     coalition = inputs.coalition
     if not (stated.test_score or stated.test_recalls or stated.performance):
         return
     if not len(coalition.cohort.test_set):
-        tally.add(make_finding(SUMMARY_FILE, Mismatch("without T,", None, "scores on T")))
+        tally.add(make_finding(SUMMARY_FILE, Mismatch("without a test set,", None, "test scores")))
         return
     end = _find_stated_end(stated, ends, tally)
     if end is None:
@@ -82,14 +82,14 @@ def check_test_scores(
     except BlobError:
         return  # a finding of level L3
     except WeightsError as error:
-        tally.leave(f"the scores on T were not compared: {error}")
+        tally.leave(f"the test scores were not compared: {error}")
         return
     model = _FinalModel(inputs, tally, weights, score_held_out(coalition, weights))
     model.report(SUMMARY_FILE, model.compare_summary(stated))
     are_compared = [
         model.check_table(run, name, stated.performance) for name in (SCORES_FILE, PREDICTIONS_FILE)
     ]
-    checked = "scores and predictions on T" if all(are_compared) else f"scores in {SUMMARY_FILE}"
+    checked = "test scores and predictions" if all(are_compared) else f"scores in {SUMMARY_FILE}"
     tally.stated = _STILL_STATED.format(checked)
     if stated.trigger_success is not None:  # its control is a baseline
         tally.stated = f"the backdoor's control, {tally.stated}"
@@ -102,10 +102,10 @@ def _find_stated_end(
     if end is None:
         # A false head among stated replicas is a finding of level L1.
         if stated.chain_head is None or stated.replicas is None:
-            tally.leave(f"the score on T was not compared: {SUMMARY_FILE} names no replica's head")
+            tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no replica's head")
     elif any(each.accepted_count > end.accepted_count for each in ends):
         tally.limit(
-            f"The score on T refers to height {end.height}. Other replicas have later models."
+            f"The test score refers to height {end.height}. Other replicas have later models."
         )
     return end
 
@@ -184,7 +184,7 @@ class _FinalModel:
         for number, each in enumerate(stated.scores):
             place = f"performance.scores.{number}"
             if each.metric not in metrics or each.site not in sites:
-                yield Mismatch(place, None, f"{each.metric} on {each.site or 'T'}")
+                yield Mismatch(place, None, f"{each.metric} on {each.site or 'the test set'}")
                 continue
             metric = metrics[each.metric]
             rows = sites[each.site]
@@ -194,7 +194,9 @@ class _FinalModel:
             pair = Mismatch(f"{place}.score", own.score(metric, rows), each.score)
             yield from self._beyond_rounding(pair, metric, rows)
         stated_sites = {each.site for each in stated.scores}
-        self._note_omitted("sites", [each or "all of T" for each in sites.keys() - stated_sites])
+        self._note_omitted(
+            "sites", [each or "the whole test set" for each in sites.keys() - stated_sites]
+        )
         mean_risk, observed_rate = own.measure_risk()
         probabilities = {
             "cut_off": (None if own.cut_off is None else own.cut_off.probability, stated.cut_off),
@@ -254,7 +256,7 @@ class _FinalModel:
         """Leaving out a poor score states nothing false, but a reader must know."""
         if names:
             listed = abbreviate_names(sorted(map(printable, names)), _NAMES_MAX)
-            self.tally.limit(f"{SUMMARY_FILE} leaves out scores on T of these {kind}: {listed}.")
+            self.tally.limit(f"{SUMMARY_FILE} leaves out test scores of these {kind}: {listed}.")
 
     def _beyond_rounding(
         self, pair: Mismatch, metric: Metric, rows: NDArray[np.intp]
@@ -272,13 +274,13 @@ class _FinalModel:
         gap = SetRounding(metric.score, len(samples), measure).grade(pair.ours - pair.theirs)
         if gap is Gap.ROUNDING:
             self.has_rounded_score = True
-            self.tally.limit("Some scores on T are equal only up to rounding.")
+            self.tally.limit("Some test scores are equal only up to rounding.")
         else:
             yield pair
 
     def _beyond_last_digits(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
         for each in mismatches:
             if each.is_within(_OUTPUT_ROUNDING):
-                self.tally.limit("The predictions on T, or their cut-off, differ by rounding.")
+                self.tally.limit("The test predictions, or their cut-off, differ by rounding.")
             else:
                 yield each

@@ -27,7 +27,7 @@ commands = typer.Typer()
 def threshold(
     scenario: ScenarioArgument,
     margin: Annotated[
-        str, typer.Option(metavar="POINTS", help="The tolerated drop of the score on T.")
+        str, typer.Option(metavar="POINTS", help="The tolerated drop of the test score.")
     ] = "3",
     seeds: Annotated[
         int | None,
@@ -53,10 +53,10 @@ def threshold(
 ) -> Output:
     """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
 
-    More and more hospitals attack the votes, and the model with the most harmful plan that a search
-    finds, which --verbose prints as a scenario's faults. The scenario's own poisoners join the
-    search, and its other faults are left out.
-    Runs on the scenario's data count the models that liars block or pass. A full run shows the
+    A growing number of hospitals attack the votes and the model. A search finds the most harmful
+    attack, which --verbose prints as a scenario's faults. The scenario's own poisoning attacks join
+    the search, and its other faults are left out.
+    Runs on the scenario's data count the models that attackers block or pass. A full run shows the
     fork.
 
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided

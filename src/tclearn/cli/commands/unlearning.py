@@ -19,7 +19,7 @@ def unlearning(
     seeds: Annotated[int, typer.Option(min=3, max=10_000, help="Replications.")] = 10,
     overrides: SetOption = None,
 ) -> Output:
-    """Attack the final model for withdrawn patients, beside one retrained without them."""
+    """Test unlearning by membership inference, against a model retrained from scratch."""
     from tclearn.config.parsing.source import open_document
     from tclearn.loading.scenario import scenario_from
 

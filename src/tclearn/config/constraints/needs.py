@@ -61,7 +61,7 @@ NEEDS: Final[Mapping[Need, Wording]] = {
     "built-in optimiser": Wording("the built-in loop", "your loop makes its own optimiser"),
     "sgd": Wording("the optimiser `sgd`"),
     "fedavg": Wording("the scheme `fedavg`", advice={"fedavg": "set `training.scheme: fedavg`"}),
-    "turns": Wording("hospitals that train in turn"),
+    "turns": Wording("sequential training"),
     "recomputed models": Wording(
         "validators that build each model again",
         "otherwise nobody recomputes a leader's moments",

@@ -149,7 +149,7 @@ def _draw_scores(tree: ChainTree, heights: Sequence[int]) -> Markup | None:
             for (x1, y1), (x2, y2) in pairwise(current)
         )
     row = 2 * len(tree.branches) + 1
-    return tag("svg", *marks, role="img", aria_label="Scores on G", style=f"grid-row:{row}")
+    return tag("svg", *marks, role="img", aria_label="Validation scores", style=f"grid-row:{row}")
 
 
 def _dot(x: str, y: str) -> Markup:

@@ -130,7 +130,7 @@ def _stages(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
 
 
 def _security(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
-    yield bold("Six measures of security")
+    yield bold("Six security metrics")
 
     def cell(protocol: str, index: int, measure: str) -> str:
         ours, quoted = percent(protocols[protocol].security[measure]), paper.PROTOCOLS.get(protocol)

@@ -12,7 +12,10 @@ from tclearn.simulation.engine.findings import Ending, Invariant, Status
 
 VALUE_WIDTH_MAX = 40
 """The most characters of a value that the table shows; ``--json`` has all."""
-LEGEND = "+ best, - worst of three or more; costs are summed over all hospitals"
+LEGEND = (
+    "+ best, - worst of three or more; costs are summed over all hospitals; G is the shared "
+    "validation set, and L a hospital's local one"
+)
 DESIGN_LEGEND = (
     "Liars, crashes and absences count the fewest hospitals that can fork the ledger, halt it, or "
     "stop training; one may suffice to poison the model. T is a run's test set. Each score rests "
@@ -126,7 +129,7 @@ def _parts(comparison: Comparison, *, verbose: bool) -> Iterator[Part]:
     if failures := describe_failures(comparison):
         yield from (Paragraph(bad(failures)), "")
     if verbose:
-        yield from (comparison_table(comparison), "", dim(LEGEND))
+        yield from (comparison_table(comparison), "", Paragraph(dim(LEGEND)))
         if comparison.parting is not None:
             yield Paragraph(comparison.parting.sentence)
     else:

@@ -66,7 +66,7 @@ def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     yield ""
     yield "attack: mean correlation of a record with the nearest one that inversion yields"
     yield "class mean: the same with the mean of the patient's class on G, which needs no attack"
-    yield "chance: the attack scored on T, whose patients are in no update"
+    yield "chance: the attack scored on the test set, whose patients are in no update"
     yield "±: 95 % confidence interval over patients. A stronger attack may find more."
 
 

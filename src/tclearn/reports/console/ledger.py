@@ -45,6 +45,7 @@ from .genesis import describe_genesis, list_hospitals
 from .recalls import describe_evidence
 from .verdicts import count_verdicts, tabulate_verdicts
 
+_SCORE_LEGEND = "G is the candidate's score on the shared validation set"
 _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
 
 
@@ -67,7 +68,7 @@ def log_output(replica: Path) -> Output:
     ]
     columns = ("height", "type", "proposer", "content", "accept", "proposed", "core hash")
     legend = "'accept' counts the hospitals whose verdict in the block accepts its candidate"
-    parts: list[Part] = [Table(columns, rows), "", legend]
+    parts: list[Part] = [Table(columns, rows), "", legend, _SCORE_LEGEND]
     if proven := [row["proof"] for row in blocks if row["proof"]]:
         parts.append(f"{proven[0]} for every update in {plural(len(proven), 'block')}")
         parts.append(
@@ -293,7 +294,7 @@ def ratings_output(models: Iterable[RatedModel]) -> Output:
         }
         for rated in ranked
     ]
-    table = Table(("model of height", "opinions", "median", "mean", "score on G"), rows)
+    table = Table(("model of height", "opinions", "median", "mean", "validation score"), rows)
     return Output([table if rows else "this ledger contains no opinions"], data)
 
 

@@ -21,7 +21,7 @@ _STYLES: Final = {"accepted": good, "rejected": bad}
 _PROTOCOLS: Final[Mapping[str, str]] = {"scp": "SCP", "pbft": "PBFT"}
 _SUBJECTS: Final = {"epoch": "new keys for masks", "collected": "masked updates"}
 _SETS: Final = {"global-score": "G", "local-score": "L"}
-_LEGEND: Final = "G is the shared validation set, L a hospital's local one, and T the test set."
+SETS_LEGEND: Final = "G is the shared validation set, L a hospital's local one, and T the test set."
 
 
 def opening_lines(scenario: Scenario) -> Iterator[Paragraph]:
@@ -31,7 +31,7 @@ def opening_lines(scenario: Scenario) -> Iterator[Paragraph]:
     consensus = f"consensus by {protocol} ({_describe_quorum(scenario)})"
     yield Paragraph((bold(scenario.name), f": {members}, {consensus}"))
     yield Paragraph(", ".join(_list_features(scenario)))
-    yield Paragraph(dim(_LEGEND))
+    yield Paragraph(dim(SETS_LEGEND))
     proposer = _pad_name("proposer", _shorten_hospitals(scenario))
     score = _name_score(scenario)
     yield Paragraph(bold(f"block  {'outcome':<{_TYPE_WIDTH}} {proposer}  {score}  votes"))

@@ -23,11 +23,11 @@ def unlearning_output(result: UnlearningResult) -> Output:
     """Show how well membership inference does on each model, and the least it could detect."""
     heading = (
         f"Membership inference by loss: {result.patients} withdrawn patients over {result.seeds} "
-        "seeds, against patients of T. An AUC of 0.5 is chance."
+        "seeds, against test patients. An AUC of 0.5 is chance."
     )
     columns = (
         "model",
-        "on T",
+        "test score",
         "AUC",
         "above retrained",
         f"{percent_of_one(CONFIDENCE, 0)} interval",

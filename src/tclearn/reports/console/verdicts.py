@@ -12,15 +12,16 @@ from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, format_scores
 
 _REASONS: Final[Mapping[str, str]] = {
-    "global-score": "the score on G is too low",
-    "local-score": "the score on L is too low",
-    "global-claim": "the claimed score on G is not the measured one",
+    "global-score": "the shared validation score is too low",
+    "local-score": "the local validation score is too low",
+    "global-claim": "the claimed validation score is not the measured one",
     "too-far": "the step is too long",
     "own-check": "a check of the user's failed",
     "deadline": "the deadline passed",
 }
 """What the signed reasons mean, where their names do not say it."""
 _IN_COLUMNS: Final = frozenset({*THRESHOLDS, *THRESHOLDS.values()})
+_LEGEND: Final = "G and L are the scores on the shared and on the local validation set"
 _ABSENT: Final = (
     "absent: this replica had no verdict of that member when it decided; another replica may"
 )
@@ -47,6 +48,7 @@ def tabulate_verdicts(
     cells |= {node: (unsure("absent"), *"-----") for node in absent or ()}
     rows = [(node, *cells[node]) for node in sorted(cells, key=natural_sort_key)]
     yield Table(("verdict of", "accepts", "reason", "G", "G needed", "L", "L needed"), rows)
+    yield _LEGEND
     for verdict in sorted(verdicts, key=lambda each: natural_sort_key(each.node)):
         if others := [each for each in verdict.scores if each[0] not in _IN_COLUMNS]:
             yield f"{verdict.node} also states {format_scores(others).removeprefix(', ')}"

@@ -31,7 +31,9 @@ _RISKS: Final[Mapping[int, Mapping[str, Role]]] = {
 }
 """The names and colours of the risk groups in a survival chart, by the number of groups."""
 _POOLED: Final = f"To show no single patient, each step covers at least {ROWS_MIN} rows."
-_TOO_FEW: Final = "T has too few rows of each outcome for a curve that shows no single patient"
+_TOO_FEW: Final = (
+    "the test set has too few rows of each outcome for a curve that shows no single patient"
+)
 
 
 def prediction_parts(run: RunResult) -> Iterator[Part]:
@@ -48,7 +50,7 @@ def prediction_parts(run: RunResult) -> Iterator[Part]:
     if np.isfinite(numbers.to_numpy()).all():
         yield from draw(table)
     else:
-        yield Absent("The curve on T", "some predictions are no finite numbers")
+        yield Absent("The curve on the test set", "some predictions are no finite numbers")
 
 
 def _read_columns(table: "pd.DataFrame", prefix: str) -> dict[str, Numbers]:
@@ -92,7 +94,7 @@ def _chart_risks(name: str, positive: NDArray[np.bool_], risks: Numbers) -> Iter
     diagonal = (0, max(*predicted, *high))  # the risks of a rare outcome fill the plot too
     yield LineChart(
         key="calibration",
-        title="Calibration on T",
+        title="Calibration on the test set",
         about=f"The risk of the class '{name}', in groups by predicted risk. Points below the line "
         "overstate it. Bars are 95 % Wilson intervals, which take rows as independent.",
         x=ChartAxis("mean predicted risk", low=0, percent=True),
@@ -128,7 +130,7 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
         about += f" Of {len(outcomes)} outcomes, the rarest are omitted."
     return LineChart(
         "roc",
-        "ROC curve on T",
+        "ROC curve on the test set",
         about,
         ChartAxis("false positive rate (1 - specificity)", 0, 1, percent=True),
         ChartAxis("true positive rate (sensitivity)", 0, 1, percent=True),
@@ -152,7 +154,7 @@ def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
         return
     yield LineChart(
         "kaplan-meier",
-        "Kaplan-Meier curves on T",
+        "Kaplan-Meier curves on the test set",
         f"Groups of about equal size by predicted risk, estimated at round times. {_POOLED}",
         ChartAxis("time" if unit.isdigit() else unit, low=0),
         ChartAxis("without an event", 0, 1, percent=True),
@@ -194,7 +196,7 @@ def _chart_calibration(key: str, name: str, truth: Numbers, predicted: Numbers) 
     )
     return LineChart(
         key,
-        "Observed against predicted on T",
+        "Observed against predicted on the test set",
         f"Groups of {ROWS_MIN} rows or more by prediction; bars are one standard deviation.",
         ChartAxis(f"predicted {name}"),
         ChartAxis(f"observed {name}"),

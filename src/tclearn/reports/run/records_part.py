@@ -22,12 +22,12 @@ def records_section(run: RunResult) -> Iterator[PageSection]:
     theirs = tuple(each.first_data / PPM for each in records.years)
     chart = LineChart(
         key="arrivals",
-        title="Score on T over the years",
-        about="T grows with every block. The baseline is the same hospitals, training and "
-        "validating on their first block only. It has two-thirds quorums and no faults, "
+        title="Test score over the years",
+        about="The test set grows with every block. The baseline is the same hospitals, training "
+        "and validating on their first block only. It has two-thirds quorums and no faults, "
         "governance requests, quarantine or secure aggregation, and it never adapts a norm bound.",
         x=ChartAxis("year", whole=True),
-        y=ChartAxis("score on T", percent=True),
+        y=ChartAxis("test score", percent=True),
         lines=(
             Line("this coalition", years, ours, series(0)),
             Line("first block only", years, theirs, series(1), symbol="square"),

@@ -28,7 +28,7 @@ GAINS_MAX: Final = 40
 """The most sites in the forest plot; the table has all."""
 _NAME_MAX: Final = 22
 """The most characters of a name beside a chart."""
-_ALL: Final = "all of T"
+_ALL: Final = "whole test set"
 _BASELINES: Final[Mapping[str, Role]] = {
     "pooled": "series-3",
     "local_with_global": "series-2",
@@ -63,23 +63,23 @@ def score_charts(run: RunResult) -> Iterator[Part]:
                 interval=None,
                 baselines=stated,
             )
-            yield _chart(run, "test-scores", "Score on T", name, {_ALL: score})
+            yield _chart(run, "test-scores", "Test score", name, {_ALL: score})
         return
     scores = _list_shown(run, performance.scores)
     pooled = {name_metric(each.metric): each for each in scores if each.site is None}
     if not pooled:
-        yield Absent("The scores on T", f"it has fewer than {ROWS_MIN} rows")
+        yield Absent("The test scores", f"it has fewer than {ROWS_MIN} rows")
         return
     name, first = next(iter(pooled.items()))
     sites = [each for each in scores if each.site is not None and each.metric == first.metric]
     if len(pooled) > 1 or not sites:
-        title = "Dice on T, by label" if run.scenario.task == "segmentation" else "Scores on T"
+        title = "Test Dice, by label" if run.scenario.task == "segmentation" else "Test scores"
         yield _chart(run, "test-scores", title, "score", pooled)
     if sites:
         largest = sorted(sites, key=lambda each: -(each.row_count or 0))[:SITES_MAX]
         by_site = {_ALL: first} | {str(each.site): each for each in largest}
         which = "by site" if len(sites) <= SITES_MAX else f"at {SITES_MAX} of {len(sites)} sites"
-        yield _chart(run, "site-scores", f"Score on T, {which}", name, by_site)
+        yield _chart(run, "site-scores", f"Test score, {which}", name, by_site)
 
 
 def gain_parts(run: RunResult) -> Iterator[Part]:
@@ -136,7 +136,7 @@ def score_table(run: RunResult) -> Iterator[Table]:
         (_ALL if site is None else site, *(shown.get((site, each), "-") for each in metrics))
         for site in dict.fromkeys(each.site for each in stated)
     ]
-    about = "The final model's scores, with 95 % intervals where T has enough rows."
+    about = "The final model's scores, with 95 % intervals where the test set has enough rows."
     if run.facts.performance and (cut_off := run.facts.performance.cut_off) is not None:
         about += f" The cut-off is the {describe_cut_off(cut_off)}."
     is_shown = (None, metrics[0]) in shown
@@ -147,7 +147,9 @@ def score_table(run: RunResult) -> Iterator[Table]:
     columns = ("site", *map(name_metric, metrics))
     if len(rows) == 1:  # a row for each metric fits a phone
         columns, rows = ("metric", _ALL), list(zip(columns[1:], rows[0][1:], strict=True))
-    yield Table(columns, rows, key="site-scores", title="The coalition on T", about=about)
+    yield Table(
+        columns, rows, key="site-scores", title="The coalition on the test set", about=about
+    )
 
 
 def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:

@@ -60,10 +60,10 @@ def _learning(replica: ReplicaBlocks) -> Iterator[PageSection]:
         x, y = tuple(scores), tuple(scores.values())
         chart = LineChart(
             "accuracy",
-            "Score of each accepted model on G",
+            "Shared validation score of each accepted model",
             "As its proposer signed it; this audit did not compute it again.",
             ChartAxis("height", whole=True),
-            ChartAxis("score on G", percent=True),
+            ChartAxis("validation score", percent=True),
             (Line("accepted", x, y, "accepted", "line" if len(x) > POINTS_MAX else "line+points"),),
         )
         words = f"The replica of {replica.name} has {plural(len(scores), 'accepted model')}."

@@ -45,7 +45,7 @@ def scale_of(of: str, results: StudyFacts, heading: str = "") -> Scale:
 def find_shared_scale(cells: Sequence[CellResult], results: StudyFacts) -> Scale:
     """The scale of some cells whose measures have one unit."""
     of, *others = dict.fromkeys(cell.estimate.of for cell in cells)
-    return scale_of(of, results, "each measure" if others else "")
+    return scale_of(of, results, "each metric" if others else "")
 
 
 def mixes_units(results: StudyFacts, axis: str) -> bool:

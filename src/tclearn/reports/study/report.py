@@ -105,7 +105,7 @@ def study_page(study: StudyResults) -> Page:
     others = tuple(_tabulate_others(results) if compares_scores else other_parts(results))
     if others:
         words = "What the same runs show beside the question of the study."
-        sections.append(PageSection("measures", "Other measures", words, others))
+        sections.append(PageSection("measures", "Other metrics", words, others))
     sections.append(
         PageSection(
             "cells",

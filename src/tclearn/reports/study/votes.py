@@ -30,7 +30,9 @@ def chart_votes(cells: Sequence[CellResult]) -> Iterator[LineChart]:
     yield chart_by_liars("votes", title, _ABOUT, "share of models", _draw_curves(curves))
     scores = _draw_curves(curves, "test_score")
     if any(value is not None for line in scores for value in line.y):
-        yield chart_by_liars("votes-score", "The same runs on T", _ABOUT, "score on T", scores)
+        yield chart_by_liars(
+            "votes-score", "Test score of the same runs", _ABOUT, "test score", scores
+        )
 
 
 def _counts_votes(cell: CellResult) -> bool:

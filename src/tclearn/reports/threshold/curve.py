@@ -32,10 +32,10 @@ def chart_scores(facts: ToleranceFacts) -> LineChart | None:
     least = scores.honest - scores.margin
     return LineChart(
         key="attacks",
-        title="Score on T under attack" + ("" if facts.extent == "complete" else " (provisional)"),
+        title="Test score under attack" + ("" if facts.extent == "complete" else " (provisional)"),
         about=" ".join(_describe_curve(facts, scores)),
         x=ChartAxis(f"malicious share of {plural(size, 'hospital')}", 0, end, percent=True),
-        y=ChartAxis(f"{name_metric(scores)} on T", percent=True),
+        y=ChartAxis(f"test {name_metric(scores)}", percent=True),
         lines=(*lines, Line("margin", (0, end), (least, least), "rejected", "theory")),
         bands=() if ledger_share is None else (Band("ledger fails", ledger_share, end),),
         reference=THIRD_MARK,

@@ -17,9 +17,9 @@ _MISS_CHANCE: Final = 0.05
 """The accepted chance that all seeds miss a rare ruin."""
 
 _TEST_SETS: Final = {
-    "split": ", each with {patients} of the same {total} patients in T",
-    "given": ", all with the same {patients} patients in T",
-    "generated": ", each with {patients} newly generated patients in T",
+    "split": ", each with {patients} of the same {total} test patients",
+    "given": ", all with the same {patients} test patients",
+    "generated": ", each with {patients} newly generated test patients",
 }
 
 
@@ -27,7 +27,7 @@ def explain_unmeasured(scores: ModelScores | None) -> str:
     """Why the row `model` has no numbers."""
     if scores is None:
         return "a run without attackers accepts no model"
-    return "the scenario has no score on T" if scores.seeds else "no attack had finished"
+    return "the scenario has no test score" if scores.seeds else "no attack had finished"
 
 
 def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
@@ -47,7 +47,7 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     if not scores.drops:  # release 0.3.0 stored only the mean scores
         for count in sorted({count for each in scores.attacked.values() for count in each}):
             least = min(each[count] for each in scores.attacked.values() if count in each)
-            yield f"with {count}", f"on T {percent_of_one(least)} under the worst attack"
+            yield f"with {count}", f"test score {percent_of_one(least)} under the worst attack"
     yield from explain_silence(scores)
     yield "margin", f"the model goes bad if it loses more than {scores.margin * 100:g} points"
     yield from describe_harms(scores)
@@ -179,8 +179,8 @@ def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:
     if drop.untested:
         yield "this does not count as tolerated, because an attacker never acted"
     if (site := drop.worst_site) is not None:
-        patients = plural(site.patients or 0, "patient")
-        yield f"worst site: {site.name} {_describe_loss(site)}, with {patients} in T"
+        patients = plural(site.patients or 0, "test patient")
+        yield f"worst site: {site.name} {_describe_loss(site)}, with {patients}"
     if (label := drop.worst_class) is not None:
         yield f"worst class: the recall of '{label.name}' {_describe_loss(label)}"
     if drop.quarantined_honest:

@@ -141,7 +141,7 @@ def _show_votes(facts: ToleranceFacts) -> Iterator[PageSection]:
     words = (
         "Each honest hospital judges on its own patients. Attackers reject every model, or flip "
         "their labels and accept every model, or use the worst attack found. A lost or poisoned "
-        "model need not lower the score on T."
+        "model need not lower the test score."
     )
     parts = chart_votes(facts.votes, facts.hospitals), tabulate_counts(facts.votes)
     yield PageSection("real-votes", "Real votes", words, parts)

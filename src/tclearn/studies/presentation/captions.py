@@ -26,14 +26,14 @@ _STATUSES: Final[Mapping[str | None, str]] = {
 }
 """What a property does in the runs that a rate counts."""
 _SIMULATED: Final = {
-    "protocol": "agreement alone",
-    "learning": "training alone",
+    "protocol": "only agreement",
+    "learning": "only training",
     "full": "everything",
 }
 """What a study simulates, by its fidelity."""
 _COVERED: Final[Mapping[Origin, str]] = {
     "split": "The intervals are widened because all seeds share the same patients.",
-    "given": "The intervals allow for other patients in T, but not for other training data.",
+    "given": "The intervals allow for other test patients, but not for other training data.",
     "generated": "Each seed has newly generated patients.",
 }
 """What the intervals of a score cover, by the origin of its set."""
@@ -89,7 +89,7 @@ def name_statistic(results: StudyFacts) -> str:
         status = _STATUSES.get(question.status, "has the asked status")
         name = f"share of runs in which {name} {status}"
     elif question.of is None:
-        name = "value of each measure"
+        name = "value of each metric"
     if question.kind == "difference":
         return f"{name}, minus that {name_reference(results)}"
     if question.kind != "quantile":

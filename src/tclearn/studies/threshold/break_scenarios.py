@@ -94,7 +94,7 @@ def design_model_break(scorer: Scorer, attack: AttackPlan, seed_count: int) -> S
     honest_score = percent_of_one(mean_score([honest_rows[worst_index]]))
     attacked_score = percent_of_one(mean_score([attacked_rows[worst_index]]))
     description = (
-        f"The model scores {attacked_score} on T, and {honest_score} without these faults: "
+        f"The test score is {attacked_score}, and {honest_score} without these faults: "
         f"the largest drop in {plural(seed_count, 'seed')}."
     )
     return design_attacked_run(scorer, attack, worst_index, description)

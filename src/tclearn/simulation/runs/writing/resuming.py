@@ -77,8 +77,8 @@ def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
         raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
     if inputs.scenario.ledger.barrier_every is None:
         raise StoreError(
-            f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
-            "number of blocks for runs that may be stopped"
+            f"{run} cannot be resumed: its scenario has no resume points; set ledger.barrier_every "
+            "to a number of blocks for runs that may be stopped"
         )
     _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
     # The run keeps its launch, or its signatures would no longer verify.
