@@ -173,7 +173,7 @@ rules-against-attacks:
     turned labels: label flip
     turned update x5: sign flip x5
     turned mean x5: flipped honest mean x5
-    read the rules: knows the rules
+    read the rules: adaptive
   caption: Balanced accuracy
   title: rule
   rows: [combined by]
