@@ -1,6 +1,6 @@
 """The worst attack that the search of `tclearn threshold` finds against each defence.
 
-    python -m benchmarks.defences.defence_table [--defences ...] [--attackers 2 3]
+    python -m benchmarks.defences.defence_table [--defences ...] [--attackers 2]
         [--set KEY=VALUE ...]
 
 f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
@@ -111,7 +111,7 @@ def main() -> None:
     """Print a Markdown table, each row when it is measured."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--defences", nargs="+", choices=DEFENCES, default=list(DEFENCES))
-    parser.add_argument("--attackers", nargs="+", type=int, default=[2, 3])
+    parser.add_argument("--attackers", nargs="+", type=int, default=[2])
     parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
     parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
     parser.add_argument("--only", choices=("poison", "sabotage", *TACTICS))
