@@ -86,8 +86,9 @@ def _list_better_models(
     spec = coalition.plan.model
     first = from_bytes(spec, coalition.first_model.file)
     alone = (on_test.baselines or {}).get("local", ())
+    # A replay compares the stored warnings, so these words must stay.
     alternatives = {
-        "the initial model": [tally(spec, first, comparison.samples, comparison.score)],
+        "the first model": [tally(spec, first, comparison.samples, comparison.score)],
         "the mean of the hospitals training alone": [each.tallies for each in alone],
     }
     for name, models in alternatives.items():
