@@ -52,6 +52,7 @@ def test_idle_attackers_leave_a_threshold_undecided(tmp_path, settings):
 def test_the_advice_lets_the_attackers_act(tmp_path, advice):
     _, said, results = study(tmp_path, advice, "faulty.count=[0, 2]", "replications=10")
     assert results["thresholds"][0]["decided"]
+    assert results["thresholds"][0]["probes"][-1]["held"] == 10  # idle runs do not count
     assert "never acted" not in said
 
 
