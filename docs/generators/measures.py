@@ -21,7 +21,7 @@ times in ms, and data in MB. Only gains can be negative.
 """
 SENTENCES = {
     "fidelities": "Each of these metrics needs the fidelity {}.",
-    "stored as": "It is stored as {}.",
+    "stored as": "Each is stored as {}.",
     "better": "A {} value is better.",
 }
 """What replaces a column whose cells are all the same."""
