@@ -273,7 +273,10 @@ def worst_table(results: StudyFacts) -> Table | None:
     confidence = name_confidence(results)
     has_intervals = any(each["low"] is not None for each in results.worst)
     heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
-    about = "Half of the seeds chose the worst case, and the other half measured it."
+    about = (
+        "Half of the seeds chose the worst case, and the other half measured it. "
+        "The other figures of the study use all seeds."
+    )
     return Table(
         [*map(shorten_axis, names), f"worst {axis}", heading],
         rows,
