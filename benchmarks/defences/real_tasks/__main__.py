@@ -4,8 +4,8 @@
 
 DATA holds flamby/heart.csv, flamby/tcga-brca.csv and hippocampus/. The scenarios of these names in
 `examples/` say where to get them. A task runs honestly, and with one hospital that flips the sign
-of its updates. The tables then meet every built-in attack, with selection and with the mean. Choose
-settings by the score on G, never by that on T.
+of its updates; the tables do so with selection and with the mean. Choose settings by the score on
+G, never by that on T.
 """
 
 import argparse
@@ -18,7 +18,7 @@ from typing import Final
 from benchmarks.checkout import existing_folder
 from tclearn import Error
 
-from . import attacks, hippocampus, tabular
+from . import hippocampus, tabular
 from .cases import CASES, DEFAULT_CASES, DEFENCES
 
 PLACES: Final[Mapping[str, Path]] = {
@@ -36,7 +36,7 @@ def main() -> None:
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=PLACES, default=[*PLACES])
     parser.add_argument("--cases", nargs="+", choices=CASES, default=DEFAULT_CASES)
-    parser.add_argument("--defences", nargs="+", choices=DEFENCES, help="of the tables")
+    parser.add_argument("--defences", nargs="+", choices=DEFENCES, default=[*DEFENCES])
     parser.add_argument("--seeds", nargs="+", type=int, help="by default 1 to 5; for images 1 to 3")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--no-audit", action="store_true", help="halves the time")
@@ -47,8 +47,8 @@ def main() -> None:
         parser.error(f"{paths[missing[0]]} is missing; see examples/{missing[0]}.yaml")
     tables, images = list[tabular.Result](), list[hippocampus.Result]()
     tasks = [task for task in paths if task in tabular.TABLES]
-    seeds, defences = options.seeds or range(1, 6), options.defences or ("selection", "mean")
-    for seed, task, defence, case in product(seeds, tasks, defences, options.cases):
+    seeds = options.seeds or range(1, 6)
+    for seed, task, defence, case in product(seeds, tasks, options.defences, options.cases):
         folder = paths[task].parent
         run = folder, task, case, seed, options.set
         tables.append(tabular.measure(*run, defence=defence, audit=audit))
@@ -60,9 +60,6 @@ def main() -> None:
             print(images[-1], flush=True)
     if tables:
         print("", *tabular.format_results(tables), sep="\n")
-    if tables and not options.defences:
-        scores = attacks.measure_tables(options.data, tasks, seeds, options.set)
-        print("", *attacks.format_scores(scores), sep="\n")
     if images:
         print("", *hippocampus.format_results(images), sep="\n")
     if audit and any(each.judgement != "VALID" for each in tables):

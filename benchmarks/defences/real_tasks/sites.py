@@ -9,13 +9,13 @@ import argparse
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from statistics import mean, stdev
 from tempfile import TemporaryDirectory
 from typing import Final
 
 import tclearn
 from benchmarks.checkout import existing_folder
 
-from .attacks import format_mean
 from .tabular import example_of
 
 RULES: Final[Mapping[str, tuple[str, ...]]] = {
@@ -38,6 +38,12 @@ def measure_sites(data: Path, rule: str, seeds: Sequence[int]) -> Mapping[str, l
             if each["metric"] == "accuracy":
                 accuracies[each["site"] or "all"].append(each["score"] / 10_000)
     return accuracies
+
+
+def format_mean(values: Sequence[float]) -> str:
+    """The mean of some values, with its standard error."""
+    error = f" ± {stdev(values) / len(values) ** 0.5:.1f}" if len(values) > 1 else ""
+    return f"{mean(values):.1f}{error}"
 
 
 def main() -> None:
