@@ -89,8 +89,8 @@ RULE_METHODS = {
     "krum": Method(
         "Krum",
         "Blanchard et al., 2017",
-        "A score sums `n - f - 2` neighbours, as in the authors' code for Bulyan; ByzFL takes one "
-        "more.",
+        "It needs `2f + 3` updates. A score sums `n - f - 2` neighbours, as in the authors' code "
+        "for Bulyan; ByzFL takes one more.",
     ),
     "multi-krum": Method(
         "Multi-Krum", "Blanchard et al., 2017", "It scores as `krum`, and always averages `n - f`."
