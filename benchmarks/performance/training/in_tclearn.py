@@ -9,7 +9,7 @@ from typing import Final
 import torch
 
 from benchmarks.checkout import write_scenario
-from tclearn.fl.models.model import as_module, as_tensors, from_bytes, read_model_spec
+from tclearn.fl.models.model import as_module, as_tensors, from_bytes
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round
@@ -47,7 +47,7 @@ def main(folder: Path) -> None:
     coalition = bootstrap(scenario)
     rounds = islice(models_by_round(scenario, coalition), task.ROUNDS)
     cpu_s = {model: time.process_time() for _, model in rounds}
-    spec = read_model_spec(coalition.first_model.file)
+    spec = coalition.plan.model
 
     def flat(model: bytes) -> torch.Tensor:
         parameters = as_module(spec, from_bytes(spec, model)).parameters()
