@@ -285,13 +285,21 @@ def idle(played):
         if measures["acted"][index]:
             continue
         others = [each for at, each in enumerate(keys["faults"]) if at != index]
+        without = played.measure(keys | {"faults": others})
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
         but = f"{about_faults}|{COSTS}" if fault.lies or fault.loses_messages else about_faults
         if fault.kind == "poison" and measures["poisoned_count"]:
-            but += f"|{ABOUT_UPDATES}"  # one that was sent, and then lost or late, is still counted
+            # An update that was sent, and then lost or late, is still counted, and so is its round.
+            but += f"|{ABOUT_UPDATES}|^lost_models$"
+            more_honest = without["honest_models"] - measures["honest_models"]
+            more_lost = without["lost_models"] - measures["lost_models"]
+            yield "only its rounds are lost in addition", 0 <= more_lost <= more_honest, True
+        if fault.kind == "split":  # its partition is listed, although it stopped no message
+            but += "|^outages$"
+            yield "outages", measures["outages"], without["outages"] + 1
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
-        yield from compare(measures, played.measure(keys | {"faults": others}), but=but)
+        yield from compare(measures, without, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
         yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)

@@ -157,3 +157,11 @@
   relation: protocol
   seed: 0
   pieces: ["faults: [{kind: equivocate, hospital: 2}, {kind: crash, hospital: 4, at: 100 ms}]"]
+- name: a poisoned update is lost in a round without a model
+  relation: idle
+  seed: 9233
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [hospital-1, hospital-2, hospital-3, hospital-4]}, hospital-5: {threshold: 2, validators: [hospital-1, hospital-5]}}}"
+    - "faults: [{kind: partition, groups: [[5, 4], [3, 2, 1]], from_round: 1}]"
+    - "faults: [{kind: poison, hospital: 1, attack: sign-flip, from_round: 5}]"
