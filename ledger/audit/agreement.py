@@ -146,6 +146,9 @@ def _list_ancestors(replica: ReplicaAudit, blobs: BlobStore | None) -> list[_Anc
     """The accepted models that no rollback has withdrawn.
 
     One replica is read again, because keeping this for all of them would fill the memory.
+
+    Raises:
+        StoreError, Violation: The replica has changed since it was audited.
     """
     accepted: list[_Ancestor] = []
     state: ChainState | None = None
@@ -163,4 +166,6 @@ def _list_ancestors(replica: ReplicaAudit, blobs: BlobStore | None) -> list[_Anc
                 accepted = [model for model in accepted if model.height <= target]
             case _:
                 pass
+    if state is None or state.head != replica.core_hash(replica.block_count - 1):
+        raise StoreError("these are not the blocks that were audited")
     return accepted
