@@ -31,12 +31,11 @@ Judged = dict[str, Any]
 def judged(case: Path) -> Judged:
     """What the audit says of a case, in the form of its `expect.json`."""
     judgement = judged_with_doubts(case)
-    del judgement["not_ruled_out"], judgement["recorded"]
-    return judgement
+    return {key: judgement[key] for key in ("verdict", "exit_status", "findings")}
 
 
 def judged_with_doubts(case: Path) -> Judged:
-    """What the audit says of a case and cannot see, and whom the coalition convicted itself."""
+    """As `judged`, with the audit's limits, the recorded faults, the replicas and the model."""
     try:
         report = audit_run(case, options_of(case))
     except StoreError:
@@ -54,6 +53,9 @@ def judged_with_doubts(case: Path) -> Judged:
         "findings": findings,
         "not_ruled_out": list(report.not_ruled_out),
         "recorded": [f"{each.node} {each.code}" for each in report.recorded],
+        "damaged": [str(each).replace(f"{case}/", "") for each in report.damaged],
+        "branches": [str(each).replace(f"{case}/", "") for each in report.branches],
+        "model": report.model and str((report.model.height, report.model.rounds)),
     }
 
 

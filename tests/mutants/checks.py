@@ -30,6 +30,48 @@ class Check:
 
 CHECKS = (
     Check(
+        "ledger/audit/agreement:list_damage: {finding.node for finding in findings if "
+        "finding.code == Code.REPLICA_DIFFERS} without finding.code == Code.REPLICA_DIFFERS",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_short_replica_is_damaged_only_if_it_lost_stated_blocks",
+    ),
+    Check(
+        "ledger/audit/agreement:list_damage: yield Damage(replica.name, replica.block_count)",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_short_replica_is_damaged_only_if_it_lost_stated_blocks",
+    ),
+    Check(
+        "ledger/audit/agreement:_is_prefix_of_another: (other.block_count > replica.block_count "
+        "and other.holds(head) for other in replicas) without other.block_count > "
+        "replica.block_count",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_short_replica_is_damaged_only_if_it_lost_stated_blocks",
+    ),
+    Check(
+        "ledger/audit/agreement:_is_prefix_of_another: (other.block_count > replica.block_count "
+        "and other.holds(head) for other in replicas) without other.holds(head)",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_short_replica_is_damaged_only_if_it_lost_stated_blocks",
+    ),
+    Check(
+        "ledger/audit/agreement:trace_model: raise StoreError(f'{replica.directory} changed while"
+        " it was audited') from None",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_model_has_no_origin_in_a_replica_that_changes_during_the_audit",
+    ),
+    Check(
+        "ledger/audit/agreement:_list_ancestors: [model for model in accepted if model.height <= "
+        "target] without model.height <= target",
+        "tests/cli/test_audit_answers.py::"
+        "test_rejected_and_withdrawn_updates_are_not_in_the_model[roll-back]",
+    ),
+    Check(
+        "ledger/audit/agreement:_list_ancestors: raise StoreError('these are not the blocks that "
+        "were audited')",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_model_has_no_origin_in_a_replica_that_changes_during_the_audit",
+    ),
+    Check(
         "ledger/audit/chains:convicts: self.withheld.add(node)",
         "tests/ledger/test_audit_one_liar.py::"
         "test_who_begins_its_replica_anew_is_named_only_by_an_anchor",
