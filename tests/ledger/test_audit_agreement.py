@@ -5,6 +5,7 @@ import pytest
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import Damage
 from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.block import encode_block
 from tests.corpus.attacks import H2, H3, H4, rewritten, staged
 from tests.corpus.runs import summarise
 from tests.support.forge import Forge
@@ -35,15 +36,14 @@ def test_a_short_replica_is_damaged_only_if_it_lost_stated_blocks(
     assert report.damaged == damaged
 
 
-@pytest.mark.parametrize("change", ["cut", "garbled"])
+@pytest.mark.parametrize("change", ["emptied", "cut", "garbled"])
 def test_a_model_has_no_origin_in_a_replica_that_changes_during_the_audit(scene, change):
     """The blocks are read a second time, when the open file is no longer there."""
+    payloads = {"emptied": [], "cut": [encode_block(scene.blocks[0])], "garbled": [b"no block"]}
 
     def replace_replica(_):
         scene.segment.unlink()
-        scene.put(scene.blocks[:1])
-        if change == "garbled":
-            scene.put_payloads([b"no block"])
+        scene.put_payloads(payloads[change])
 
     with pytest.raises(StoreError, match="h1 changed while it was audited"):
         audit_run(scene.run, progress=replace_replica)

@@ -30,6 +30,19 @@ class Check:
 
 CHECKS = (
     Check(
+        "ledger/audit/agreement:_list_ancestors: if state is None or state.head != "
+        "replica.core_hash(replica.block_count - 1) without state is None",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_model_has_no_origin_in_a_replica_that_changes_during_the_audit",
+    ),
+    Check(
+        "ledger/audit/agreement:_list_ancestors: if state is None or state.head != "
+        "replica.core_hash(replica.block_count - 1) without state.head != "
+        "replica.core_hash(replica.block_count - 1)",
+        "tests/ledger/test_audit_agreement.py::"
+        "test_a_model_has_no_origin_in_a_replica_that_changes_during_the_audit",
+    ),
+    Check(
         "ledger/audit/agreement:list_damage: {finding.node for finding in findings if "
         "finding.code == Code.REPLICA_DIFFERS} without finding.code == Code.REPLICA_DIFFERS",
         "tests/ledger/test_audit_agreement.py::"
