@@ -1,5 +1,6 @@
 """Members that come, go and change keys while a coalition learns, under every protocol."""
 
+from collections import defaultdict
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
@@ -165,9 +166,16 @@ def test_whom_a_notice_does_not_name_trusts_whom_it_did(tmp_path: Path) -> None:
 def test_a_strict_newcomer_joins_the_true_certificates_of_its_peers(
     tmp_path: Path, is_forged: bool
 ) -> None:
+    true_voters: defaultdict[int, set[str]] = defaultdict(set)
+
     def forge(host: Any, sender: str, message: Any) -> list[Any]:
         """The first peer replaces a vote by one in the newcomer's name."""
-        if not is_forged or sender != H1 or not isinstance(message, MissedAnswer):
+        if not isinstance(message, MissedAnswer):
+            return [message]
+        if not is_forged or sender != H1:
+            for payload, _ in message.blocks:
+                block, _ = decode_block(payload)
+                true_voters[block.core.height] |= {vote.node for vote in block.seal.votes}
             return [message]
         blocks = []
         for payload, files in message.blocks:
@@ -181,10 +189,20 @@ def test_a_strict_newcomer_joins_the_true_certificates_of_its_peers(
     strict = {"threshold": 4, "validators": [H1, H2, H3, H4, H5]}
     declared = {"rule": "quorum-sets", "quorum_sets": {"default": old}}
     asked = [notice("join", H5, 1, quorum_sets={H5: strict})]
-    found = run(tmp_path, change=forge, seed=1, hospitals=5, protocol=declared, notices=asked)
-    check_harmless(found)
-    assert found.lines("refuse", H5)
-    assert all(row.ended for row in found.outcome.instances)
+    refusals = []
+    # Which votes a peer records depends on timing, so no single seed is sure to need the pool.
+    for seed in range(1, 9):
+        folder = tmp_path / str(seed)
+        folder.mkdir()
+        true_voters.clear()
+        found = run(folder, change=forge, seed=seed, hospitals=5, protocol=declared, notices=asked)
+        *_, newcomer = found.outcome.instances
+        if not newcomer.ended and 0 < len(true_voters[newcomer.height + 1]) < 4:
+            continue  # even all true certificates together lack a vote that it demands
+        check_harmless(found)
+        assert all(row.ended for row in found.outcome.instances)
+        refusals += found.lines("refuse", H5)
+    assert refusals
 
 
 def random_life(seed: int) -> dict[str, Any]:
