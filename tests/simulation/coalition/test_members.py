@@ -196,9 +196,15 @@ def test_a_strict_newcomer_joins_the_true_certificates_of_its_peers(
         folder.mkdir()
         true_voters.clear()
         found = run(folder, change=forge, seed=seed, hospitals=5, protocol=declared, notices=asked)
-        *_, newcomer = found.outcome.instances
-        if not newcomer.ended and 0 < len(true_voters[newcomer.height + 1]) < 4:
-            continue  # even all true certificates together lack a vote that it demands
+        *founders, newcomer = found.outcome.instances
+        if not newcomer.ended:
+            # Only the lack of a vote in all true certificates together may leave it behind.
+            assert 0 < len(true_voters[newcomer.height + 1]) < 4
+            assert all(row.ended for row in founders)
+            assert {found.verdicts[name] for name in ("agreement", "validity", "chain")} == {"held"}
+            assert not found.outcome.accused
+            assert not found.report.findings
+            continue
         check_harmless(found)
         assert all(row.ended for row in found.outcome.instances)
         refusals += found.lines("refuse", H5)
