@@ -52,6 +52,10 @@ _OPERATOR_KEYS = (
     " signature."
 )
 _ALONE = "Only one replica was audited. A fork or an equivocation would not be detected."
+_GIVEN_ONLY = (
+    "Only the given replicas were compared. A fork or an equivocation in another one would not be"
+    " detected."
+)
 _NO_FILES = (
     "The model, proof and evidence files are not next to this replica and were not checked. Audit"
     " the whole run, or use --level L2."
@@ -196,7 +200,10 @@ def not_ruled_out(target: AuditTarget, scan: ReplicaScan, options: AuditOptions)
         yield _NEEDS_RELEASE
     else:
         yield NOT_JUDGED
-    yield _ALONE if target.alone else describe_stated(ALL_RESULTS)
+    if target.alone:
+        yield _GIVEN_ONLY if scan.copies else _ALONE
+    else:
+        yield describe_stated(ALL_RESULTS)
 
 
 def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:

@@ -188,6 +188,17 @@ def test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go(
         show(audit_command(alone, level="L4"))
 
 
+def test_a_replica_that_is_compared_with_another_is_not_said_to_be_the_only_one(scene, tmp_path):
+    mine, theirs = (
+        Path(shutil.copytree(scene.run / "ledger" / name, tmp_path / "taken" / name))
+        for name in ("h1", "h4")
+    )
+    report = audit_run(mine, AuditOptions(level=Level.L2, copies=(theirs,)))
+    assert {each.culprits for each in report.findings if each.code == "EQUIVOCATION"} == {("h4",)}
+    assert not any("Only one replica" in sentence for sentence in report.not_ruled_out)
+    assert any("Only the given replicas" in sentence for sentence in report.not_ruled_out)
+
+
 @needs_links
 def test_a_link_does_not_stand_in_for_a_replica(scene: Scene) -> None:
     ledger = scene.run / "ledger"
