@@ -53,7 +53,7 @@ _OPERATOR_KEYS = (
 )
 _ALONE = "Only one replica was audited. A fork or an equivocation would not be detected."
 _GIVEN_ONLY = (
-    "Only the given replicas were compared. A fork or an equivocation in another one would not be"
+    "Only the given replicas were audited. A fork or an equivocation in another one would not be"
     " detected."
 )
 _NO_FILES = (
@@ -70,7 +70,10 @@ _OWN_PROTOCOL = (
 )
 _NOT_CHECKED = {
     Level.L0: "Only the framing was checked, not the content of the blocks.",
-    Level.L1: "Signatures and certificates were not checked. Anybody could have written this.",
+    Level.L1: (
+        "Signatures and certificates were not checked, except those of a fork. Anybody could have"
+        " written this."
+    ),
     Level.L2: "The model files were not compared with the chain.",
 }
 USUAL_LIMITS: Mapping[str, str] = {
