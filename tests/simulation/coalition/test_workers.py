@@ -20,6 +20,7 @@ from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.writing import worker_choice
 from tclearn.simulation.runs.writing.running import run
+from tests.support.baselines import forget_baselines
 from tests.support.campaign import CAMPAIGN
 from tests.support.library_runs import SHORT_FORMS
 from tests.support.own_code import EXAMPLES, allowed
@@ -74,7 +75,7 @@ def play(scenario, workers, progress=lambda _: None):
 
 
 def results(scenario, workers, monkeypatch):
-    monkeypatch.setattr("tclearn.simulation.coalition.baselines._CACHE", {})
+    forget_baselines(monkeypatch)
     outcome = play(scenario, workers)
     return outcome.chain_head, outcome.trace_digest, outcome.on_test, repr(outcome.updates)
 
@@ -95,7 +96,7 @@ def test_workers_change_no_result(name, workers, monkeypatch):
 def test_workers_change_no_result_of_the_library(name, workers, library_run, tmp_path, monkeypatch):
     reference = library_run(name).path
     before = workers.engine.call_count
-    monkeypatch.setattr("tclearn.simulation.coalition.baselines._CACHE", {})
+    forget_baselines(monkeypatch)
     monkeypatch.setattr(worker_choice, "open_workers", lambda *_: nullcontext(workers))
     with_workers = run(load(name, SHORT_FORMS.get(name, ())), tmp_path / "r").path
     assert workers.engine.call_count > before
@@ -236,7 +237,7 @@ def test_a_signal_ends_a_wait():
 
 
 def test_a_signal_after_the_last_block_skips_the_baselines(monkeypatch):
-    monkeypatch.setattr("tclearn.simulation.coalition.baselines._CACHE", {})
+    forget_baselines(monkeypatch)
     heights = []
     stoppable = Workers(stopped=lambda: signal.SIGINT if 2 in heights else None)
     outcome = play(small(rounds=1), stoppable, lambda row: heights.append(row.height))

@@ -8,10 +8,10 @@ import pytest
 from tclearn.fl.evaluation import scoring
 from tclearn.fl.training import learning, stopwatch
 from tclearn.loading.scenario import parse
-from tclearn.simulation.coalition import baselines
 from tclearn.simulation.runs.writing import time_left
 from tclearn.simulation.runs.writing.resuming import open_resumable
 from tclearn.simulation.runs.writing.running import resume_from, run
+from tests.support.baselines import forget_baselines
 
 pytestmark = pytest.mark.slow
 
@@ -66,7 +66,7 @@ def machine(monkeypatch):
 
     monkeypatch.setattr(learning, "train_once", train_slowly)
     monkeypatch.setattr(scoring, "in_batches", score_slowly)
-    monkeypatch.setattr(baselines, "_CACHE", {})
+    forget_baselines(monkeypatch)
     for module in (stopwatch, time_left):
         monkeypatch.setattr(module, "monotonic", lambda: machine.now_s)
     return machine

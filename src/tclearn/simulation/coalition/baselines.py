@@ -4,15 +4,17 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest, digest
+from tclearn.fl.lru_cache import LruCache
 from tclearn.loading.scenario import iter_files
 
 if TYPE_CHECKING:
-    from tclearn.fl.training.baselines import Learner
+    from tclearn.fl.training.baselines import BaselineModels, Learner
     from tclearn.fl.validation.validate import Score
 
     from .bootstrap import Coalition
@@ -38,8 +40,16 @@ class BaselineScores:
     """On each site's own test patients, by the keys of `sites.OWN_MODELS`."""
 
 
-_CACHE: Final[dict[Digest, BaselineScores]] = {}
-_CACHE_SIZE_MAX: Final = 1000
+def _count_bytes(baselines: "BaselineModels") -> int:
+    models = (model for own in baselines.values() for model in own)
+    return sum(tensor.nbytes for model in models for tensor in model.values())
+
+
+_SCORES: Final[dict[Digest, BaselineScores]] = {}
+"""The mean scores by `digest_baseline_inputs`, which are all that a study's replications need."""
+_SCORES_SIZE_MAX: Final = 1000
+_MODELS: Final = LruCache(count_max=64, bytes_max=32 * 2**20, count_bytes=_count_bytes)
+"""The latest models by the same key. A run scores them again, because its triggers may differ."""
 
 _LEARNING_SECTIONS: Final = ("task", "model", "training")
 
@@ -55,50 +65,67 @@ def watching_baselines(progress: Progress) -> Iterator[None]:
 
 
 def measure_baselines(
-    scenario: Scenario, coalition: "Coalition", score: "Score", workers: "Workers"
+    scenario: Scenario, coalition: "Coalition", workers: "Workers"
 ) -> tuple[BaselineScores, ScoredBaselines | None]:
-    """Return the mean scores on T without a coalition, and each model's if they were trained now.
-
-    The scores are cached for the replications of a study. With a user's code they are not: it may
-    read any file.
-    """
+    """Return the baselines' mean scores on T, and each model's unless the means were cached."""
     from .sites import assign_own_models, list_sites
 
     if scenario.training.baselines == "none":
         return BaselineScores(), {}
-    files = iter_files(scenario)
-    has_code = any(path[0] in _LEARNING_SECTIONS and is_plugin(file.name) for path, file in files)
-    key = None if has_code else digest_baseline_inputs(scenario, coalition, score)
-    if key is not None and key in _CACHE:
-        return _CACHE[key], None
-    models = score_run_baselines(scenario, coalition, workers)
+    key = _make_cache_key(scenario, coalition)
+    if key is not None and key in _SCORES:
+        return _SCORES[key], None
+    models = _score_models(scenario, coalition, workers, key)
     own_models = assign_own_models(coalition, list_sites(scenario, coalition), models)
+    score = coalition.plan.reported_score
     scores = BaselineScores(
         {name: sum(model.score_ppm for model in own) // len(own) for name, own in models.items()},
         {name: assignment.score(score) for name, assignment in own_models.items()},
     )
     if key is not None:
-        if len(_CACHE) >= _CACHE_SIZE_MAX:
-            _CACHE.clear()
-        _CACHE[key] = scores
+        if len(_SCORES) >= _SCORES_SIZE_MAX:
+            _SCORES.clear()
+        _SCORES[key] = scores
     return scores, models
 
 
 def score_run_baselines(
     scenario: Scenario, coalition: "Coalition", workers: "Workers"
 ) -> ScoredBaselines:
-    """Train the baselines, and score each of their models on T."""
+    """Train the baselines unless they are cached, and score each of their models on T."""
+    return _score_models(scenario, coalition, workers, _make_cache_key(scenario, coalition))
+
+
+def _make_cache_key(scenario: Scenario, coalition: "Coalition") -> Digest | None:
+    """The key of a run's baselines; None with a user's code, which may read any file."""
+    files = iter_files(scenario)
+    if any(path[0] in _LEARNING_SECTIONS and is_plugin(file.name) for path, file in files):
+        return None
+    return digest_baseline_inputs(scenario, coalition, coalition.plan.reported_score)
+
+
+def _score_models(
+    scenario: Scenario, coalition: "Coalition", workers: "Workers", key: Digest | None
+) -> ScoredBaselines:
+    from .held_out import score_held_out
+
+    train = partial(_train_models, scenario, coalition, workers)
+    models = train() if key is None else _MODELS.get_or_compute(key, train)
+    return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
+
+
+def _train_models(
+    scenario: Scenario, coalition: "Coalition", workers: "Workers"
+) -> "BaselineModels":
     from tclearn.fl.models.model import from_bytes
     from tclearn.fl.training.baselines import train_baselines
-
-    from .held_out import score_held_out
 
     plan = coalition.plan
     training = plan.training
     if plan.semantics.has_fair_baselines:
         training = replace(training, prox=0.0)  # there is no common model to stay close to
     start = from_bytes(plan.model, coalition.first_model.file)
-    models = train_baselines(
+    return train_baselines(
         plan.model,
         start,
         list_run_learners(scenario, coalition),
@@ -108,7 +135,6 @@ def score_run_baselines(
         workers.starmap,
         has_workers=workers.engine is not None,
     )
-    return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
 
 
 def list_run_learners(scenario: Scenario, coalition: "Coalition") -> "list[Learner]":
@@ -159,5 +185,9 @@ def digest_baseline_inputs(scenario: Scenario, coalition: "Coalition", score: "S
     settings = scenario.model_dump_json(include={*_LEARNING_SECTIONS, "rounds"})
     first_model = coalition.first_model.claim.file_digest
     site_rows = [site.test_rows.tobytes() for site in sites]
-    inputs = settings, scenario.data.semantics, score, first_model, site_rows
+    # Folds keep a patient's rows together, and class weights depend on `privacy` and on labels.
+    patients = [b"" if part.patients is None else part.patients.tobytes() for part in sets]
+    training = coalition.plan.training
+    weighting = repr(training.class_weights), training.class_counts
+    inputs = settings, scenario.data.semantics, score, first_model, site_rows, patients, weighting
     return digest("tclearn/baselines/v1", [inputs, *map(samples_digest, sets)])

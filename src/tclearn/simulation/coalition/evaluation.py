@@ -76,7 +76,7 @@ def evaluate_on_test(
     without = BaselineScores()
     baselines = None
     if not is_interrupted:  # they would train for all planned rounds, while the user waits
-        without, baselines = measure_baselines(scenario, coalition, reported, workers)
+        without, baselines = measure_baselines(scenario, coalition, workers)
     sites = list_sites(scenario, coalition) if without.at_sites else []
     joint_ppm = assign_to_sites(coalition, sites, [own.rows] * len(sites)).score(reported)
     site_gains = {
