@@ -31,7 +31,6 @@ from . import x_wing
 KEM_SEED_SIZE: Final = 32
 """Bytes that a key pair is made from."""
 
-_TAG_SIZE: Final = 16
 _ML_KEM_KEY_SIZE: Final = 1184
 _ML_KEM_SEED_SIZE: Final = 64
 
@@ -48,11 +47,6 @@ class Suite(StrEnum):
     def public_key_size(self) -> int:
         """Bytes in a public key."""
         return _ML_KEM_KEY_SIZE + 32 if self is Suite.HYBRID else 32
-
-    @property
-    def overhead(self) -> int:
-        """Bytes that encryption adds: the encapsulated key and a tag."""
-        return self.kem.enc_length() + _TAG_SIZE
 
     @property
     def kem(self) -> hpke.KEM:

@@ -32,7 +32,6 @@ from tclearn.consensus.quorums.analysis import (
     minimum_splitting_set,
     satisfiable,
     top_tier,
-    two_level,
 )
 from tclearn.consensus.quorums.analysis import fbas as trust
 from tclearn.consensus.quorums.analysis.deadline import Deadline, after
@@ -82,6 +81,20 @@ def test_flat_networks_have_the_closed_form(count: int) -> None:
     for threshold in range(1, count + 1):
         fbas = same_for_all(QuorumSet(threshold, nodes(count)))
         assert found(fbas) == flat(threshold, count) == closed_form(fbas)
+
+
+def two_level(threshold: int, count: int, inner_threshold: int, inner_count: int) -> ClosedForm:
+    """The closed form if every node needs ``threshold`` of ``count`` equal organisations.
+
+    An organisation agrees when ``inner_threshold`` of its ``inner_count`` nodes do.
+    """
+    outer = flat(threshold, count)
+    inner = flat(inner_threshold, inner_count)
+    unanimous = outer.splitting is None and inner.splitting is None
+    splitting = None
+    if not unanimous:
+        splitting = max(0, 2 * threshold - count) * max(0, 2 * inner_threshold - inner_count)
+    return ClosedForm(outer.quorum * inner.quorum, outer.blocking * inner.blocking, splitting)
 
 
 def test_networks_of_organisations_have_the_closed_form() -> None:

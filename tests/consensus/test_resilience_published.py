@@ -21,7 +21,6 @@ from tclearn.consensus.quorums.analysis import (
     analyse_groups,
     core,
     disjoint_quorums,
-    dispensable_sets,
     minimal_blocking_sets,
     minimal_quorums,
     minimal_splitting_sets,
@@ -30,12 +29,14 @@ from tclearn.consensus.quorums.analysis import (
     minimum_splitting_set,
     restrict_fbas,
     satisfiable,
-    symmetric_clusters,
     top_tier,
 )
+from tclearn.consensus.quorums.analysis.clusters import _clusters
+from tclearn.consensus.quorums.analysis.fbas import Level, bits
 from tclearn.consensus.quorums.analysis.splitting import splits
 from tclearn.consensus.quorums.sets import QuorumSet, is_quorum
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.fbas_random import dispensable_sets
 from tests.support.places import SHARED, is_absent
 
 pytestmark = pytest.mark.slow
@@ -368,6 +369,19 @@ def test_all_quorums_are_as_stated(expected: Expected) -> None:
 def test_dispensable_sets_are_as_stated(expected: Expected) -> None:
     fbas = fbas_of(expected)
     assert set(dispensable_sets(fbas)) == sets_at(fbas, expected["dsets"])
+
+
+def symmetric_clusters(fbas: Fbas) -> tuple[QuorumSet, ...]:
+    """The quorum set of each symmetric cluster."""
+    return tuple(to_quorum_set(fbas, level) for level in _clusters(fbas))
+
+
+def to_quorum_set(fbas: Fbas, level: Level) -> QuorumSet:
+    validators: tuple[NodeId, ...] = tuple(
+        fbas.nodes[place] for layer in level.layers for place in bits(layer)
+    )
+    inner = tuple(to_quorum_set(fbas, inner_level) for inner_level in level.inner)
+    return QuorumSet(level.threshold, validators, inner)
 
 
 @pytest.mark.parametrize("expected", named("symmetric_cluster"))

@@ -1,7 +1,6 @@
 """Every engine against brute force over all subsets, on thousands of small random networks."""
 
 from collections.abc import Callable
-from itertools import combinations
 
 import pytest
 
@@ -11,12 +10,9 @@ from tclearn.consensus.quorums.analysis import (
     Minimum,
     all_quorums,
     analyse_groups,
-    befouled,
     core,
     disjoint_quorums,
-    dispensable_sets,
     intact,
-    intertwined,
     minimal_blocking_sets,
     minimal_quorums,
     minimal_splitting_sets,
@@ -29,7 +25,14 @@ from tclearn.consensus.quorums.analysis import (
 from tclearn.consensus.quorums.analysis.splitting_by_solver import minimum_splitting_by_cp
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.campaign import tries
-from tests.support.fbas_random import minimal, network, quorums_despite, splits, subsets, truth
+from tests.support.fbas_random import (
+    dispensable_sets,
+    minimal,
+    network,
+    splits,
+    subsets,
+    truth,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -137,27 +140,11 @@ def test_intact_nodes_are_outside_some_dispensable_set_that_holds_the_faulty(bat
             for each in subsets(claimed)
             if (each == nodes or nodes - each in quorums) and not splits(claimed, each)
         ]
-        assert once(list(dispensable_sets(fbas))) == frozenset(dispensable), seed
+        assert once(dispensable_sets(fbas)) == frozenset(dispensable), seed
         for faulty in subsets(claimed):
             holding = [each for each in dispensable if faulty <= each]
             well = nodes - frozenset.intersection(nodes, *holding)
             assert intact(fbas, faulty) == well, (seed, faulty)
-            assert befouled(fbas, faulty) == nodes - well
-
-
-@pytest.mark.campaign
-@pytest.mark.parametrize("batch", BATCHES)
-def test_intertwined_nodes_have_no_disjoint_quorums(batch: int) -> None:
-    for seed in seeds(batch, BATCH_SIZE // 10):
-        claimed = network(seed)
-        fbas = Fbas(claimed)
-        for faulty in subsets(claimed)[: 2 * len(claimed)]:
-            quorums = quorums_despite(claimed, faulty)
-            for first, second in combinations([node for node in claimed if node not in faulty], 2):
-                apart = any(
-                    first in a and second in b and not a & b for a in quorums for b in quorums
-                )
-                assert intertwined(fbas, first, second, faulty) is not apart, (seed, faulty)
 
 
 @pytest.mark.campaign

@@ -55,7 +55,7 @@ def test_a_message_opens_only_whole_with_its_key_and_for_its_purpose(suite: Suit
     key = kem_key(suite, SEED)
     sealed = hpke_encrypt(key.public_key, INFO, b"secret")
     assert hpke_decrypt(key, INFO, sealed) == b"secret"
-    assert len(sealed) == len(b"secret") + suite.overhead
+    assert len(sealed) == len(b"secret") + suite.kem.enc_length() + 16  # Poly1305's tag
     refused = [(key, ("tclearn/test/v1", 2), sealed), (kem_key(suite, SECRET), INFO, sealed)]
     refused += [(key, INFO, sealed[:size]) for size in (0, 31, len(sealed) - 1)]
     for place in range(0, len(sealed), 97):

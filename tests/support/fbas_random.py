@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import combinations
 
+from tclearn.consensus.quorums.analysis import Fbas, all_quorums, is_dispensable
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
@@ -105,3 +106,9 @@ def minimal(sets: Iterable[frozenset[NodeId]]) -> frozenset[frozenset[NodeId]]:
     """Those that contain no other one."""
     known = list(sets)
     return frozenset(each for each in known if not any(other < each for other in known))
+
+
+def dispensable_sets(fbas: Fbas) -> list[frozenset[NodeId]]:
+    """Every DSet that the program finds: all nodes, and the complements of some quorums."""
+    complements = (fbas.members - quorum for quorum in all_quorums(fbas))
+    return [fbas.members, *(nodes for nodes in complements if is_dispensable(fbas, nodes))]

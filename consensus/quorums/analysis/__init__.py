@@ -18,14 +18,14 @@ nodes into classes. The search in `quorums.py` is the pattern of the others. In 
 """
 
 from .blocking import minimal_blocking_sets, minimum_blocking_set
-from .clusters import ClosedForm, closed_form, common_form, flat, symmetric_clusters, two_level
+from .clusters import ClosedForm, closed_form, common_form, flat
 from .deadline import Deadline, never
 from .engine import Engine, missing_solvers
 from .errors import SolverMissingError, UndecidedError
 from .fbas import Fbas, restrict_fbas
 from .graph import core, satisfiable
 from .grouped import GroupAnalysis, analyse_groups, can_split, minimal_splitting_groups
-from .intactness import befouled, dispensable_sets, intact, intertwined, is_dispensable
+from .intactness import intact, is_dispensable
 from .intersection import disjoint_quorums
 from .minimum import Minimum
 from .quorums import all_quorums, minimal_quorums, minimum_quorum, top_tier
@@ -46,16 +46,13 @@ __all__ = [
     "UndecidedError",
     "all_quorums",
     "analyse_groups",
-    "befouled",
     "can_split",
     "closed_form",
     "common_form",
     "core",
     "disjoint_quorums",
-    "dispensable_sets",
     "flat",
     "intact",
-    "intertwined",
     "is_dispensable",
     "minimal_blocking_sets",
     "minimal_quorums",
@@ -68,7 +65,5 @@ __all__ = [
     "never",
     "restrict_fbas",
     "satisfiable",
-    "symmetric_clusters",
     "top_tier",
-    "two_level",
 ]

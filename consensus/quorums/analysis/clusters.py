@@ -12,8 +12,6 @@ counts. A negative factor counts as 0, and no set splits a cluster in which all 
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tclearn.crypto.keys.identity import NodeId
-
 from ..sets import QuorumSet, nodes_of
 from .bounds import each_once
 from .fbas import Fbas, Level, bits, closure, named_nodes, simplify
@@ -39,20 +37,6 @@ def flat(threshold: int, count: int) -> ClosedForm:
     return ClosedForm(threshold, count - threshold + 1, splitting)
 
 
-def two_level(threshold: int, count: int, inner_threshold: int, inner_count: int) -> ClosedForm:
-    """The closed form if every node needs ``threshold`` of ``count`` equal organisations.
-
-    An organisation agrees when ``inner_threshold`` of its ``inner_count`` nodes do.
-    """
-    outer = flat(threshold, count)
-    inner = flat(inner_threshold, inner_count)
-    unanimous = outer.splitting is None and inner.splitting is None
-    splitting = None
-    if not unanimous:
-        splitting = max(0, 2 * threshold - count) * max(0, 2 * inner_threshold - inner_count)
-    return ClosedForm(outer.quorum * inner.quorum, outer.blocking * inner.blocking, splitting)
-
-
 def closed_form(fbas: Fbas) -> ClosedForm | None:
     """The closed form of a network that is one symmetric cluster, else None.
 
@@ -73,11 +57,6 @@ def common_form(quorum_set: QuorumSet) -> ClosedForm:
 
 def _closed_form(level: Level) -> ClosedForm:
     return ClosedForm(_quorum_size(level), _blocking_size(level), _splitting_size(level))
-
-
-def symmetric_clusters(fbas: Fbas) -> tuple[QuorumSet, ...]:
-    """The quorum set of each symmetric cluster."""
-    return tuple(_quorum_set(fbas, level) for level in _clusters(fbas))
 
 
 def _clusters(fbas: Fbas) -> list[Level]:
@@ -106,14 +85,6 @@ def _with_itself(level: Level, bit: int) -> Level:
         return level
     first, *rest = level.layers or (0,)
     return simplify(level.threshold + 1, (first | bit, *rest), level.inner)
-
-
-def _quorum_set(fbas: Fbas, level: Level) -> QuorumSet:
-    validators: tuple[NodeId, ...] = tuple(
-        fbas.nodes[place] for layer in level.layers for place in bits(layer)
-    )
-    inner = tuple(_quorum_set(fbas, inner_level) for inner_level in level.inner)
-    return QuorumSet(level.threshold, validators, inner)
 
 
 def _quorum_size(level: Level) -> int:
