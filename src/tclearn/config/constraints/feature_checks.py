@@ -1,6 +1,7 @@
 """Finds the features of a scenario, and refuses those that `features` says do not fit together."""
 
 from collections.abc import Collection, Iterator, Sequence
+from functools import cache
 from itertools import islice
 from typing import Any
 
@@ -118,6 +119,13 @@ def _values_at(value: Any, keys: Sequence[str], path: Path = ()) -> Iterator[tup
         for index, entry in enumerate(value):
             yield from _values_at(entry, keys[1:], (*path, index))
     elif isinstance(value, Section):
-        for attribute, field in type(value).model_fields.items():
-            if (field.alias or attribute) == keys[0]:
-                yield from _values_at(getattr(value, attribute), keys[1:], (*path, keys[0]))
+        attribute = _attributes_by_key(type(value)).get(keys[0])
+        if attribute is not None:
+            yield from _values_at(getattr(value, attribute), keys[1:], (*path, keys[0]))
+
+
+@cache
+def _attributes_by_key(section: type[Section]) -> dict[str, str]:
+    return {
+        field.alias or attribute: attribute for attribute, field in section.model_fields.items()
+    }
