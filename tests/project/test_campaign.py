@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.places import ROOT
 
-SIZES = frozenset({"CAMPAIGN", "fuzzed", "limit_attacks", "stride", "tries"})
+SIZES = frozenset({"CAMPAIGN", "fuzzed", "limit_attacks", "stride", "thinned", "tries"})
 """The names in `tests/support` that do more in a campaign."""
 MARKER = "pytest.mark.campaign"
 

@@ -18,3 +18,11 @@ def tries(quick, campaign):
 def stride(quick, campaign):
     """One of how many cases of a list is taken."""
     return max(1, campaign // SCALE) if CAMPAIGN else quick
+
+
+def thinned(cases, kept):
+    """All cases in a campaign, and otherwise the kept ones, which should reach the same lines."""
+    cases = list(cases)
+    unknown = [case for case in kept if case not in cases]
+    assert not unknown, f"no such cases: {unknown}"
+    return cases if CAMPAIGN else [case for case in cases if case in kept]

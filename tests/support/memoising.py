@@ -1,0 +1,85 @@
+"""Computes pure functions once, where runs, their audits and their replays would repeat them.
+
+Each is remembered by all of its arguments, so no result changes. Workers and started programs
+compute for themselves, and so do the tests of the core packages, which test these very functions.
+"""
+
+import pickle
+from functools import lru_cache, partial
+
+import pytest
+from ruamel.yaml import YAML
+
+from tclearn.config.parsing import yaml_loader
+from tclearn.crypto import norm_proof
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys import signature
+from tclearn.fl.data import samples_digest
+from tclearn.fl.tasks import TASKS
+from tclearn.fl.training import baselines, linear_fit
+
+_SIGNATURES_MAX = 8192
+_TEXT_LENGTH_MAX = 10_000
+"""Longer YAML texts are rare, and their events are large."""
+_TEXTS_MAX = 64
+
+_load_verifier = signature._verifier
+_verify_proof = norm_proof.verify
+_valid_proofs = set()
+_fitted_models = {}
+
+
+@lru_cache(_SIGNATURES_MAX)
+def _is_signed(provider, public_key, signed, message, context):
+    return _load_verifier(provider, public_key)(signed, message, context)
+
+
+def _verify_proof_once(params, commitment, proof, context, *, around=None, within=()):
+    if around is not None:
+        _verify_proof(params, commitment, proof, context, around=around, within=within)
+        return
+    half_spaces = tuple(half_space.digest for half_space in within)
+    claim = params, sha256(commitment), sha256(proof), context, half_spaces
+    if claim not in _valid_proofs:
+        _verify_proof(params, commitment, proof, context, within=within)
+        _valid_proofs.add(claim)
+
+
+def _fit_once(task, output_count, samples, folds, class_weights=None):
+    fit = partial(linear_fit.fit_linear, task, output_count, samples, folds, class_weights)
+    if type(task) not in map(type, TASKS.values()):  # a user's task may have a state
+        return fit()
+    weights = None if class_weights is None else tuple(class_weights.tolist())
+    key = pickle.dumps(task), output_count, samples_digest(samples), folds.tobytes(), weights
+    if key not in _fitted_models:
+        _fitted_models[key] = fit()
+    return _fitted_models[key].clone()  # the caller shifts the intercepts in place
+
+
+@lru_cache(_TEXTS_MAX)
+def _known_events(_text):
+    """The place of a text's events, which stays empty until it was parsed to its end."""
+    return []
+
+
+class _YamlParsingOnce(YAML):
+    """Spares only the library's work: the program still builds each value from the events."""
+
+    def parse(self, stream):
+        known = _known_events(stream) if len(stream) <= _TEXT_LENGTH_MAX else []
+        if known:
+            yield from known
+            return
+        events = []
+        for event in super().parse(stream):
+            events.append(event)
+            yield event
+        known[:] = events
+
+
+def memoise(patch: pytest.MonkeyPatch) -> None:
+    """Replace the functions for as long as the patch lasts."""
+    patch.setattr(signature, "_verifier", lambda *key: partial(_is_signed, *key))
+    patch.setattr(norm_proof, "verify", _verify_proof_once)
+    patch.setattr(baselines, "fit_linear", _fit_once)
+    patch.setattr(yaml_loader, "YAML", _YamlParsingOnce)
