@@ -8,11 +8,11 @@ ledgers, one run, and the other stored files. The campaign checks every release 
 """
 
 import json
+import lzma
 import shlex
 import shutil
 import subprocess
 import sys
-import tarfile
 import tomllib
 import warnings
 from contextlib import chdir
@@ -23,6 +23,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import torch
+import vl_convert
 import yaml
 from packaging.version import Version
 
@@ -132,6 +133,28 @@ def call(words):
     return status, out
 
 
+@pytest.fixture(autouse=True, scope="module")
+def _draw_equal_charts_once():
+    """The releases stored the same runs and studies, so their pages share many charts."""
+    draw, drawings = vl_convert.vegalite_to_svg, {}
+
+    def draw_once(specification, **options):
+        key = repr((specification, options))
+        if key not in drawings:
+            drawings[key] = draw(specification, **options)
+        return drawings[key]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(vl_convert, "vegalite_to_svg", draw_once)
+        yield
+
+
+def extract(archive, folder):
+    """Unpack the bytes of a tar file into a new folder. `tarfile` takes several times as long."""
+    folder.mkdir()
+    subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+
+
 @pytest.fixture(scope="module")
 def unpack(tmp_path_factory):
     """Gives the files of a release, in a folder of its name."""
@@ -139,9 +162,7 @@ def unpack(tmp_path_factory):
     @cache
     def unpack_once(release):
         folder = tmp_path_factory.mktemp("release") / release
-        with tarfile.open(HERE / release / "files.tar.xz") as archive:
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)
-            archive.extractall(folder)  # noqa: S202 (a committed file)
+        extract(lzma.decompress((HERE / release / "files.tar.xz").read_bytes()), folder)
         (folder / "out").mkdir()
         return folder
 
@@ -243,11 +264,11 @@ def commit_of(release):
 
 def check_out(release, folder):
     """Write the sources of a release to a new folder."""
-    archive = subprocess.run(["git", "archive", commit_of(release)], cwd=ROOT, capture_output=True)
+    words = "git", "archive", commit_of(release), ":!tests", ":!docs"
+    archive = subprocess.run(words, cwd=ROOT, capture_output=True)
     if archive.returncode:
         pytest.skip("this checkout lacks the commit of the release")
-    folder.mkdir()
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+    extract(archive.stdout, folder)
 
 
 def run_with_release(stored, folder, runs):
