@@ -82,6 +82,22 @@ _CHOSEN = (
 _WRITERS = {"LedgerWriter"}
 """Classes that write, in modules that verify: tests.ledger.test_store breaks their checks."""
 _READERS = {"scalars", "codec", "block", "body", "genesis"}
+_LIKELY_KILLERS = {
+    "ledger/format/record:_checked_length": "record_of_no_bytes",
+    "ledger/format/codec:read": "malformed-076",
+    "ledger/chain:_check_prev_voters": "malformed-205",
+    "ledger/candidates:check_candidate": "malformed-207",
+    "ledger/epochs:check_epoch": "hidden_keys_without_a_pair",
+    "ledger/membership:_read_new_keys": "members_join_with_a_key_of_nobody",
+    "ledger/seal_verification:check_seal": "corpus-field_edited",
+    "ledger/seal_verification:_check_certificate": "voter_unknown",
+    "ledger/audit/compare:check_witnesses": "corpus-policy_not_satisfied",
+    "ledger/audit/false_updates:_find_suspects": "left_out_with_a_false_proof",
+    "ledger/audit/replica:report": "corpus-truncated_inside_a_record",
+    "ledger/audit/run:audit_run": "checkpoints_sound",
+    "ledger/audit/target:replica_directories": "no_ledger",
+}
+"""By function, the case that is tried first. A missing or outdated entry only costs time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -294,14 +310,14 @@ def in_a_process(judge: Callable[[], str | None]) -> str | None:
 
 
 def _in_order(cases: list[tuple[Path, Any]], mutant: Mutant) -> list[tuple[Path, Any]]:
-    """First those whose findings the changed function or statement could have made."""
-
+    """The likely killer first, then those whose findings the changed code could have made."""
+    likely = _LIKELY_KILLERS.get(mutant.name.partition(": ")[0])
     reader = Path(mutant.file).stem in _READERS
 
-    def far(case: tuple[Path, Any]) -> tuple[bool, bool]:
+    def far(case: tuple[Path, Any]) -> tuple[bool, bool, bool]:
         codes = {finding["code"] for finding in case[1]["findings"]}
         other = not any(code in mutant.name for code in codes)
-        return other, reader and "BAD_SCHEMA" not in codes
+        return case[0].name != likely, other, reader and "BAD_SCHEMA" not in codes
 
     return sorted(cases, key=far)
 
@@ -321,7 +337,7 @@ def main(directory: Path, numbers: list[int]) -> None:
     """Judge mutants; see the module."""
     _load_libraries()
     cases = [
-        (path, json.loads((path / "expect.json").read_bytes()))
+        (path.resolve(), json.loads((path / "expect.json").read_bytes()))
         for path in sorted(directory.iterdir())
         if path.is_dir()
     ]

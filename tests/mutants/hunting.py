@@ -4,12 +4,15 @@ import json
 import os
 import subprocess
 import sys
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from time import process_time
 
 from tests.mutants.catalogue import Mutant
 from tests.support.places import ROOT
+from tests.support.program import tclearn
 
 CPU_SECONDS_MAX = 120
 """A finding that takes longer does not count."""
@@ -28,10 +31,10 @@ class Hunt:
         return bool(self.violated) and self.cpu_s <= CPU_SECONDS_MAX
 
 
-def explore(mutant: Mutant, *, sound: bool = False) -> Hunt:
-    """`tclearn explore`; `sound` runs the same command without the mutant's edits."""
+def explore(mutant: Mutant, *, sound: bool = False, here: bool = False) -> Hunt:
+    """`tclearn explore`; `sound` leaves out the mutant's edits, and `here` starts no process."""
     faulty = () if mutant.faulty is None else ("--faulty", str(mutant.faulty))
-    output, cpu_s = _run(mutant, sound, "explore", "small.yaml", *faulty)
+    output, cpu_s = _run(mutant, sound, "explore", "small.yaml", *faulty, here=here)
     found = output["violation"]
     return Hunt((found["property"],) if found else (), cpu_s, output)
 
@@ -55,24 +58,34 @@ def _breaks_early(threshold):
     return broken is not None and (expected is None or broken < expected)
 
 
-def _run(mutant, sound, *words):
+def _run(mutant, sound, *words, here=False):
     authority = ", authority: hospital-1" if mutant.protocol == "authority" else ""
     protocol = f"protocol: {{name: {mutant.protocol}{authority}}}"
-    path = os.pathsep.join(filter(None, (os.environ.get("PYTHONPATH"), str(ROOT))))
-    before = _children_cpu_s()
+    call, cpu_s = (_call_here, process_time) if here else (_call_in_a_process, _children_cpu_s)
+    before = cpu_s()
     with TemporaryDirectory() as folder:
         scenario = f"scenario: small\nhospitals: {mutant.hospitals}\n{protocol}\n"
         Path(folder, "small.yaml").write_text(scenario)
-        done = subprocess.run(
-            [sys.executable, "-m", "tests.mutants.program", *words, "--json"],
-            cwd=folder,
-            env=os.environ | {"PYTHONPATH": path, "TCLEARN_MUTANT": "" if sound else mutant.name},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        done = call(mutant, sound, Path(folder), *words, "--json")
     assert done.returncode in (0, 1, 3), done.stderr
-    return json.loads(done.stdout), _children_cpu_s() - before
+    return json.loads(done.stdout), cpu_s() - before
+
+
+def _call_here(mutant, sound, folder, *words):
+    with nullcontext() if sound else mutant.applied():
+        return tclearn(*words, cwd=folder)
+
+
+def _call_in_a_process(mutant, sound, folder, *words):
+    path = os.pathsep.join(filter(None, (os.environ.get("PYTHONPATH"), str(ROOT))))
+    return subprocess.run(
+        [sys.executable, "-m", "tests.mutants.program", *words],
+        cwd=folder,
+        env=os.environ | {"PYTHONPATH": path, "TCLEARN_MUTANT": "" if sound else mutant.name},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
 def _children_cpu_s():

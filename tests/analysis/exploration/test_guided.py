@@ -115,7 +115,6 @@ def test_liars_forge_no_honest_signature():
         assert honest <= signed
 
 
-@pytest.mark.campaign
 @pytest.mark.parametrize(
     ("example", "old", "new"),
     [
@@ -128,6 +127,11 @@ def test_a_fault_in_the_file_of_a_user_is_found(example, old, new, tmp_path):
     with allowed():
         run, _ = attacked(own(tmp_path, example, old, new), 1, 1000)
     assert run.violation.property is Property.AGREEMENT
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("example", ["tendermint.py", "hotstuff.py"])
+def test_nothing_is_found_in_the_same_files_without_the_fault(example, tmp_path):
     with allowed():
         assert attacked(own(tmp_path, example), 1, tries(10, 500))[0] is None
 

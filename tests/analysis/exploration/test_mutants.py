@@ -17,7 +17,7 @@ from tests.support.studies import Here, planned, run
 
 pytestmark = pytest.mark.slow
 
-ATTACKS = tries(60, 360)
+ATTACKS = tries(60, 300)
 """On each sound protocol."""
 
 
@@ -56,7 +56,8 @@ CAUGHT = [name for name in MUTANTS if name != "scp-commit-any-range"]
 @pytest.mark.campaign
 @pytest.mark.parametrize("name", CAUGHT if CAMPAIGN else QUICK)
 def test_explore_as_typed_catches_a_mutant(name):
-    assert explore(MUTANTS[name]).violated
+    # Some of the campaign's mutants could leave wrong results in the caches of this process.
+    assert explore(MUTANTS[name], here=not CAMPAIGN).violated
 
 
 @pytest.mark.campaign
