@@ -497,12 +497,23 @@ def test_a_coalition_that_asks_for_no_proofs_convicts_nobody_of_a_false_one() ->
     assert error.value.expected == "a coalition that requires proofs"
 
 
+@pytest.fixture(scope="module")
+def honest_update() -> FalseProof:
+    return sound_proof(coalition(), H2)
+
+
+@pytest.fixture(scope="module")
+def false_update() -> FalseProof:
+    return false_proof(coalition(), H2, NO_PROOF)
+
+
 @settings(max_examples=150, deadline=None)
 @given(st.data())
-def test_no_changed_byte_of_an_honest_update_convicts_anybody(data: st.DataObject) -> None:
-    forge = coalition()
-    content = encode_evidence(sound_proof(forge, H2))
-    head = len(content) - len(encode_evidence(replace(sound_proof(forge, H2), file=b"-")))
+def test_no_changed_byte_of_an_honest_update_convicts_anybody(
+    honest_update: FalseProof, data: st.DataObject
+) -> None:
+    content = encode_evidence(honest_update)
+    head = len(content) - len(encode_evidence(replace(honest_update, file=b"-")))
     # Most of the bytes are the proof; most of the meaning is before and behind it.
     at = data.draw(st.integers(0, len(content) - 1) | st.integers(head, len(content) - 1))
     bit = data.draw(st.integers(0, 7))
@@ -514,8 +525,10 @@ def test_no_changed_byte_of_an_honest_update_convicts_anybody(data: st.DataObjec
 
 @settings(max_examples=150, deadline=None)
 @given(st.data())
-def test_a_changed_byte_of_evidence_convicts_nobody_else(data: st.DataObject) -> None:
-    content = bytearray(encode_evidence(false_proof(coalition(), H2, NO_PROOF)))
+def test_a_changed_byte_of_evidence_convicts_nobody_else(
+    false_update: FalseProof, data: st.DataObject
+) -> None:
+    content = bytearray(encode_evidence(false_update))
     content[data.draw(st.integers(0, len(content) - 1))] ^= 1 << data.draw(st.integers(0, 7))
     with pytest.raises(Violation):
         check_evidence(decode_evidence(bytes(content)), GENESIS)

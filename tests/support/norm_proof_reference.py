@@ -10,7 +10,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from functools import cache
+from functools import cache, lru_cache
 from itertools import accumulate, compress, product
 from operator import getitem
 from typing import Any
@@ -111,17 +111,24 @@ def matrix(label: str, rows: int, columns: int) -> list[list[Poly]]:
 
 # Polynomials modulo X^256 + 1 and q.
 
-SLOT = 15  # bytes: 256 products of 54 + 54 bits fit
+SLOT = 16  # bytes: 4096 times 256 products of 54 + 54 bits fit
+
+
+@lru_cache(1024)
+def packed(a: tuple[int, ...]) -> int:
+    return int.from_bytes(b"".join((v % Q).to_bytes(SLOT, "little") for v in a), "little")
+
+
+def dot(a: Sequence[Poly], b: Sequence[Poly]) -> Poly:
+    assert len(a) <= 4096
+    total = sum(packed(tuple(x)) * packed(tuple(y)) for x, y in zip(a, b, strict=True))
+    data = total.to_bytes(2 * N * SLOT, "little")
+    c = [int.from_bytes(data[k * SLOT : (k + 1) * SLOT], "little") for k in range(2 * N)]
+    return [(c[k] - c[k + N]) % Q for k in range(N)]
 
 
 def mul(a: Poly, b: Poly) -> Poly:
-    x, y = (
-        int.from_bytes(b"".join((v % Q).to_bytes(SLOT, "little") for v in p), "little")
-        for p in (a, b)
-    )
-    data = (x * y).to_bytes(2 * N * SLOT, "little")
-    c = [int.from_bytes(data[k * SLOT : (k + 1) * SLOT], "little") for k in range(2 * N)]
-    return [(c[k] - c[k + N]) % Q for k in range(N)]
+    return dot([a], [b])
 
 
 def add(*polys: Poly) -> Poly:
@@ -138,10 +145,6 @@ def scale(factor: int, a: Poly) -> Poly:
 
 def sigma(a: Poly) -> Poly:
     return [a[0] % Q] + [-a[N - k] % Q for k in range(1, N)]
-
-
-def dot(a: Sequence[Poly], b: Sequence[Poly]) -> Poly:
-    return add([0] * N, *(mul(x, y) for x, y in zip(a, b, strict=True)))
 
 
 ONE: Poly = [1] + [0] * (N - 1)
