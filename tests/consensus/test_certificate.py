@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import chain, combinations
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.consensus.errors import CertificateError
@@ -46,6 +46,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.campaign import tries
 
 A = sha256(b"a")
 H1, H2, H3, H4 = NODES = tuple(NodeId(f"h{number}") for number in range(1, 5))
@@ -144,6 +145,8 @@ def certificates(draw: st.DrawFn) -> Said:
     return draw(st.dictionaries(st.sampled_from(NODES), KINDS_OF[protocol]))
 
 
+@pytest.mark.campaign
+@settings(max_examples=tries(50, 100))
 @given(certificates(), quorum_sets(), st.sampled_from(NODES))
 def test_a_decision_is_what_trying_every_set_and_counter_finds(
     said: Said, sets: QuorumSets, node: NodeId
@@ -159,6 +162,8 @@ def test_a_decision_is_what_trying_every_set_and_counter_finds(
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
+@settings(max_examples=tries(50, 100))
 @given(certificates(), quorum_sets())
 def test_the_decided_quorum_is_the_largest_of_all(said: Said, sets: QuorumSets) -> None:
     quorums = quorums_by_force(said, sets)
@@ -186,6 +191,8 @@ def test_what_counts_together_is_what_one_view_or_counter_has(said: Said) -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
+@settings(max_examples=tries(50, 100))
 @given(certificates(), quorum_sets(), st.sampled_from(NODES), st.data())
 def test_a_statement_more_undecides_nothing(
     said: Said, sets: QuorumSets, node: NodeId, data: st.DataObject
@@ -339,6 +346,8 @@ def test_voters_may_be_nobody_or_everybody(voters: tuple[NodeId, ...]) -> None:
     check_voters(voters, FLAT)
 
 
+@pytest.mark.campaign
+@settings(max_examples=tries(50, 100))
 @given(quorum_sets(), st.sets(st.sampled_from(NODES)), st.sampled_from(NODES))
 def test_a_set_of_voters_is_checked_as_their_plain_votes_are(
     sets: QuorumSets, voters: set[NodeId], node: NodeId
@@ -358,6 +367,8 @@ def test_a_set_of_voters_is_checked_as_their_plain_votes_are(
     assert outcomes[0] == outcomes[1]
 
 
+@pytest.mark.campaign
+@settings(max_examples=tries(50, 100))
 @given(quorum_sets(), st.sets(st.sampled_from(NODES)), st.sampled_from(NODES))
 def test_a_set_blocks_a_node_where_the_rest_has_no_slice_of_it(
     sets: QuorumSets, members: set[NodeId], node: NodeId

@@ -49,6 +49,7 @@ from tclearn.consensus.statements import (
 from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.campaign import tries
 from tests.support.parliament import Parliament, Seat
 
 pytestmark = pytest.mark.slow
@@ -198,17 +199,19 @@ def storm(protocol: str, seed: int, twin_count: int) -> tuple[Parliament, set[No
     return house, set(twins)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_no_honest_node_is_ever_convicted_or_accused(protocol: str) -> None:
-    for seed in SEEDS:
+    for seed in range(tries(12, 30)):
         house, _ = storm(protocol, seed, 0)
         assert convict(house.signed) == {}, f"seed {seed}"
         assert house.accused == [], f"seed {seed}"
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_among_twins_only_twins_are_convicted_or_accused(protocol: str) -> None:
-    for seed in SEEDS:
+    for seed in range(tries(12, 30)):
         house, twins = storm(protocol, seed, 1 + seed % 2)
         assert set(convict(house.signed)) <= twins, f"seed {seed}"
         assert {accusation.node for accusation in house.accused} <= twins, f"seed {seed}"

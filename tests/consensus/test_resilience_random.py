@@ -1,4 +1,4 @@
-"""Every engine against brute force over all subsets, on thousands of small random networks."""
+"""Every engine against brute force over all subsets, on many small random networks."""
 
 from collections.abc import Callable
 
@@ -24,7 +24,7 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.analysis.splitting_by_solver import minimum_splitting_by_cp
 from tclearn.crypto.keys.identity import NodeId
-from tests.support.campaign import tries
+from tests.support.campaign import thinned, tries
 from tests.support.fbas_random import (
     dispensable_sets,
     minimal,
@@ -36,7 +36,7 @@ from tests.support.fbas_random import (
 
 pytestmark = pytest.mark.slow
 
-BATCHES = range(20)
+BATCHES = thinned(range(20), (2, 3, 4, 9, 13))
 BATCH_SIZE = tries(40, 200)
 
 Sets = frozenset[frozenset[NodeId]]

@@ -34,6 +34,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.campaign import thinned
 from tests.support.scp_network import VALUES, Network, check_honest, flat, two_level
 
 X, Y, Z = VALUES
@@ -316,7 +317,8 @@ class Hostile:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("start", range(0, 600, 100))
+@pytest.mark.campaign
+@pytest.mark.parametrize("start", thinned(range(0, 600, 100), (0, 300)))
 def test_an_honest_node_among_liars_never_contradicts_itself(start: int) -> None:
     for seed in range(start, start + 100):
         hostile = Hostile(seed)

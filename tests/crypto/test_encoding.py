@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.encoding import DEPTH_MAX, SIZE_MAX, Value, decode, encode
 from tclearn.crypto.errors import EncodingError
+from tests.support.campaign import tries
 
 SCALARS = (
     st.none()
@@ -286,7 +287,8 @@ def test_every_prefix_of_an_encoding_is_refused(value: Value) -> None:
             decode(encoded[:size])
 
 
-@settings(deadline=None, max_examples=30)
+@pytest.mark.campaign
+@settings(deadline=None, max_examples=tries(15, 30))
 @given(VALUES)
 def test_every_flipped_bit_is_refused_or_another_value(value: Value) -> None:
     encoded = encode(value)

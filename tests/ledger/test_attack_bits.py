@@ -2,7 +2,8 @@
 
 Each byte after the genesis is changed as it is, which the checksum shows, and with the checksum
 made to fit, which only the chain and the signatures show; the genesis is sampled. The normal suite
-takes one bit of a byte; a campaign takes all eight.
+takes one bit of a byte, and samples the bytes that one check treats alike: a payload under its
+checksum, or the inside of a digest or a signature. A campaign takes all eight bits of each.
 """
 
 from collections.abc import Iterator
@@ -10,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.crypto.encoding import Value, decode
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, audit_run
 from tclearn.ledger.format.block import Block, encode_block
 from tclearn.ledger.format.record import HEADER_SIZE, frame
@@ -22,7 +24,9 @@ pytestmark = pytest.mark.slow
 
 GENESIS_STEP = stride(16, 16)
 """One byte of so many of the genesis is changed."""
-CUT_STEP = stride(3, 1)
+ALIKE_STEP = stride(16, 1)
+"""One of so many bytes that one check treats alike is changed."""
+CUT_STEP = stride(7, 1)
 """One length of so many is taken."""
 
 
@@ -56,6 +60,27 @@ def places(blocks: tuple[Block, ...], *, header: int) -> Iterator[tuple[int, int
             yield height, offset
 
 
+def digests_and_signatures(value: Value) -> Iterator[bytes]:
+    match value:
+        case bytes() if len(value) in (32, 64):
+            yield value
+        case list():
+            for each in value:
+                yield from digests_and_signatures(each)
+        case dict():
+            for key, each in value.items():
+                yield from digests_and_signatures(decode(each) if key == "core" else each)
+
+
+def inner_offsets(payload: bytes) -> set[int]:
+    """The bytes of digests and signatures, without the first and the last of each."""
+    return {
+        payload.index(each) + offset
+        for each in digests_and_signatures(decode(payload))
+        for offset in range(1, len(each) - 1)
+    }
+
+
 def check_located(report: AuditReport, heights: tuple[int, ...], level: str) -> None:
     """The run is invalid, and the first finding stands where the change was made."""
     assert report.judgement is Judgement.INVALID
@@ -75,7 +100,12 @@ def test_every_bit_is_found_by_the_checksum(
     # Without a head over it, a damaged last record is what a crash may leave.
     put_note(scene.run, cosigned(forge, head(blocks), [H1]))
     records = [frame(encode_block(block)) for block in blocks]
-    for number, (height, offset) in enumerate(places(blocks, header=HEADER_SIZE)):
+    taken = [
+        (height, offset)
+        for height, offset in places(blocks, header=HEADER_SIZE)
+        if offset <= HEADER_SIZE or offset % ALIKE_STEP == 0 or offset == len(records[height]) - 1
+    ]
+    for number, (height, offset) in enumerate(taken):
         for mask in masks(offset):
             edited = [*records]
             edited[height] = changed(records[height], offset, mask)
@@ -95,7 +125,10 @@ def test_every_bit_is_found_when_the_checksum_is_made_to_fit(
 ) -> None:
     scene = staged(tmp_path, forge, blocks)
     payloads = [encode_block(block) for block in blocks]
+    inner = [inner_offsets(payload) for payload in payloads]
     for height, offset in places(blocks, header=0):
+        if offset in inner[height] and offset % ALIKE_STEP:
+            continue
         if height == 0 and payloads[0][:offset].endswith(b"version"):
             continue  # refused as a whole
         for mask in masks(offset):

@@ -8,8 +8,9 @@ whom it did not see.
 
 import json
 import shutil
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import cycle, product
 from pathlib import Path
 
 import pytest
@@ -29,6 +30,7 @@ from tclearn.ledger.storage.segments import (
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor, parse_anchor
 from tclearn.ledger.transparency.policy import Log, Policy, default_policy
 from tclearn.simulation.runs.reading.anchoring import build_anchor
+from tests.support.campaign import thinned
 from tests.support.engine import run as simulated
 from tests.support.forge import start
 
@@ -62,6 +64,15 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Kept:
     (found.folder / "run.json").unlink()  # whoever tampers writes what it needs there
     anchor = parse_anchor(format_anchor(build_anchor(found.folder)))
     return Kept(found.folder, anchor, default_policy(start(found.coalition.genesis)))
+
+
+def against_hospitals(attacks: Collection[Callable[..., object]]) -> list[object]:
+    """Each attack on each hospital in a campaign; otherwise on the first and on one other."""
+    pairs = [*product(attacks, NAMES[:1]), *zip(attacks, cycle(NAMES[1:]))]
+    return [
+        pytest.param(attack, name, id=f"{name}-{attack.__name__}")
+        for attack, name in thinned(product(attacks, NAMES), pairs)
+    ]
 
 
 @pytest.fixture
@@ -230,8 +241,8 @@ ATTACKS: Mapping[Attack, str] = {
 """What somebody does who can write anywhere in the run, and the verdict on the run alone."""
 
 
-@pytest.mark.parametrize("attack", ATTACKS, ids=lambda attack: attack.__name__)
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.campaign
+@pytest.mark.parametrize(("attack", "name"), against_hospitals(ATTACKS))
 def test_what_is_taken_from_a_run_is_named(kept: Kept, attack: Attack, name: str) -> None:
     other = NAMES[NAMES.index(NodeId(name)) - 1]
     report = audit_run(attack(kept, name, other).folder)
@@ -329,8 +340,8 @@ OUTSIDE: Mapping[Callable[[Kept, str, str], AuditOptions], str] = {
 }
 
 
-@pytest.mark.parametrize("attack", OUTSIDE, ids=lambda attack: attack.__name__)
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.campaign
+@pytest.mark.parametrize(("attack", "name"), against_hospitals(OUTSIDE))
 def test_what_an_anchor_or_a_policy_does_not_cover_is_named(
     kept: Kept, attack: Callable[[Kept, str, str], AuditOptions], name: str
 ) -> None:

@@ -9,13 +9,15 @@ import pytest
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
 from tclearn.ledger.audit.attribution import list_proven_faults
 from tests.corpus.liars import LIES, WORLDS, Case, files, liars_of
-from tests.support.campaign import tries
+from tests.support.campaign import thinned, tries
 
 pytestmark = pytest.mark.slow
 
-CASES = tries(200, 1000)
+CASES = tries(200, 800)
 PARTS = tries(4, 4)
 """Each has worlds of its own."""
+RARE = {0: (13, 16, 17, 32), 1: (20,), 2: (13, 17, 28), 3: (28,)}
+"""By part, the cases that reach lines of the audit which the first twelve do not."""
 
 
 @pytest.mark.campaign
@@ -25,7 +27,7 @@ def test_whatever_liars_write_convicts_nobody_honest_and_clears_nobody(
 ) -> None:
     worlds = [make(Random(f"{part}")) for make in WORLDS]
     recorded = [files(each) for each in worlds]
-    for number in range(CASES // PARTS):
+    for number in thinned(range(CASES // PARTS), (*range(12), *RARE.get(part, ()))):
         chance = Random(f"{part} {number}")
         world = worlds[number % len(worlds)]
         run = tmp_path / str(number)

@@ -20,6 +20,7 @@ from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import StoredRecord, read_records, segment_path
 from tests.corpus.attacks import state_before, whole
+from tests.support.campaign import stride
 from tests.support.forge import Forge, grow, model_bytes, start
 
 pytestmark = pytest.mark.slow
@@ -94,14 +95,16 @@ def test_a_round_without_a_candidate_is_recorded_and_valid(tmp_path: Path) -> No
 # Bytes of the ledger itself: tests.ledger.test_attack_bits
 
 
+@pytest.mark.campaign
 def test_every_changed_byte_of_a_model_is_found(tmp_path: Path, small: Forge) -> None:
     blocks = small.blocks()
     run = small.write(tmp_path, blocks)
+    step = stride(3, 1)  # the three models take turns, so each offset is changed in one
     for height, number in ((0, 0), (1, 1), (2, 2)):
         path = BlobStore(run / "blobs").path(sha256(model_bytes(number)))
         path.chmod(0o644)
         whole = path.read_bytes()
-        for offset in range(len(whole)):
+        for offset in range(number % step, len(whole), step):
             changed = bytearray(whole)
             changed[offset] ^= 1 << offset % 8
             path.write_bytes(changed)
@@ -113,6 +116,7 @@ def test_every_changed_byte_of_a_model_is_found(tmp_path: Path, small: Forge) ->
         path.write_bytes(whole)
 
 
+@pytest.mark.campaign
 def test_a_cut_at_any_offset_is_never_valid(tmp_path: Path, small: Forge) -> None:
     blocks = small.blocks()
     run = small.write(tmp_path, blocks)
@@ -120,7 +124,7 @@ def test_a_cut_at_any_offset_is_never_valid(tmp_path: Path, small: Forge) -> Non
     whole = path.read_bytes()
     starts = [*_starts(run, "h1"), len(whole)]
     near = {start + step for start in starts[:-1] for step in (-1, 0, 1, HEADER_SIZE)} - {-1}
-    sizes = sorted({*range(0, len(whole), 29), *near, len(whole) - 1})
+    sizes = sorted({*range(0, len(whole), 29 * stride(5, 1)), *near, len(whole) - 1})
     for size in sizes:
         path.write_bytes(whole[:size])
         report = audit_run(run)

@@ -33,6 +33,7 @@ from tclearn.ledger.storage.segments import (
     segment_path,
 )
 from tests.corpus.attacks import H1, Scene, cosigned, head, put_note, staged
+from tests.support.campaign import tries
 from tests.support.forge import Forge
 
 pytestmark = pytest.mark.slow
@@ -161,9 +162,10 @@ def test_what_is_dropped_after_the_last_acknowledged_record_is_not_missed(
             assert scene.segment.read_bytes() == begun + frame(b"next")
 
 
+@pytest.mark.campaign
 @settings(
     deadline=None,
-    max_examples=150,
+    max_examples=tries(40, 150),
     derandomize="CI" in os.environ,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
@@ -171,6 +173,9 @@ def test_what_is_dropped_after_the_last_acknowledged_record_is_not_missed(
 @example(MAGIC + bytes(8))
 @example(MAGIC + b"\xff\xff\x00\x00" + bytes(60))
 @example(frame(b"a record of somebody else")[:-1])
+@example(frame(b"a damaged record")[:-1] + b"? and more")
+@example(frame(b"\x61\xff is no text in UTF-8")[:-1])
+@example(frame(b"\x01\x02")[:-1])  # what is left is a whole value
 @given(
     st.binary(min_size=1, max_size=2 * SECTOR)
     | st.builds(lambda data: MAGIC + data, st.binary(max_size=100))

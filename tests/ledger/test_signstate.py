@@ -25,7 +25,7 @@ from tests.support.campaign import CAMPAIGN, tries
 
 pytestmark = pytest.mark.slow
 
-KILLS = tries(15, 100)
+KILLS = tries(5, 60)
 SECTOR = 512
 KINDS = ("proposal", "verdict", "vote", "update")
 

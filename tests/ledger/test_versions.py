@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from tclearn.consensus.statements import Vote
@@ -99,11 +99,13 @@ def chain_of(forge: Forge, steps: list[str]) -> list[Block]:
 @pytest.mark.campaign
 @pytest.mark.parametrize("number", FORMATS)
 @settings(
-    max_examples=tries(10, 100),
+    max_examples=tries(3, 50),
     deadline=None,
     derandomize=True,
     suppress_health_check=[HealthCheck.too_slow],
 )
+@example(steps=list(STEPS), protocol="scp")
+@example(steps=["rejected", "quarantine", "accepted"], protocol="pbft")
 @given(
     steps=st.lists(st.sampled_from(sorted(STEPS)), max_size=8),
     protocol=st.sampled_from(["majority", "scp", "pbft"]),

@@ -19,8 +19,11 @@ from tclearn.fl.errors import DataError
 from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.rules import ColumnRule
+from tests.support.campaign import thinned
 
 ROWS = 24
+ALONE = thinned(range(ROWS), (0, 1, 2, 3, 9, 20, 21, 22, 23))
+"""The rows that are also read one by one. Among them is every cell that a test has chosen."""
 FORMATS = ("csv", "xlsx", "parquet")
 SWAP = str.maketrans(",.", ".,")
 MARKER, MARKED_DAY = 999, datetime(1900, 3, 1)  # noqa: DTZ001 (a workbook has no time zones)
@@ -54,14 +57,18 @@ def check_every_way(frame, path, spec, truth):
         "training": dataset.measurements,
         "frame": model.tensor(frame),
         "file": model.tensor(path),
-        "rows": torch.cat([model.tensor(frame[row : row + 1]) for row in range(ROWS)]),
-        "patients": torch.cat([model.tensor(each) for each in frame.to_dict("records")]),
     }
     for way, values in ways.items():
         np.testing.assert_allclose(np.asarray(values)[:, 0], truth, rtol=1e-6, err_msg=way)
+    patients = frame.to_dict("records")
+    for row in ALONE:
+        for way, given in {"row": frame[row : row + 1], "patient": patients[row]}.items():
+            (values,) = np.asarray(model.tensor(given))
+            np.testing.assert_allclose(values[0], truth[row], rtol=1e-6, err_msg=f"{way} {row}")
     np.testing.assert_allclose(model(ways["file"]), fitted.features(np.arange(ROWS)), atol=1e-5)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("suffix", FORMATS)
 @pytest.mark.parametrize("kind", ["small", "large"])
 def test_numbers_come_back_alike(tmp_path, suffix, kind):
@@ -84,6 +91,7 @@ def test_numbers_come_back_alike(tmp_path, suffix, kind):
         check_every_way(*save(tmp_path, suffix, {"x": cells}), spec, truth)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("suffix", FORMATS)
 @pytest.mark.parametrize("is_typed", [False, True])
 def test_dates_come_back_alike(tmp_path, suffix, is_typed):
@@ -97,6 +105,7 @@ def test_dates_come_back_alike(tmp_path, suffix, is_typed):
     assert len(from_csv(path, replace(spec, drop_rows=("x",)))) == ROWS - 2
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("suffix", FORMATS)
 def test_codes_come_back_alike(tmp_path, suffix):
     cells = ["099", "99", "1.1", "1.10"] * (ROWS // 4)

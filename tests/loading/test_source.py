@@ -30,6 +30,7 @@ from tclearn.loading.scenario import (
     resolved_yaml,
     scenario_digest,
 )
+from tests.support.campaign import tries
 from tests.support.places import ROOT
 from tests.support.systems import needs_any_name
 
@@ -590,7 +591,8 @@ def documents(draw: st.DrawFn) -> dict[str, Any]:
     }
 
 
-@settings(deadline=None)
+@pytest.mark.campaign
+@settings(max_examples=tries(30, 100))
 @given(documents())
 def test_a_resolved_scenario_loads_back_to_an_equal_one(document: dict[str, Any]) -> None:
     scenario = Scenario.model_validate(document)

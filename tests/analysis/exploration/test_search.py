@@ -31,6 +31,7 @@ from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Property
+from tests.support.campaign import thinned
 from tests.support.exploration import ALL, Rule, explored, system
 
 pytestmark = pytest.mark.slow
@@ -70,9 +71,13 @@ SAFE = [
     ("scp", 4, 1, 1, ALL),
     ("scp", 4, 1, 2, Limit(cases=50)),
 ]
+FOUR_WITH_TWO_CUTS = [case for case in SAFE if case[1:4] == (4, 1, 2)]
 
 
-@pytest.mark.parametrize(("protocol", "count", "faulty", "cuts", "limit"), SAFE)
+@pytest.mark.campaign
+@pytest.mark.parametrize(
+    ("protocol", "count", "faulty", "cuts", "limit"), thinned(SAFE, FOUR_WITH_TWO_CUTS)
+)
 def test_below_the_bound_two_thirds_hold(
     protocol: str, count: int, faulty: int, cuts: int, limit: Limit
 ) -> None:
