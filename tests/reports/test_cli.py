@@ -10,9 +10,20 @@ import pytest
 from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading.results import load_run
 from tests.support.program import one_object, tclearn
-from tests.support.reporting import make_run, make_study, quantile_results, threshold_results
+from tests.support.reporting import (
+    draw_equal_charts_once,
+    make_run,
+    make_study,
+    quantile_results,
+    threshold_results,
+)
 
 pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    draw_equal_charts_once(monkeypatch)
 
 
 @pytest.fixture(scope="module")
@@ -82,7 +93,10 @@ def test_a_report_is_written_anew_and_nothing_else_is_overwritten(
         assert tclearn("report", run, "--out", "r.html", cwd=tmp_path).returncode == 0
 
 
-def test_the_same_run_gives_the_same_page(run: Path, tmp_path: Path) -> None:
+def test_the_same_run_gives_the_same_page(
+    run: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.undo()  # Vega must draw the charts of both pages
     for name in ("a.html", "b.html"):
         assert tclearn("report", run, "--out", name, cwd=tmp_path).returncode == 0
     assert (tmp_path / "a.html").read_bytes() == (tmp_path / "b.html").read_bytes()

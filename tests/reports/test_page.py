@@ -34,6 +34,15 @@ TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? []
 CONTROLS = "button, select, input, a[href], summary, [onclick], [tabindex]"
 
 
+CLICK_OR_NAME = """([selector, index]) => {
+    const control = document.querySelectorAll(selector)[index];
+    const {width, height} = control.getBoundingClientRect();
+    if (!width || !height || !control.checkVisibility({visibilityProperty: true})) return null;
+    if (["select-one", "search", "range"].includes(control.type)) return control.type;
+    control.click();
+    return null;
+}"""
+"""Clicks a visible control, or gives its type if it needs other input."""
 GRAPHS = {
     "flat": "scenario: x\nhospitals: 7\n",
     "organisations": """
@@ -98,10 +107,8 @@ def page(browser: Browser, run: Path) -> Iterator[Opened]:
 def use_every_control(found: Opened) -> int:
     """Use every element that reacts to a person; their number."""
     controls = found.page.locator(CONTROLS).all()
-    for control in controls:
-        if not control.is_visible():
-            continue
-        match control.evaluate("(element) => element.type || element.localName"):
+    for index, control in enumerate(controls):
+        match found.page.evaluate(CLICK_OR_NAME, [CONTROLS, index]):
             case "select-one":
                 for option in range(control.locator("option").count()):
                     control.select_option(index=option)
@@ -110,8 +117,6 @@ def use_every_control(found: Opened) -> int:
                 control.fill("")
             case "range":
                 control.fill("1")
-            case _:
-                control.evaluate("(element) => element.click()")
     return len(controls)
 
 

@@ -33,11 +33,17 @@ from tests.support.image_files import class_folders
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
-from tests.support.reporting import make_study, quantile_results, threshold_results
+from tests.support.reporting import (
+    draw_equal_charts_once,
+    make_study,
+    quantile_results,
+    threshold_results,
+)
 
 pytestmark = pytest.mark.slow
 
 SCREENS = {"desktop": {"width": 1280, "height": 900}, "phone": {"width": 360, "height": 900}}
+LOOKS = "[...document.querySelectorAll('header .verdict')].map((each) => each.className)"
 OVERFLOW = """() => {
     const faults = [];
     if (document.documentElement.scrollWidth > innerWidth) faults.push("the page scrolls sideways");
@@ -88,6 +94,11 @@ CHANGED = {
     "killed": ("interrupted", tear),
     "failed": ("interrupted", lambda run: restate(run, status="failed", reason="disk is full")),
 }
+
+
+@pytest.fixture(autouse=True)
+def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    draw_equal_charts_once(monkeypatch)
 
 
 @pytest.fixture(scope="module")
@@ -266,9 +277,9 @@ def test_every_kind_of_page_is_listed():
 def test_a_page_fits_both_screens(browser, get_run, tmp_path, kind, outcome):
     write, state = PAGES[kind][outcome]
     write(tmp_path, get_run)
-    with opened(browser, tmp_path / "page.html") as found:
+    with opened(browser, tmp_path / "page.html", SCREENS["desktop"]) as found:
         page = found.page
-        looks = [each.get_attribute("class") for each in page.locator("header .verdict").all()]
+        looks = page.evaluate(LOOKS)
         assert looks == ([] if state is None else [f"verdict {state}"])
         page.evaluate("document.querySelectorAll('details').forEach((each) => each.open = true)")
         for screen, size in SCREENS.items():

@@ -5,10 +5,19 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Literal
 
 import pytest
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import (
+    Browser,
+    ConsoleMessage,
+    Error,
+    Page,
+    Request,
+    ViewportSize,
+    expect,
+    sync_playwright,
+)
 
 from tests.support.program import TIME_LIMIT_S
 
@@ -20,7 +29,12 @@ LAUNCH = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
+    "--disable-smooth-scrolling",
+    "--disable-software-rasterizer",
 )
+_DESKTOP: ViewportSize = {"width": 1280, "height": 720}
+_idle_tabs: dict[Browser, list[Page]] = {}
+"""Tabs are used again, because a new one costs more than most pages. Reports store nothing."""
 
 
 @dataclass
@@ -43,30 +57,55 @@ def chromium() -> Iterator[Browser]:
         browser = playwright.chromium.launch(
             executable_path=found, args=list(LAUNCH), timeout=_TIME_LIMIT_MS
         )
+        browser.new_context().set_default_timeout(_TIME_LIMIT_MS)
+        _idle_tabs[browser] = []
         yield browser
+        del _idle_tabs[browser]
         browser.close()
 
 
+def _take_tab(browser: Browser, file: Path) -> Page:
+    if not _idle_tabs[browser]:
+        return browser.contexts[0].new_page()
+    page = _idle_tabs[browser].pop()
+    if page.url.startswith(file.as_uri()):
+        page.goto("about:blank")  # a mere reload would restore the last reader's place
+    return page
+
+
 @contextmanager
-def opened(browser: Browser, file: Path, **context: Any) -> Iterator[Opened]:
+def opened(
+    browser: Browser,
+    file: Path,
+    viewport: ViewportSize = _DESKTOP,
+    color_scheme: Literal["light", "dark"] = "light",
+) -> Iterator[Opened]:
     """Open a report from its file."""
-    made = browser.new_context(**context)
-    made.set_default_timeout(_TIME_LIMIT_MS)
-    page = made.new_page()
+    page = _take_tab(browser, file)
+    page.set_viewport_size(viewport)
+    page.emulate_media(color_scheme=color_scheme)
     found = Opened(page)
-    page.on("pageerror", lambda error: found.troubles.append(f"page error: {error}"))
-    page.on(
-        "console",
-        lambda said: (
-            found.troubles.append(f"{said.type}: {said.text}") if said.type == "error" else None
-        ),
-    )
-    page.on(
-        "request",
-        lambda asked: (
-            None if asked.url == file.as_uri() else found.troubles.append(f"request: {asked.url}")
-        ),
-    )
+
+    def note_error(error: Error) -> None:
+        found.troubles.append(f"page error: {error}")
+
+    def note_message(message: ConsoleMessage) -> None:
+        if message.type == "error":
+            found.troubles.append(f"error: {message.text}")
+
+    def note_request(request: Request) -> None:
+        if request.url != file.as_uri():
+            found.troubles.append(f"request: {request.url}")
+
+    page.on("pageerror", note_error)
+    page.on("console", note_message)
+    page.on("request", note_request)
     page.goto(file.as_uri())
     yield found
-    made.close()
+    if found.troubles:  # more may follow, which the next test must not get
+        page.close()
+        return
+    page.remove_listener("pageerror", note_error)
+    page.remove_listener("console", note_message)
+    page.remove_listener("request", note_request)
+    _idle_tabs[browser].append(page)

@@ -42,14 +42,18 @@ IDS = ["absent", "rollback", "halt", "fork", "notice", "only-a-notice"]
 @pytest.mark.slow
 @pytest.mark.parametrize("sentence", CASES, ids=IDS)
 def test_the_outcome_of_poisoned_updates(tmp_path, sentence):
-    run = load_run(recorded(tmp_path, *CASES[sentence]))
+    run = load_run(recorded(tmp_path, "training.baselines=none", *CASES[sentence]))
     assert list(describe_poisoning(run)) == [sentence]
 
 
 @pytest.mark.slow
 def test_only_refused_updates_count_in_the_slots_of_reviews(tmp_path):
     forger = "kind: poison, hospital: 1, attack: sign-flip, factor: 20, from_round: 2, forges: true"
-    settings = "hospitals=5", "training.scheme=fedavg", "proof.norm_bound=1"
+    settings = (
+        "hospitals=5",
+        "training={scheme: fedavg, epochs: 1, baselines: none}",
+        "proof.norm_bound=1",
+    )
     reviews = "review={reviewers: 2, every: 2}"
     run = load_run(recorded(tmp_path, *settings, reviews, f"faults=[{{{forger}}}]"))
     sentence = "hospital-1 poisoned round 2; all 5 updates were left out"

@@ -16,7 +16,8 @@ pytestmark = pytest.mark.slow
 
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:
     """And not on their collection, which all accept."""
-    found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=["rounds=3"])
+    settings = ["rounds=3", "signature=Ed25519", "training.baselines=none"]
+    found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=settings)
     assert (
         summarise_run(found) == "hospital-4 poisoned round 3; it was rejected by 5 of 5 hospitals."
     )
