@@ -59,6 +59,10 @@ class Played:
         return bool(self.keys.keys() & {"notices", "review", "recall"})
 
     @property
+    def outcome(self):
+        return self.stored.outcome
+
+    @property
     def measures(self):
         return self.stored.measures
 
@@ -132,6 +136,23 @@ class Played:
 
     def _name_folder(self):
         return self._folder / f"run-{next(_numbers)}"
+
+
+class PlayedInMemory(Played):
+    """A case for the relations that read no file of its run."""
+
+    @cached_property
+    def _replication(self):
+        return run_replication(self.scenario, "full")
+
+    @property
+    def outcome(self):
+        return self._replication.outcome
+
+    @cached_property
+    def measures(self):
+        _, outcome, row = self._replication
+        return _list_measures(outcome, row)
 
 
 def _list_measures(outcome, row):

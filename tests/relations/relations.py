@@ -84,7 +84,7 @@ def recount(played):
 
 
 def _recount_rounds(played):
-    run, outcome = played.stored.run, played.stored.outcome
+    run, outcome = played.stored.run, played.outcome
     blocks = run.blocks[1:]
     for column in ("type", "proposer", "authors", "global_score"):
         yield column, *([*table[column].astype(str).fillna("")] for table in (run.rounds, blocks))
@@ -108,7 +108,7 @@ def _recount_rounds(played):
 
 def _recount_excuses(played):
     """faults.md: an outage excuses only an empty slot that it overlaps."""
-    outcome = played.stored.outcome
+    outcome = played.outcome
     counts = re.match(
         r"(\d+) of (\d+) rounds? lost(?: \((\d+))?", outcome.findings["learning"].reason
     )
@@ -136,7 +136,7 @@ def _recount_excuses(played):
 
 
 def _recount_hospitals(played):
-    run, outcome = played.stored.run, played.stored.outcome
+    run, outcome = played.stored.run, played.outcome
     accepted = run.blocks[run.blocks.type == "accepted"]
     used = Counter(name for authors in accepted.authors for name in authors.split())
     # outputs.md: a twin has its own account, and an update is used if any branch accepts it.
@@ -168,7 +168,7 @@ def _recount_hospitals(played):
 
 
 def _recount_faults(played):
-    outcome = played.stored.outcome
+    outcome = played.outcome
     round_of = {row.height: row.round_count + (not row.ends_round) for row in outcome.rounds}
     crashed = {line["at"] for line in played.lines("crash")}
     acting = [
@@ -260,7 +260,7 @@ def heals(played):
     yield "termination", played.measures["termination"], "held"
     yield "requests", played.measures.get("requests", "held"), "held"
     # Nobody waits for an applicant that was down until the ledger ended.
-    outcome = played.stored.outcome
+    outcome = played.outcome
     was_admitted = any(row.type == "membership" and "join" in row.about for row in outcome.rounds)
     members = played.scenario.hospitals if was_admitted else played.scenario.founders
     unfinished = [row.instance for row in outcome.instances if not row.ended]
@@ -352,7 +352,7 @@ def protocol(played):
     is_timed = lies_in_messages and len(played.faults) > 1
     if is_timed and _may_fork(played):
         return
-    outcome, trial = played.stored.outcome, build_trial(played.scenario)
+    outcome, trial = played.outcome, build_trial(played.scenario)
     agreed = run_trial(trial)
     row = measure_trial(trial, agreed)
     yield "agreement", row["agreement"], played.measures["agreement"]
@@ -374,7 +374,7 @@ def learning(played):
     """studies.md: the fidelity `learning` has the measures of `full`."""
     if unsupported_reason(played.scenario) is None:
         # A run whose end is rejected for ever stops as soon as one hospital has the last block.
-        but = "height$" if played.stored.outcome.reason == BLOCKED else "^$"
+        but = "height$" if played.outcome.reason == BLOCKED else "^$"
         yield from compare(played.measures, played.measure(played.keys, "learning"), but=but)
 
 

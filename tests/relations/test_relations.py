@@ -15,7 +15,7 @@ from tests.support.faults import EXPERIMENTS, TESTED
 
 from .cases import Case
 from .checking import check_case, check_seed
-from .playing import Played
+from .playing import Played, PlayedInMemory
 from .relations import RELATIONS, find_differences
 
 pytestmark = pytest.mark.slow
@@ -23,6 +23,8 @@ pytestmark = pytest.mark.slow
 FIRST_SEED = 9000
 """Each release takes new seeds: 9000 is for 0.9.0."""
 BATCH_SIZE = 20
+CAMPAIGN_ONLY = {9004, 9005, 9007, 9010, 9014, 9017}
+"""The seeds of the first batch that reach no line beyond those of the others."""
 FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml").read_text())
 
 
@@ -31,6 +33,8 @@ FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml"
 def test_the_relations_hold_on_drawn_cases_and_each_applies_to_some(tmp_path, batch):
     applied, failures = Counter(), []
     for seed in range(FIRST_SEED + batch * BATCH_SIZE, FIRST_SEED + (batch + 1) * BATCH_SIZE):
+        if seed in CAMPAIGN_ONLY and not CAMPAIGN:
+            continue
         relations, found = check_seed(seed, tmp_path, shrinks=True)
         applied.update(relations)
         failures += found
@@ -46,12 +50,12 @@ def test_a_case_that_once_failed_keeps_its_relation(tmp_path, found):
     assert check_case(case, tmp_path, [relation]) == {relation: {}}
 
 
-def play_example(folder, settings, faults, rounds):
+def play_example(folder, settings, faults, rounds, *, is_stored=False):
     """Four hospitals with the example of a kind of fault."""
     pieces = f"rounds: {rounds}", settings, f"faults: [{faults}]".replace("LIE", "lie.py")
     case = Case(0, pieces)
     case.write_files(folder)
-    return Played(case, folder)
+    return Played(case, folder) if is_stored else PlayedInMemory(case, folder)
 
 
 @pytest.mark.campaign
@@ -69,14 +73,15 @@ def test_the_idle_example_of_each_fault_changes_nothing(tmp_path, kind):
 def test_the_fidelities_agree_on_the_example_of_each_fault(tmp_path, name):
     settings, faults = EXPERIMENTS[name]
     with library_call(allow_code=True):
-        played = play_example(tmp_path, settings, faults, rounds=3)
+        # Accepted poison ruins the model, which a stored run must then describe.
+        played = play_example(tmp_path, settings, faults, rounds=3, is_stored=name == "accepts")
         assert find_differences("protocol", played) == {}
         assert not find_differences("learning", played)
         trial = build_trial(played.scenario)
         outcome = run_trial(trial)
     # Agreement alone has no updates, and does not know how a spoilt model changes later verdicts.
     if not settings and not played.measures["poisoned_accepted"]:
-        assert outcome.accounts == played.stored.outcome.accounts.faults
+        assert outcome.accounts == played.outcome.accounts.faults
         if played.measures["agreement"] == "held":  # a fork has a count for each branch
             accepted_count = round(measure_trial(trial, outcome)["accepted_rate"] * trial.slots)
             assert accepted_count == played.measures["accepted"]
