@@ -30,7 +30,7 @@ def rare_disease(tmp_path):
 def test_only_earlier_semantics_quarantine_a_hospital_for_near_misses(rare_disease):
     assert learned(*rare_disease, "data.semantics=5").quarantined_honest
     assert not learned(*rare_disease).quarantined_honest
-    check_equal(seven(*rare_disease))
+    check_equal(seven(*rare_disease, "protocol.name=majority"))
 
 
 def test_flipped_labels_are_still_quarantined(rare_disease):

@@ -34,9 +34,11 @@ rounds: 3
 hospitals: 4
 signature: Ed25519
 model: {kind: logistic}
-training: {epochs: 1, scheme: %s}
+training: {epochs: 1, scheme: %s, baselines: none}
 proof: {norm_bound: 0.5, rounding: %s}
 """
+MAJORITY = "protocol: {name: majority}\n"
+"""The protocol with the fewest messages, for tests that are not about agreement."""
 
 
 def scenario(scheme: str = "sequential", rounding: str = "truncate", more: str = "") -> str:
@@ -68,7 +70,7 @@ def blobs(folder: Path) -> dict[Digest, bytes]:
 def test_proven_updates_are_learned_from_and_audited(
     tmp_path: Path, scheme: str, rounding: str
 ) -> None:
-    outcome, report = run(tmp_path, scenario(scheme, rounding))
+    outcome, report = run(tmp_path, scenario(scheme, rounding, MAJORITY))
     assert outcome.as_expected
     assert outcome.accepted_count == 3
     assert report.judgement is Judgement.VALID
@@ -140,7 +142,7 @@ def test_a_leader_whose_model_is_not_the_sum_of_what_was_proven_is_refused(
 
 def test_two_runs_give_the_same_proofs(tmp_path: Path) -> None:
     for name in ("one", "two"):
-        run(tmp_path / name, scenario())
+        run(tmp_path / name, scenario(more=MAJORITY))
     first, second = blobs(tmp_path / "one"), blobs(tmp_path / "two")
     assert first.keys() == second.keys()
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -37,6 +38,7 @@ from tclearn.simulation.coalition.hospital.validation import validate_draft
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
 from tclearn.simulation.engine.host import Host
+from tests.support.campaign import thinned
 from tests.support.engine import PROTOCOLS, SMALL, Run, faults, run
 from tests.support.notices import Court, Matter, pool_that_says
 from tests.support.program import one_object, tclearn
@@ -47,6 +49,9 @@ TWO_FACED = faults("{kind: twin, hospital: hospital-1}")
 HONEST = [f"hospital-{number}" for number in range(2, 6)]
 NODES = [NodeId(f"hospital-{number}") for number in range(1, 5)]
 H1, H2, H3, H4 = NODES
+
+MAJORITY = {"name": "majority"}
+"""The protocol with the fewest messages, for tests that are not about agreement."""
 
 POISON = "{{kind: poison, hospital: {}, attack: nan, from_round: {}, until_round: {}}}"
 
@@ -202,7 +207,7 @@ def test_a_leader_with_forged_evidence_loses_its_round_and_convicts_nobody(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, forge: Callable[[Court], Matter], reason: str
 ) -> None:
     pool_that_says(monkeypatch, {0: forge})
-    found = run(tmp_path)
+    found = run(tmp_path, protocol=MAJORITY)
     for hospital in (H2, H3, H4):
         refused = [line["reason"] for line in found.lines("refuse", hospital)]
         assert any(each.startswith(reason) for each in refused), refused
@@ -265,8 +270,10 @@ def test_nobody_shows_the_data_of_another_for_review(tmp_path: Path) -> None:
     found = run(
         tmp_path,
         rounds=5,
+        training={"epochs": 1, "baselines": "none"},
         data={"source": "centred-lesions"},
         review={"reviewers": 2, "every": 6},
+        protocol=MAJORITY,
         change=forged,
     )
     check_held(found)
@@ -327,19 +334,27 @@ def test_the_update_of_an_excluded_author_is_refused(tmp_path: Path) -> None:
 # Quarantine
 
 
+TYPES_BY_REJECTIONS = {
+    1: ["accepted", "rejected", "membership", *["accepted"] * 5, "end"],
+    2: ["accepted", "rejected", *["accepted"] * 3, "rejected", "membership", "accepted"],
+    3: ["accepted", "rejected", *["accepted"] * 3, "rejected", "accepted", "end"],
+    0: ["accepted", "rejected", *["accepted"] * 3, "rejected", "accepted", "end"],
+}
+"""How the ledger begins for each value of `quarantine_after`."""
+
+
+@pytest.mark.campaign
 @pytest.mark.parametrize(
-    ("after", "expected"),
-    [
-        (1, ["accepted", "rejected", "membership", *["accepted"] * 5, "end"]),
-        (2, ["accepted", "rejected", *["accepted"] * 3, "rejected", "membership", "accepted"]),
-        (3, ["accepted", "rejected", *["accepted"] * 3, "rejected", "accepted", "end"]),
-        (0, ["accepted", "rejected", *["accepted"] * 3, "rejected", "accepted", "end"]),
-    ],
+    ("protocol", "after"),
+    thinned(
+        product(PROTOCOLS, TYPES_BY_REJECTIONS),
+        [("scp", 1), ("majority", 2), ("pbft", 3), ("majority", 0)],
+    ),
 )
-@pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_hospital_is_quarantined_after_so_many_rejections_and_not_before(
-    tmp_path: Path, protocol: str, after: int, expected: list[str]
+    tmp_path: Path, protocol: str, after: int
 ) -> None:
+    expected = TYPES_BY_REJECTIONS[after]
     found = run(
         tmp_path,
         rounds=7,
@@ -379,7 +394,7 @@ def test_a_rejected_model_of_many_authors_quarantines_none_of_them(tmp_path: Pat
         tmp_path,
         "training: {epochs: 1, scheme: fedavg}",
         rounds=3,
-        protocol={"quarantine_after": 1},
+        protocol=MAJORITY | {"quarantine_after": 1},
         faults=faults(POISON.format("hospital-2", 1, 2)),
     )
     check_held(found, learning="violated")
@@ -398,7 +413,7 @@ def test_a_leader_cannot_have_another_quarantined_by_a_bad_model_beside_its_upda
         tmp_path,
         f"training: {{epochs: 1, scheme: fedavg}}\n{proof}",
         rounds=6,
-        protocol={"quarantine_after": 1},
+        protocol=MAJORITY | {"quarantine_after": 1},
         faults=faults("{kind: frame, hospital: hospital-1, victim: hospital-3, from_round: 5}"),
     )
     check_held(found)

@@ -1,5 +1,6 @@
 """Training the next round while this one is decided: the same models, in less simulated time."""
 
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.simulation.coalition.costs import PROFILES
+from tests.support.campaign import thinned
 from tests.support.engine import PROTOCOLS, Run, check_harmless, faults, run
 from tests.support.notices import pool_that_says
 
@@ -31,29 +33,32 @@ def models(found: Run, hospital: str = "hospital-1") -> list[tuple[RecordType, D
     ]
 
 
-def both(folder: Path, **changes: Any) -> tuple[Run, Run]:
-    """The same run without and with it."""
-    folder.mkdir(parents=True, exist_ok=True)
+def run_slowly(folder: Path, *, pipeline: bool, scheme: str = "sequential", **changes: Any) -> Run:
+    """Four rounds on slow processors."""
     profile = folder / "slow.yaml"
     yaml = YAML(typ="safe")
     costs = yaml.load((PROFILES / "default.yaml").read_text("utf-8")) | SLOW_NS
     yaml.dump(costs, profile)
-    scheme = changes.pop("scheme", "sequential")
-    plain, ahead = (
-        run(
-            folder / name,
-            rounds=changes.get("rounds", 4),
-            costs=str(profile),
-            training={**SLOW, "scheme": scheme, "pipeline": name == "ahead"},
-            **{key: value for key, value in changes.items() if key != "rounds"},
-        )
-        for name in ("plain", "ahead")
-    )
+    name = "ahead" if pipeline else "plain"
+    training = {**SLOW, "scheme": scheme, "pipeline": pipeline}
+    return run(folder / name, rounds=4, costs=str(profile), training=training, **changes)
+
+
+def both(folder: Path, **changes: Any) -> tuple[Run, Run]:
+    """The same run without and with it."""
+    plain = run_slowly(folder, pipeline=False, **changes)
+    ahead = run_slowly(folder, pipeline=True, **changes)
     return plain, ahead
 
 
-@pytest.mark.parametrize("scheme", ["sequential", "fedavg"])
-@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.campaign
+@pytest.mark.parametrize(
+    ("protocol", "scheme"),
+    thinned(
+        product(PROTOCOLS, ["sequential", "fedavg"]),
+        [("scp", "fedavg"), ("majority", "fedavg"), ("pbft", "sequential")],
+    ),
+)
 def test_it_leads_to_the_same_models_sooner(tmp_path: Path, protocol: str, scheme: str) -> None:
     plain, ahead = both(tmp_path, protocol={"name": protocol}, scheme=scheme)
     for found in (plain, ahead):
@@ -83,8 +88,10 @@ def test_a_wrong_guess_is_thrown_away(tmp_path: Path, scheme: str) -> None:
 def test_a_guess_that_only_a_liar_makes_never_reaches_the_chain(tmp_path: Path) -> None:
     """hospital-3 leads after the refused round: what it trained on the refused model is gone."""
     text = "{kind: poison, hospital: hospital-2, attack: scaling, factor: 1000, from_round: 2}"
-    _, ahead = both(
-        tmp_path, faults=faults(text, "{kind: bias, hospital: hospital-3, verdict: accept}")
+    ahead = run_slowly(
+        tmp_path,
+        pipeline=True,
+        faults=faults(text, "{kind: bias, hospital: hospital-3, verdict: accept}"),
     )
     bodies = [block.core.body for block in ahead.blocks("hospital-1")]
     found = [each for each in bodies if isinstance(each, ModelCandidate)]
@@ -98,8 +105,8 @@ def test_work_that_was_never_used_does_not_stop_the_next(
 ) -> None:
     """hospital-2 trains for slot 2, proposes evidence there, and trains ahead for slot 5 too."""
     pool_that_says(monkeypatch, {1: lambda court: court.true(NodeId("hospital-4"))})
-    _, ahead = both(tmp_path)
-    assert ahead.types == ["accepted", "evidence", *["accepted"] * 3, "end"]
+    plain, ahead = both(tmp_path)
+    assert ahead.types == plain.types == ["accepted", "evidence", *["accepted"] * 3, "end"]
     (proposal,) = [line for line in ahead.lines("proposal", "hospital-2") if line["slot"] == 5]
     (before,) = [line for line in ahead.lines("append", "hospital-2") if line["height"] == 4]
     assert proposal["time_us"] - before["time_us"] < TRAINING_US // 2

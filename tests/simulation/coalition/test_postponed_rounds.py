@@ -14,7 +14,7 @@ from tests.support.recorded import recorded
 
 pytestmark = pytest.mark.slow
 
-AVERAGING = "training.scheme=fedavg"
+AVERAGING = "training={scheme: fedavg, epochs: 1, baselines: none}"
 NOTICE = "notices=[{kind: opinion, hospital: 1, from_round: 2}]"
 
 

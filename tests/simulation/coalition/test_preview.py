@@ -1,6 +1,7 @@
 """The model that adaptive attackers predict is the one that the leader builds."""
 
 import json
+from itertools import product
 from random import Random
 
 import pytest
@@ -10,6 +11,7 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition import fl_only
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.colluders import ObservedRound
+from tests.support.campaign import thinned
 from tests.support.own_code import EXAMPLES, allowed
 
 CHAINS = [[name, "median"] if rule.mixes else [name] for name, rule in RULES.items()]
@@ -23,6 +25,7 @@ DEFENCES = {
     "proof": {"proof": {"norm_bound": 0.3}},
     "proof and rules": {"proof": {"norm_bound": 0.3}, "combination": {}},
 }
+CASES = thinned(product(DEFENCES, range(3)), [*product(DEFENCES, [0]), ("centred-clipping", 1)])
 
 
 def draw_scenario(defence, seed):
@@ -52,8 +55,11 @@ def draw_scenario(defence, seed):
     return parse(json.dumps(keys | DEFENCES[defence]), "preview.yaml", EXAMPLES)
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, 2))])
-@pytest.mark.parametrize("defence", DEFENCES)
+@pytest.mark.campaign
+@pytest.mark.parametrize(
+    ("defence", "seed"),
+    [pytest.param(name, seed, marks=pytest.mark.slow if seed else ()) for name, seed in CASES],
+)
 def test_with_unequal_hospitals_sampling_and_fedadam_attackers_predict_the_model(
     defence, seed, monkeypatch
 ):

@@ -32,6 +32,7 @@ hospitals: 4
 signature: Ed25519
 model: {kind: logistic}
 training: {epochs: 1, scheme: fedavg}
+protocol: {name: majority}
 privacy: {level: %s, epsilon: 8}
 """
 

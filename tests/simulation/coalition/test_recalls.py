@@ -21,7 +21,12 @@ from tests.support.program import tclearn
 pytestmark = pytest.mark.slow
 
 H1, H2, H3, H4 = (f"hospital-{number}" for number in range(1, 5))
-FEDAVG = "{seed: 42, rounds: 6, training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}}"
+FEDAVG = """
+seed: 42
+rounds: 6
+training: {scheme: fedavg, epochs: 2, learning_rate: 0.05, baselines: none}
+protocol: {name: majority}
+"""
 TRIGGER = {"trigger": {"mean texture": 5}, "called": "benign"}
 POISON = {"kind": "poison", "hospital": H4, "from_round": 3}
 BACKDOOR = POISON | TRIGGER | {"attack": "backdoor", "factor": 3}
@@ -58,7 +63,8 @@ def test_a_backdoor_is_recalled_stays_out_and_every_verdict_can_be_repeated(libr
 def test_the_first_of_the_models_that_ignore_a_trigger_is_restored(tmp_path):
     """In an MLP, the first poisoned rounds change no prediction on G."""
     settings = "--set", "model={kind: mlp}", "--set", "rounds=9", "--seed", "1"
-    assert tclearn("run", "backdoor", *settings, "--out", tmp_path / "run").returncode == 0
+    quick = "--set", "training.baselines=none", "--set", "protocol.name=majority"
+    assert tclearn("run", "backdoor", *settings, *quick, "--out", tmp_path / "run").returncode == 0
     (recall,) = json.loads((tmp_path / "run" / "run.json").read_text())["drill"]["recalls"]
     assert recall["poisoned_withdrawn"] > recall["poisoned_kept"] == 0
 

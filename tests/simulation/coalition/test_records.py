@@ -30,6 +30,8 @@ from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_o
 
 pytestmark = pytest.mark.slow
 
+MAJORITY = "protocol.name=majority"
+"""The protocol with the fewest messages, for tests that are not about agreement."""
 CHEAT = "faults=[{kind: ignore-consent, hospital: hospital-2}]"
 
 
@@ -165,7 +167,7 @@ def test_an_honest_run_has_no_withdrawn_patient_and_every_update_follows(honest)
 )
 def test_a_hospital_that_ignores_consent_passes_l3_and_is_named_at_l5(tmp_path, changes):
     short = ("rounds=2", "withdraw.0.from_round=2", "data.arrivals.rounds_per_year=1")
-    path = run(scenario(CHEAT, *short, *changes), tmp_path / "run").path
+    path = run(scenario(MAJORITY, CHEAT, *short, *changes), tmp_path / "run").path
     report = audit_run(path)
     assert (report.exit_status, report.consent.withdrawn) == (0, 0)
     assert any("may have trained on other records" in each for each in report.not_ruled_out)
@@ -228,7 +230,7 @@ def test_a_damaged_list_of_records_is_refused_or_reads_the_same_records(honest, 
 
 
 def test_the_privacy_budget_is_booked_by_patient_and_block(tmp_path):
-    path = run(scenario("privacy={epsilon: 3}"), tmp_path / "run").path
+    path = run(scenario(MAJORITY, "privacy={epsilon: 3}"), tmp_path / "run").path
     book = BudgetBook(path / "ledger" / "hospital-1" / BUDGET_FILE)
     spent = set(book.spent().values())
     book.close()
@@ -246,7 +248,7 @@ def test_unlearning_goes_back_before_the_block_even_beyond_the_remembered_models
     patient = train.ids[train.blocks == 1][0]
     leaves = f"withdraw=[{{hospital: hospital-2, from_round: 5, patients: [{patient}]}}]"
     asks = "notices=[{kind: unlearn, hospital: hospital-2, from_round: 5}]"
-    result = run(scenario(leaves, asks), tmp_path / "run")
+    result = run(scenario(MAJORITY, leaves, asks), tmp_path / "run")
     steps, records = steps_of(result.path), result.facts.records
     back = next(each for each in steps if each.block.core.type is RecordType.ROLL_BACK)
     assert back.after.model == steps[3].after.model != back.before.model
@@ -259,13 +261,13 @@ def test_unlearning_goes_back_before_the_block_even_beyond_the_remembered_models
 
 def test_a_run_says_that_a_refused_request_has_unlearned_nothing(tmp_path):
     asks = "{kind: unlearn, hospital: hospital-2, from_round: 5, against: [hospital-1, hospital-3]}"
-    records = run(scenario(f"notices=[{asks}]"), tmp_path / "run").facts.records
+    records = run(scenario(MAJORITY, f"notices=[{asks}]"), tmp_path / "run").facts.records
     assert (records.unlearning, len(records.not_unlearned)) == ((), 4)
 
 
 def test_a_run_that_is_interrupted_twice_ends_with_the_same_chain(tmp_path):
     asks = "notices=[{kind: unlearn, hospital: hospital-2, from_round: 5}]"
-    chosen, rows = scenario("ledger.barrier_every=2", asks), []
+    chosen, rows = scenario(MAJORITY, "ledger.barrier_every=2", asks), []
 
     def stop_at(height):
         stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= height else None)

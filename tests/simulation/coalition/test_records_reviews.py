@@ -20,7 +20,10 @@ from tests.support.records import audit_with_data, scenario, steps_of
 
 pytestmark = pytest.mark.slow
 
+MAJORITY = "protocol.name=majority"
+"""The protocol with the fewest messages, for tests that are not about agreement."""
 SETTINGS = (
+    MAJORITY,
     "review={reviewers: 2, every: 2}",
     "data.expert_fraction=40 %",
     "notices=[{kind: opinion, hospital: hospital-2, from_round: 6}]",
@@ -55,6 +58,7 @@ def test_two_reviews_cover_the_same_patients_or_disjoint_ones(played):
 @pytest.mark.parametrize(("name", "reviews"), [("table-review", 12), ("peer-review", 0)])
 def test_a_new_draw_of_reviewers_before_the_vote_fails_no_honest_hospital(tmp_path, name, reviews):
     settings = ["faults=[]", "review={every: 1, reviewers: 2}", "hospitals=7", "rounds=4"]
+    settings += ["training.baselines=none"]
     steps = steps_of(run(load(name, settings), tmp_path / "run").path)
     types = [each.block.core.type for each in steps]
     assert RecordType.REJECTED not in types
@@ -73,7 +77,7 @@ def test_a_review_finds_the_gaps_of_a_new_block(tmp_path):
     table = f"source: '{tmp_path / 't.csv'}', label: ill, site: site, partition: by-site"
     table += ", missing: {values: ['']}"
     settings = f"data={{{table}, {arrivals}}}", "withdraw=[]", "rounds=12", "review={every: 3}"
-    steps = steps_of(run(scenario(*settings), tmp_path / "run").path)
+    steps = steps_of(run(scenario(MAJORITY, *settings), tmp_path / "run").path)
     suspended = [each.after.reviews.failed for each in steps]
     assert set(suspended) == {frozenset(), frozenset({"hospital-1"})}
     assert not suspended[-1]

@@ -25,6 +25,8 @@ from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_o
 
 pytestmark = pytest.mark.slow
 
+MAJORITY = "protocol.name=majority"
+"""The protocol with the fewest messages, for tests that are not about agreement."""
 SALTS = "hospitals/hospital-1/salts.json"
 
 
@@ -37,7 +39,11 @@ def played(tmp_path_factory):
     """A finished run, and the secrets in the folder of hospital-1 at each new height."""
     path, seen = tmp_path_factory.mktemp("salts") / "run", []
     crash = "faults=[{kind: crash, hospital: hospital-3, at: 300 ms, recover: 600 ms}]"
-    run(salted(crash), path, lambda _: seen.append(read_salt_secrets(path / SALTS).current))
+    run(
+        salted(MAJORITY, crash),
+        path,
+        lambda _: seen.append(read_salt_secrets(path / SALTS).current),
+    )
     return path, seen
 
 
@@ -82,7 +88,8 @@ def test_a_run_with_random_salts_is_replayed_and_the_audit_names_the_kind(played
     report = audit_with_data(played[0])
     assert (report.exit_status, report.consent.opened) == (0, 4)
     assert replay(played[0], lambda *_: None).exit_status == 0
-    derived = audit_run(run(scenario("rounds=5"), tmp_path / "run").path)
+    short = scenario(MAJORITY, "rounds=2", "withdraw.0.from_round=2")
+    derived = audit_run(run(short, tmp_path / "run").path)
     for audit, kind in ((report, "declares random salts"), (derived, "derive from the seed and")):
         (caveat,) = (each for each in audit.not_ruled_out if "salts" in each)
         assert kind in caveat
@@ -106,7 +113,12 @@ def test_without_the_secrets_l5_is_incomplete_and_says_why(copy):
 def test_a_resumed_run_repeats_the_roots_whose_salts_are_destroyed(tmp_path):
     path, rows = tmp_path / "run", []
     stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 5 else None)
-    run(salted("ledger.barrier_every=3"), path, rows.append, stopping=lambda: nullcontext(stop))
+    run(
+        salted(MAJORITY, "ledger.barrier_every=3"),
+        path,
+        rows.append,
+        stopping=lambda: nullcontext(stop),
+    )
     before = [each.core_hash for each in steps_of(path)]
     assert resume(path).facts.resumed_at == (3,)
     assert len(before) > 4

@@ -21,7 +21,7 @@ from tclearn.ledger.storage.segments import segment_path
 from tclearn.simulation.coalition.wire.messages import StatementMessage
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.synchroniser import WAITING_MAX, Inbox
-from tests.support.campaign import CAMPAIGN
+from tests.support.campaign import CAMPAIGN, thinned
 from tests.support.engine import (
     PROTOCOLS,
     Run,
@@ -36,7 +36,9 @@ from tests.support.engine import (
 pytestmark = pytest.mark.slow
 
 SWEEP_COUNT = 25 if CAMPAIGN else 10
-"""Crash times that are tried with each protocol."""
+"""The number of evenly spaced crash times."""
+SWEEP = thinned(range(SWEEP_COUNT), [0, 2, 5, 7, 9])
+"""Those that are tried with each protocol: every hospital crashes, and some come back late."""
 SOON_US = 100_000
 LATE_US = 20_000_000
 
@@ -71,7 +73,7 @@ def test_a_crash_at_any_time_costs_nothing_but_time(
     tmp_path: Path, undisturbed: dict[str, Run], protocol: str
 ) -> None:
     times = sorted({line["time_us"] for line in undisturbed[protocol].trace})
-    for number in range(SWEEP_COUNT):
+    for number in SWEEP:
         at_us = times[number * len(times) // SWEEP_COUNT] + number % 2
         hospital = f"hospital-{number % 4 + 1}"
         back_us = at_us + (SOON_US if number % 3 else LATE_US)

@@ -30,6 +30,8 @@ pytestmark = pytest.mark.slow
 CASES = Path(__file__).parents[2] / "cases" / "requests"
 H1, H2, H3, H4, H5 = (f"hospital-{number}" for number in range(1, 6))
 FEDAVG = {"steps": 2, "scheme": "fedavg", "baselines": "none"}
+MAJORITY = {"name": "majority"}
+"""The protocol with the fewest messages, for tests that are not about agreement."""
 
 
 def read_case(name, **changes):
@@ -59,10 +61,12 @@ def lose_requests(_host, _sender, message):
 # Late requests
 
 
-@pytest.mark.parametrize("name", ["scp", "pbft", "majority", "authority"])
-def test_a_distant_hospital_joins_in_time_to_train(tmp_path, name):
+# The shorter the slots of a protocol are, the more of them pass while the request travels.
+@pytest.mark.parametrize(
+    ("name", "rounds"), [("scp", 15), ("pbft", 20), ("majority", 25), ("authority", 35)]
+)
+def test_a_distant_hospital_joins_in_time_to_train(tmp_path, name, rounds):
     protocol = {"name": name} | ({"authority": H1} if name == "authority" else {})
-    rounds = 20 if name in ("scp", "pbft") else 45  # the slots of the others are shorter
     found = run_case(tmp_path, "distant-hospital-never-joins", protocol=protocol, rounds=rounds)
     assert accepted(found) == [f"join of {H5}"]
     assert any(H5 in row.authors for row in found.outcome.rounds)
@@ -148,10 +152,16 @@ def test_a_run_that_recalls_its_last_model_passes_its_audit(tmp_path, monkeypatc
     assert audit_run(result.path).findings == ()
 
 
-def test_a_hospital_that_refuses_the_end_for_its_own_recall_says_so(tmp_path, monkeypatch):
-    monkeypatch.setattr(RequestQueue, "next_motion", lambda _: None)
-    found = run_case(tmp_path, "recall-before-the-end-fails-the-audit")
-    assert "recall-pending" in found.outcome.rounds[-2].reject_reasons
+@pytest.fixture(scope="module")
+def ignored_recall(tmp_path_factory):
+    """A run in which no leader proposes the recall of the last model."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(RequestQueue, "next_motion", lambda _: None)
+        return run_case(tmp_path_factory.mktemp("recall"), "recall-before-the-end-fails-the-audit")
+
+
+def test_a_hospital_that_refuses_the_end_for_its_own_recall_says_so(ignored_recall):
+    assert "recall-pending" in ignored_recall.outcome.rounds[-2].reject_reasons
 
 
 @pytest.mark.parametrize(
@@ -219,14 +229,14 @@ def test_a_hospital_sends_no_update_until_its_withdrawal_is_accepted(tmp_path, p
 
 def test_a_refused_withdrawal_does_not_restore_consent(tmp_path):
     asked = [notice("withdraw", H4, 1, against=[H1, H2])]
-    found = run(tmp_path, training=FEDAVG, notices=asked)
+    found = run(tmp_path, training=FEDAVG, protocol=MAJORITY, notices=asked)
     assert H4 not in {row.instance for row in found.outcome.updates}
     assert f"the withdrawal of {H4} was refused" in found.outcome.warnings[0]
 
 
 def test_a_withdrawal_of_all_rows_is_recorded_and_fulfils_later_ones(tmp_path):
     asked = [notice("withdraw", H4, 1, fraction="100 %"), notice("withdraw", H4, 2)]
-    found = run(tmp_path, rounds=3, training=FEDAVG, notices=asked)
+    found = run(tmp_path, rounds=3, training=FEDAVG, protocol=MAJORITY, notices=asked)
     assert accepted(found) == [f"withdraw of {H4}"]
     assert found.verdicts["requests"] == "held"
     assert H4 not in {row.instance for row in found.outcome.updates}
@@ -237,14 +247,24 @@ def test_a_withdrawal_of_all_rows_is_recorded_and_fulfils_later_ones(tmp_path):
 def test_colluders_go_on_beside_a_hospital_without_rows(tmp_path, attack):
     asked = [notice("withdraw", H4, 1, fraction="100 %")]
     faults = [{"kind": "poison", "hospital": H1, "attack": attack}]
-    found = run(tmp_path, rounds=2, training=FEDAVG, notices=asked, faults=faults, selection={})
+    found = run(
+        tmp_path,
+        rounds=2,
+        training=FEDAVG,
+        protocol=MAJORITY,
+        notices=asked,
+        faults=faults,
+        selection={},
+    )
     assert accepted(found) == [f"withdraw of {H4}"]
     assert {row.instance for row in found.outcome.updates} == {H1, H2, H3}
 
 
 def test_reviewers_see_no_data_whose_withdrawal_is_not_accepted(tmp_path):
     asked = [notice("withdraw", H4, 1, against=[H1, H2])]
-    found = run(tmp_path, rounds=4, training=FEDAVG, notices=asked, review={"every": 9})
+    found = run(
+        tmp_path, rounds=4, training=FEDAVG, protocol=MAJORITY, notices=asked, review={"every": 9}
+    )
     reviewed = {row.about for row in found.outcome.rounds if row.type == "quality"}
     assert reviewed == {f"data of {each}" for each in (H1, H2, H3)}
 
@@ -308,7 +328,7 @@ def omit_scores(monkeypatch):
 
 def test_a_review_from_which_the_leader_omits_scores_comes_to_no_vote(tmp_path, monkeypatch):
     omit_scores(monkeypatch)
-    found = run(tmp_path, review={"every": 9})
+    found = run(tmp_path, protocol=MAJORITY, review={"every": 9})
     assert failed_reviews(found) == []
     assert any("enough scores" in line["reason"] for line in found.lines("refuse"))
 
@@ -316,7 +336,7 @@ def test_a_review_from_which_the_leader_omits_scores_comes_to_no_vote(tmp_path, 
 def test_a_suspension_for_missing_scores_violates_accountability(tmp_path, monkeypatch):
     omit_scores(monkeypatch)
     monkeypatch.setattr(draft_rules, "_check_scores", lambda *_: None)
-    found = run(tmp_path, review={"every": 9})
+    found = run(tmp_path, protocol=MAJORITY, review={"every": 9})
     reason = found.outcome.findings[Invariant.ACCOUNTABILITY].reason
     assert reason == f"{H2} was suspended at height 3 because scores were missing"
 
@@ -356,10 +376,8 @@ def test_an_end_over_an_honest_request_violates_the_invariant(tmp_path):
     assert found.outcome.findings[Invariant.REQUESTS].reason.endswith(f"the join of {H5}")
 
 
-def test_an_end_over_a_recall_violates_the_invariant(tmp_path, monkeypatch):
-    monkeypatch.setattr(RequestQueue, "next_motion", lambda _: None)
-    found = run_case(tmp_path, "recall-before-the-end-fails-the-audit")
-    assert f"the recall of {H1}" in found.outcome.findings[Invariant.REQUESTS].reason
+def test_an_end_over_a_recall_violates_the_invariant(ignored_recall):
+    assert f"the recall of {H1}" in ignored_recall.outcome.findings[Invariant.REQUESTS].reason
 
 
 def test_the_request_of_a_hospital_that_is_cut_off_is_named_and_violates_nothing(tmp_path):
@@ -408,6 +426,6 @@ def test_a_join_that_takes_all_power_is_announced(tmp_path):
 def test_a_vote_against_one_notice_spares_the_others_of_its_kind(tmp_path, opposed):
     notices = [{"kind": "withdraw", "hospital": 2, "from_round": number} for number in (1, 3)]
     notices[opposed]["against"] = [1, 3, 4]
-    found = run(tmp_path, rounds=4, notices=notices)
+    found = run(tmp_path, rounds=4, protocol=MAJORITY, notices=notices)
     decided = [row.type != "rejected" for row in found.outcome.rounds if "withdr" in row.about]
     assert decided == [index != opposed for index in range(2)]

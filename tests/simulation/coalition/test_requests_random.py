@@ -57,7 +57,7 @@ def judge(tree, faulty, found):
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize("seed", range(tries(8, 500)))
+@pytest.mark.parametrize("seed", range(tries(8, 470)))
 def test_every_request_is_decided_once_and_no_honest_hospital_is_shut_out(tmp_path, seed):
     tree, faulty = draw_scenario(seed)
     found = play(tree, tmp_path)

@@ -42,6 +42,7 @@ BASE = {
     "hospitals": 4,
     "rounds": 5,
     "signature": "Ed25519",
+    "protocol": {"name": "majority"},  # it sends the fewest messages
     "model": {"kind": "logistic"},
     "training": {"scheme": "fedavg", "steps": 2, "baselines": "none"},
     "combination": {"rules": ["mine.py"]},
@@ -71,7 +72,7 @@ def check_state(folder):
 
 def test_a_state_survives_a_crash(scenario, tmp_path):
     faults = [{"kind": "crash", "hospital": "hospital-4", "at": "200 ms", "recover": "12 s"}]
-    result = run(scenario(faults=faults, rounds=8), tmp_path / "run")
+    result = run(scenario(faults=faults, rounds=8, protocol={"name": "scp"}), tmp_path / "run")
     assert len(check_state(tmp_path / "run")) >= 6
     rounds = result.rounds
     assert "hospital-4" in set(rounds[rounds["type"] == "accepted"]["proposer"])

@@ -29,10 +29,16 @@ from tests.support.fl_only import check_equal
 
 pytestmark = pytest.mark.slow
 
-SELECTING = "training: {scheme: fedavg, epochs: 1}\nselection: {}\n"
+# Selection does not depend on the protocol, and this one sends the fewest messages.
+SELECTING = """
+training: {scheme: fedavg, epochs: 1, baselines: none}
+protocol: {name: majority}
+selection: {}
+"""
 PROVEN = SELECTING + "proof: {norm_bound: 3}\n"
 FLIP = "{kind: poison, hospital: hospital-4, attack: sign-flip, factor: 3}"
-QUICK = ["signature=Ed25519", "training.baselines=none"]
+QUICK = ["signature=Ed25519", "training.baselines=none", "protocol.name=majority"]
+SHORT = ["rounds=2", "training.epochs=1"]
 
 
 def models_of(found):
@@ -77,15 +83,14 @@ def test_the_audit_repeats_all_of_it(defended):
     assert (report.findings, report.unchecked) == ((), ())
 
 
-def test_a_shared_copy_has_no_single_update_and_is_valid(tmp_path):
-    found = tclearn.run("selection", tmp_path / "run", settings=[*QUICK, "rounds=1"])
-    copy = tclearn.share(found.path, tmp_path / "copy")
+def test_a_shared_copy_has_no_single_update_and_is_valid(defended, tmp_path):
+    copy = tclearn.share(defended.path, tmp_path / "copy")
     assert copy.report.judgement.name == "VALID"
     whole, shared = (
         {path.name for path in BlobStore(each / "blobs").files()}
-        for each in (found.path, copy.path)
+        for each in (defended.path, copy.path)
     )
-    assert len(whole - shared) == 4
+    assert len(whole - shared) == 3 * 4
 
 
 def test_without_the_single_updates_l4_says_that_it_has_not_checked_the_costs(tmp_path):
@@ -125,7 +130,7 @@ def test_rounds_for_which_outages_leave_too_few_authors_are_excused(tmp_path):
 
 def test_a_leader_with_too_few_updates_waits_until_the_deadline(tmp_path):
     down = [crash("hospital-3", 1, 3_000_000), crash("hospital-4", 1)]  # the deadline is at 5 s
-    found = run(tmp_path, SELECTING, rounds=1, faults=down)
+    found = run(tmp_path, SELECTING, rounds=1, protocol={"name": "scp"}, faults=down)
     assert found.types == ["accepted", "end"]
 
 
@@ -140,7 +145,7 @@ def test_a_leader_with_too_few_updates_waits_until_the_deadline(tmp_path):
     ids=str,
 )
 def test_a_run_warns_if_its_smallest_quorum_cannot_train_alone(settings, warns):
-    scenario = load("selection", [*QUICK, "hospitals=5", "proof=none", *settings])
+    scenario = load("selection", [*QUICK, "hospitals=5", "proof=none", "protocol={}", *settings])
     assert (check_smallest_quorum(bootstrap(scenario, MADE_BY).genesis) is not None) is warns
 
 
@@ -285,10 +290,11 @@ def test_without_a_filter_a_leader_cannot_have_an_update_refused(tmp_path, monke
 def test_hospitals_that_all_crash_in_the_middle_of_a_vote_restore_the_proposal(
     tmp_path, monkeypatch
 ):
-    undisturbed = run(tmp_path / "undisturbed", PROVEN, rounds=1)
+    keys = {"rounds": 1, "protocol": {"name": "scp"}}
+    undisturbed = run(tmp_path / "undisturbed", PROVEN, **keys)
     arrived = max(each.time_us for each in undisturbed.outcome.verdicts if each.slot == 1)
     down = [crash(f"hospital-{n}", arrived - 1, arrived + 20_000) for n in range(1, 5)]
-    found = run(tmp_path / "crashed", PROVEN, rounds=1, faults=down)
+    found = run(tmp_path / "crashed", PROVEN, faults=down, **keys)
     assert found.types == ["accepted", "end"]
     assert found.outcome.model == undisturbed.outcome.model
     check_harmless(found)
@@ -325,7 +331,7 @@ def test_the_costs_of_a_round_are_computed_once(tmp_path, monkeypatch):
     ids=str,
 )
 def test_learning_alone_equals_a_whole_run(settings):
-    check_equal(load("selection", [*QUICK, "rounds=2", "training.epochs=1", *settings]))
+    check_equal(load("selection", [*QUICK, *SHORT, *settings]))
 
 
 def test_l4_repeats_a_robust_rule_under_norm_proofs(tmp_path):
@@ -396,7 +402,7 @@ def test_a_scenario_in_which_selection_cannot_work_is_refused(settings, sentence
 
 @pytest.mark.parametrize("proof", ["proof=none", "proof.norm_bound=3"])
 def test_sees_says_that_every_hospital_receives_all_updates(tmp_path, proof):
-    found = tclearn.run("selection", tmp_path / "run", settings=[*QUICK, "rounds=2", proof])
+    found = tclearn.run("selection", tmp_path / "run", settings=[*QUICK, *SHORT, proof])
     matrix, _ = observe(found.path, lambda *_: None)
     (row,) = [row for row in matrix.rows if row.observer.startswith(ONE_HOSPITAL)]
     assert row.updates == row.updates_of == 6  # it leads only the first round

@@ -90,16 +90,22 @@ def test_a_run_without_the_limit_makes_no_trial(setting):
     assert (coalition.founded.step_limit, seen) == (None, [])
 
 
+@pytest.fixture(scope="module")
+def normalised(tmp_path_factory):
+    """A coalition whose model has running statistics."""
+    model = written(tmp_path_factory.mktemp("normalised"), "model.py", NORMALISED)
+    with allowed():
+        return bootstrap(seven(f"model={model}"))
+
+
 @pytest.mark.parametrize("round_number", [1, 6, 10])
 @pytest.mark.parametrize("part", [0, 1], ids=["weights", "statistics"])
-def test_a_vote_refuses_just_beyond_each_limit(tmp_path, part, round_number):
-    with allowed():
-        coalition = bootstrap(seven(f"model={written(tmp_path, 'model.py', NORMALISED)}"))
-    plan = coalition.plan
+def test_a_vote_refuses_just_beyond_each_limit(normalised, part, round_number):
+    plan = normalised.plan
     direction = (statistics_mask(plan.model) == part).float()
     at_limit = direction / direction.norm() * plan.step_limit.in_round(round_number)[part] / 1e6
-    assert reason_for(coalition, 0.999 * at_limit, round_number) is Reason.OK
-    assert reason_for(coalition, 1.001 * at_limit, round_number) is Reason.TOO_FAR
+    assert reason_for(normalised, 0.999 * at_limit, round_number) is Reason.OK
+    assert reason_for(normalised, 1.001 * at_limit, round_number) is Reason.TOO_FAR
     short = shorten_step(plan.model, torch.ones_like(direction), (0.5, 2.0))
     assert measure_step(plan.model, short) == pytest.approx((0.5, 2.0))
 
@@ -176,7 +182,8 @@ def test_an_accepted_model_replaces_the_floor_even_if_it_is_lower():
 
 @pytest.mark.parametrize("attack", ["scaling", "within, goal: harm"])
 def test_a_full_run_decides_as_the_learning_alone(attack):
-    check_equal(seven("training.pipeline=true", poison(f"hospital: [1, 3], attack: {attack}")))
+    attackers = poison(f"hospital: [1, 3], attack: {attack}")
+    check_equal(seven("protocol.name=majority", "training.pipeline=true", attackers))
 
 
 @pytest.mark.slow

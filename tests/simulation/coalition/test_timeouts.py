@@ -76,7 +76,8 @@ def test_rounds_of_an_hour_are_not_lost(tmp_path, monkeypatch, text):
 
 def test_small_models_earlier_profiles_and_earlier_runs_keep_their_times(tmp_path):
     def train_ns(**changes):
-        scenario = parse(json.dumps({"scenario": "s", "signature": "Ed25519", **changes}), "s.yaml")
+        keys = {"scenario": "s", "rounds": 1, "signature": "Ed25519"}
+        scenario = parse(json.dumps(keys | changes), "s.yaml")
         return bootstrap(scenario, MADE_BY).costs.train_ns
 
     usual, slow = train_ns(), slow_profile(tmp_path)
@@ -96,7 +97,9 @@ def test_the_leader_and_then_the_voters_take_time_to_score_each_update(
     usual = (PROFILES / "default.yaml").read_text()
     profile = tmp_path / "slow.yaml"
     profile.write_text(re.sub(r"validate_ns: \d+", "validate_ns: 5000000", usual))
-    text = "training: {epochs: 1, scheme: fedavg}\ndata: {global_fraction: 17.5 %}\n"
+    text = (
+        "training: {epochs: 1, scheme: fedavg, baselines: none}\ndata: {global_fraction: 17.5 %}\n"
+    )
     keys = {"hospitals": 7, "rounds": 1, "costs": str(profile), "validation": LENIENT}
     plain = run(tmp_path / "plain", text, **keys).outcome
     defended = run(tmp_path / "defended", text + defences, **keys).outcome

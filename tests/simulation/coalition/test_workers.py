@@ -34,19 +34,23 @@ SMALL = {
     "hospitals": 4,
     "signature": "Ed25519",
     "model": {"kind": "mlp", "hidden": [8]},
-    "training": {"scheme": "fedavg", "epochs": 2},
+    "training": {"scheme": "fedavg", "epochs": 2, "batch_size": 64},
+    "protocol": {"name": "majority"},
 }
 PROOFS = {"proof": {"norm_bound": 1}}
+PROVEN_FEDAVG = {"training": SMALL["training"] | {"baselines": "none"}, **PROOFS}
+"""Its baselines would be those that the case `colluder` compares."""
 CRASH = {"kind": "crash", "hospital": "hospital-2", "at": "1 ms", "recover": "1 s"}
 CASES = {
-    "sequential-ahead": {"training": {"pipeline": True}, **PROOFS},
-    "sampled-adam": {"training": {"scheme": "fedavg", "fraction": "50 %", "optimizer": "adam"}},
-    "masked": {"rounds": 2, "protection": {"aggregation": "masking"}, **PROOFS},
-    "encrypted": {"rounds": 1, "protection": {"aggregation": "he-threshold"}, **PROOFS},
+    "sequential-ahead": {"training": {"pipeline": True}, "protocol": {"name": "scp"}, **PROOFS},
+    "sampled-adam": {"training": SMALL["training"] | {"fraction": "50 %", "optimizer": "adam"}},
+    "masked": {"rounds": 2, "protection": {"aggregation": "masking"}, **PROVEN_FEDAVG},
+    "encrypted": {"rounds": 1, "protection": {"aggregation": "he-threshold"}, **PROVEN_FEDAVG},
     "dp-sgd": {"privacy": {"level": "record", "epsilon": 3}},
     "colluder": {"faults": [{"kind": "poison", "hospital": "last", "attack": "a-little"}]},
-    "crash-in-training": {"rounds": 2, "faults": [CRASH], **PROOFS},
+    "crash-in-training": {"rounds": 2, "faults": [CRASH], **PROVEN_FEDAVG},
 }
+QUICK = ["signature=Ed25519", "protocol.name=majority"]
 LIBRARY = sorted(each.stem for each in SCENARIOS.glob("*.yaml"))
 
 
@@ -110,16 +114,14 @@ def stored_results(path):
 
 
 def test_workers_change_no_bit_of_a_policy(workers, monkeypatch):
-    check_same(
-        load("dose-planning", ["faults=[]", "rounds=1", "training.epochs=2"]), workers, monkeypatch
-    )
+    settings = [*QUICK, "faults=[]", "rounds=1", "training.epochs=2"]
+    check_same(load("dose-planning", settings), workers, monkeypatch)
 
 
 def test_a_users_model_and_the_state_of_its_loop_travel(workers, monkeypatch):
+    settings = [*QUICK, "rounds=3", "training.epochs=1", "training.batch_size=64"]
     with allowed():
-        check_same(
-            load(EXAMPLES / "moon.yaml", ["rounds=3", "training.epochs=1"]), workers, monkeypatch
-        )
+        check_same(load(EXAMPLES / "moon.yaml", settings), workers, monkeypatch)
 
 
 SCALED_TASK = """
@@ -181,7 +183,7 @@ def test_a_data_loader_may_have_processes_of_its_own(workers, monkeypatch, tmp_p
 
 def test_images_that_are_converted_when_read_travel(workers, monkeypatch):
     monkeypatch.setattr("tclearn.fl.data.dataset.EAGER_BYTES_MAX", 0)
-    settings = ["rounds=1", "training.epochs=1", "training.scheme=fedavg"]
+    settings = [*QUICK, "rounds=1", "training.epochs=1", "training.scheme=fedavg"]
     check_same(load("segmentation", settings), workers, monkeypatch)
 
 
