@@ -241,6 +241,20 @@ def check_data(scenario: Scenario, read: Read = read_data) -> None:
         check_rows(dataset, len(scenario.hospitals), _partition(data), fractions_of(data))
 
 
+def make_caching_check() -> Callable[[Scenario], None]:
+    """Return `check_data` for many scenarios, which counts the patients of equal ones only once."""
+    read = make_caching_reader()
+    passed: set[tuple[str, str, int]] = set()
+
+    def check(scenario: Scenario) -> None:
+        key = scenario.data.model_dump_json(), scenario.task, len(scenario.hospitals)
+        if key not in passed:
+            check_data(scenario, read)
+            passed.add(key)
+
+    return check
+
+
 def cohort_seed(scenario: Scenario) -> int:
     """The seed from which the data of a scenario are drawn and divided."""
     return stream_seed(scenario.seed, "cohort")

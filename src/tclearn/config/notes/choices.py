@@ -118,6 +118,8 @@ def list_dropped(
 
     `defaults` has those that the grammar does not tell; if absent, those of the scenario.
     """
+    if not any(isinstance(change.old, dict) for change in document.assignments):
+        return  # only a replaced section can lose values
     of_study = document.tree.get("scenario")
     if defaults is None and isinstance(of_study, dict):
         defaults = {"scenario": _find_defaults(of_study)}

@@ -404,8 +404,8 @@ def _normalise(key: object, value: Tree) -> Tree:
         return {name: _normalise(name, each) for name, each in value.items()}
     if isinstance(value, list):
         return [_normalise(key, each) for each in value]
-    if isinstance(value, str) and not Path(value).root:
-        return normalise_text(value)
+    if isinstance(value, str) and (text := normalise_text(value)) != value:
+        return value if Path(value).root else text
     return value
 
 
@@ -430,7 +430,7 @@ def matches(tree: Any, pattern: YamlPath) -> Iterator[YamlPath]:
     if not pattern:
         yield ()
         return
-    step, *below = pattern
+    step = pattern[0]
     if isinstance(tree, dict):
         steps: Sequence[str | int] = list(tree) if step == "*" else [step] if step in tree else []
     elif isinstance(tree, (list, tuple)):
@@ -439,7 +439,7 @@ def matches(tree: Any, pattern: YamlPath) -> Iterator[YamlPath]:
     else:
         return
     for key in steps:
-        for path in matches(tree[key], tuple(below)):
+        for path in matches(tree[key], pattern[1:]):
             yield (key, *path)
 
 

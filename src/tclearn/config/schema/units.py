@@ -10,6 +10,7 @@ import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Context, Decimal
+from functools import lru_cache
 from typing import Final
 
 from tclearn.fl.readers.text import ascii_digits, normalise_text
@@ -195,6 +196,7 @@ def split_unit(heading: str) -> tuple[str, str]:
     return text, ""
 
 
+@lru_cache(maxsize=256)  # the cells of a study repeat the same few quantities
 def _split(text: str) -> tuple[Decimal | None, str]:
     """Return the number and the unit of a quantity; the number is None if it is malformed.
 

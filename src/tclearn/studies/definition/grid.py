@@ -1,11 +1,11 @@
 """Builds a checked family of cells from one value of each axis."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from itertools import compress
 from pathlib import Path as FilePath
-from typing import TYPE_CHECKING, Any, Final, TypeGuard
+from typing import Any, Final, TypeAlias, TypeGuard
 
 from pydantic import ValidationError
 
@@ -50,8 +50,8 @@ from .schema import (
 )
 from .source import StudyFile, grammar
 
-if TYPE_CHECKING:
-    from tclearn.loading.data import Read
+DataCheck: TypeAlias = Callable[[Scenario], None]
+"""Raises if the data of a scenario cannot be read, or are too few."""
 
 _FILLED: Final = {"hospital": "hospital", "hospitals": "hospitals", "faulty": "faulty"}
 """Keys of a fault that the study fills in."""
@@ -68,9 +68,11 @@ class _Own(Section):
 class AxisCombination:
     """The settings that one value of each axis gives, with their places in the study file."""
 
-    def __init__(self, file: StudyFile, points: Sequence[Point], read: "Read | None") -> None:
+    def __init__(
+        self, file: StudyFile, points: Sequence[Point], data_check: DataCheck | None
+    ) -> None:
         self._file = file
-        self._read = read
+        self._data_check = data_check
         self._labels = {
             axis.name: point.label for axis, point in zip(file.axes, points, strict=True)
         }
@@ -171,12 +173,10 @@ class AxisCombination:
             raise self._fault(f"{self._scenario.file}: {more}; use the fidelity 'full'")
 
     def _check_data(self, scenario: Scenario) -> None:
-        if self._read is None:
+        if self._data_check is None:
             return
-        from tclearn.loading.data import check_data
-
         with self._scenario.locating():
-            check_data(scenario, self._read)
+            self._data_check(scenario)
 
     def _set(self, setting: Setting) -> None:
         is_own = setting.path.partition(".")[0] in OWN_KEYS

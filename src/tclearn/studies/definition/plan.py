@@ -6,7 +6,6 @@ hospitals is a *family*; its cells differ in that number only.
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
 
 from tclearn.config.constraints.checks import Problem, suggest_known
 from tclearn.config.parsing.vocabulary import KEY_SYNONYMS
@@ -20,7 +19,7 @@ from .claims import Label
 from .controls import add_backdoor_controls
 from .expectations import Claim, list_mistakes, resolve_expectations
 from .family import Family
-from .grid import AxisCombination, give_counts
+from .grid import AxisCombination, DataCheck, give_counts
 from .notes import SettingNotes
 from .schema import (
     CELLS_MAX,
@@ -30,9 +29,6 @@ from .schema import (
 )
 from .selections import Axes, Grid, find_unknown
 from .source import StudyFile
-
-if TYPE_CHECKING:
-    from tclearn.loading.data import Read
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,11 +73,11 @@ def plan(file: StudyFile) -> StudyPlan:
     _check_roots(file)
     _check_size(file, count_of(file.axes), "combinations of axes")
 
-    read = _make_reader(file)
+    data_check = _make_data_check(file)
     families = []
     notes = SettingNotes(file)
     for number, points in enumerate(combinations(file.axes), 1):
-        combination = AxisCombination(file, points, read)
+        combination = AxisCombination(file, points, data_check)
         families.append(combination.family(number))
         notes.add(families[-1].task.scenario, *combination.documents)
 
@@ -169,13 +165,13 @@ def _list_idle_replications(file: StudyFile, axes: Axes) -> Iterator[Problem]:
         yield from find_unknown(path, entry.where, axes, file)
 
 
-def _make_reader(file: StudyFile) -> "Read | None":
-    """A reader that loads each data set once for all cells; None if only consensus runs."""
+def _make_data_check(file: StudyFile) -> DataCheck | None:
+    """A check that loads each data set once for all cells; None if only consensus runs."""
     if file.study.fidelity == "protocol":
         return None
-    from tclearn.loading.data import make_caching_reader  # loads numpy
+    from tclearn.loading.data import make_caching_check  # loads numpy
 
-    return make_caching_reader()
+    return make_caching_check()
 
 
 def _check_distinct(file: StudyFile, families: Sequence[Family]) -> None:
