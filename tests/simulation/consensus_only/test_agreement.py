@@ -1,11 +1,12 @@
 """Agreement below the bound and at it: twins, partitions and loss, and the splitting adversary.
 
 Below the bound 2T - n no seed may fork; at it the splitting adversary forks in every protocol. A
-campaign takes more seeds.
+campaign takes more seeds, and every protocol at every size.
 """
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from itertools import product
 from typing import Any, Literal
 
 import pytest
@@ -20,7 +21,7 @@ from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
 from tclearn.simulation.engine.findings import Status
-from tests.support.campaign import tries
+from tests.support.campaign import thinned, tries
 from tests.support.trials import (
     MINUTE_US,
     VOTING,
@@ -59,9 +60,14 @@ def hostile(count: int, protocol: Protocol, seed: int) -> Trial:
     return Trial(sets, protocol, network, faults(*said), seed, time_limit_us=8_000_000)
 
 
+COALITIONS = thinned(
+    product(SIZES, PROTOCOLS),
+    [*product([4], PROTOCOLS), (7, "pbft"), (10, "scp"), (13, "majority")],
+)
+
+
 @pytest.mark.campaign
-@pytest.mark.parametrize("protocol", PROTOCOLS)
-@pytest.mark.parametrize("count", SIZES)
+@pytest.mark.parametrize(("count", "protocol"), COALITIONS)
 def test_below_the_bound_no_seed_forks(count: int, protocol: Protocol) -> None:
     decided = 0
     for seed in range(SEEDS):

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import product
 from typing import Any
 
 import pytest
@@ -14,19 +15,34 @@ from tclearn.simulation.consensus_only import run as engine
 from tclearn.simulation.consensus_only.fast_path import run_fast_path, supports_fast_path
 from tclearn.simulation.consensus_only.run import run_events, run_trial
 from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts, Verdicts
+from tests.support.campaign import thinned
 from tests.support.trials import coalition, faults, names, organisations
 
 pytestmark = pytest.mark.slow
 
 COUNTING: Sequence[Protocol] = ("majority", "authority", "pbft")
-LATENCIES: Sequence[dict[str, Any]] = (
-    {"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"},
-    {"distribution": "lognormal", "mean": "40 ms", "deviation": "60 ms"},
-    {"distribution": "uniform", "low": "10 ms", "high": "90 ms"},
-    {"distribution": "normal", "mean": "30 ms", "deviation": "30 ms"},
-    {"distribution": "gamma", "mean": "40 ms", "deviation": "40 ms"},
-    {"distribution": "empirical", "delays": ["10 ms", "20 ms", "60 ms"]},
-    {"distribution": "constant", "value": "20 ms"},
+LATENCIES: dict[str, dict[str, Any]] = {
+    "lognormal": {"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"},
+    "long-tailed": {"distribution": "lognormal", "mean": "40 ms", "deviation": "60 ms"},
+    "uniform": {"distribution": "uniform", "low": "10 ms", "high": "90 ms"},
+    "normal": {"distribution": "normal", "mean": "30 ms", "deviation": "30 ms"},
+    "gamma": {"distribution": "gamma", "mean": "40 ms", "deviation": "40 ms"},
+    "empirical": {"distribution": "empirical", "delays": ["10 ms", "20 ms", "60 ms"]},
+    "constant": {"distribution": "constant", "value": "20 ms"},
+}
+CASES = thinned(
+    product(["bare", "judged"], COUNTING, LATENCIES),
+    [
+        ("bare", "majority", "lognormal"),
+        ("bare", "authority", "normal"),
+        ("bare", "pbft", "uniform"),
+        ("bare", "pbft", "constant"),
+        ("judged", "majority", "uniform"),
+        ("judged", "majority", "empirical"),
+        ("judged", "authority", "gamma"),
+        ("judged", "pbft", "long-tailed"),
+        ("judged", "pbft", "empirical"),
+    ],
 )
 
 
@@ -45,13 +61,12 @@ def played(trial: Trial) -> bool:
     return found is not None
 
 
-@pytest.mark.parametrize("latency", LATENCIES, ids=lambda each: each["distribution"])
-@pytest.mark.parametrize("protocol", COUNTING)
-@pytest.mark.parametrize("mode", ["bare", "judged"])
+@pytest.mark.campaign
+@pytest.mark.parametrize(("mode", "protocol", "latency"), CASES)
 def test_the_outcome_is_that_of_the_event_engine(
-    mode: str, protocol: Protocol, latency: dict[str, Any]
+    mode: str, protocol: Protocol, latency: str
 ) -> None:
-    section = network(latency)
+    section = network(LATENCIES[latency])
     count = 0
     for seed in range(10):
         size = (2, 3, 4, 5, 7, 10, 13, 16, 40, 66)[seed % 10]
@@ -59,7 +74,7 @@ def test_the_outcome_is_that_of_the_event_engine(
         trial = replace(trial, mode="judged" if mode == "judged" else "bare")
         trial = replace(trial, verdicts=Verdicts((1_000_000, 900_000)[seed % 2]))
         count += played(trial)
-    ties = latency["distribution"] in ("constant", "empirical")
+    ties = latency in ("constant", "empirical")
     assert count >= (0 if ties else 5)
 
 
