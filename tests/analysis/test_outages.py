@@ -25,8 +25,9 @@ time_limit: 60 s
 signature: Ed25519
 data: breast-cancer
 model: logistic
-training: {scheme: fedavg, baselines: none}
+training: {scheme: fedavg, epochs: 1, baselines: none}
 protocol: {quorum: 4}
+ledger: {witnesses: 1}
 """
 ENCRYPTED = ["proof.norm_bound=1", "protection.aggregation=he-threshold"]
 

@@ -39,7 +39,11 @@ from tests.support.engine import MADE_BY, SMALL
 
 pytestmark = pytest.mark.slow
 
-PROVEN = {"proof": {"norm_bound": 1.0}, "training": {"epochs": 1, "scheme": "fedavg"}, "rounds": 1}
+PROVEN = {
+    "proof": {"norm_bound": 1.0},
+    "training": {"epochs": 1, "scheme": "fedavg", "baselines": "none"},
+    "rounds": 1,
+}
 HIDDEN: Mapping[str, Any] = {"aggregation": "masking", "transport": "hybrid", "trust": "C"}
 LISTENER, ONE, TWO, THREE = range(4)
 
@@ -308,12 +312,13 @@ def test_who_has_left_or_not_joined_yet_is_sent_no_models() -> None:
         {"kind": "leave", "hospital": "hospital-5", "from_round": 2},
         {"kind": "join", "hospital": "hospital-6", "from_round": 2},
     ]
-    more = {"hospitals": 6, "rounds": 5, "notices": notices}
+    more = {"hospitals": 6, "rounds": 4, "protocol": "pbft", "notices": notices}
     tap, matrix, types = heard(more=more, **HIDDEN)
     assert types.count("membership") == 2
-    assert types.count("accepted") == 5
+    assert types.count("accepted") == 4
     (former,) = (row for row in matrix.rows if row.observer == "hospital-5, which has left")
     before = types[: types.index("membership")].count("accepted")
+    assert before + 1 < types.count("accepted")
     assert former.models in (before, before + 1)
     sent = [frame for frame in tap.frames if "hospital-6" in frame.receivers]
     first = next(
@@ -328,6 +333,6 @@ def test_who_has_left_or_not_joined_yet_is_sent_no_models() -> None:
 
 def test_where_hospitals_learn_in_turn_every_model_shows_its_update() -> None:
     """Base and model give the update but for rounding, and so not the digest that was signed."""
-    in_turn = {"proof": None, "training": {"epochs": 1}, "rounds": 4}
+    in_turn = {"proof": None, "training": {"epochs": 1, "baselines": "none"}, "rounds": 4}
     _, matrix, types = heard(more=in_turn, aggregation="clear")
     assert opened(matrix)[LISTENER] == (len(types) - 1, len(types) - 1)

@@ -67,6 +67,9 @@ seed: 42
 rounds: 4
 hospitals: 4
 signature: Ed25519
+ledger: {witnesses: 1}
+model: logistic
+training: {epochs: 1, baselines: none}
 faults:
   - {kind: poison, hospital: hospital-4, attack: sign-flip, from_round: 4, factor: 20}
 """
@@ -79,9 +82,19 @@ scenario: crash
 rounds: 3
 hospitals: 4
 signature: Ed25519
+ledger: {witnesses: 1}
+model: logistic
+training: {epochs: 1, baselines: none}
 faults:
   - {kind: crash, hospital: hospital-4, at: 100 ms}
 """
+
+CHEAP = (
+    "signature=Ed25519",
+    "model={kind: logistic}",
+    "training.epochs=1",
+    "training.baselines=none",
+)
 
 H1, H2, H3, H4 = (NodeId(f"hospital-{number}") for number in range(1, 5))
 
@@ -101,7 +114,7 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def twins(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    scenario = load("majority-twin", ["signature=Ed25519"])
+    scenario = load("majority-twin", CHEAP)
     return recorded(scenario, tmp_path_factory.mktemp("twins") / "run")
 
 
@@ -570,7 +583,7 @@ def test_what_follows_a_broken_block_is_left_to_the_levels_below(run: Path) -> N
 
 def test_an_edited_scenario_is_found_and_not_replayed(run: Path) -> None:
     path = run / "scenario.yaml"
-    path.write_text(path.read_text().replace("epochs: 5", "epochs: 6"))
+    path.write_text(path.read_text().replace("epochs: 1", "epochs: 2"))
     report = audit_by_replay(run, "L5")
     assert found_in(report) == [("SCENARIO_DIFFERS", None, 0)]
     assert report.findings[0].file == "scenario.yaml"
@@ -610,7 +623,7 @@ def test_a_false_score_differs_under_other_sources_and_not_under_other_libraries
 def test_a_model_that_is_not_the_mean_of_its_updates_is_found_by_any_version(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    scenario = load("fedavg", ["rounds=2", "hospitals=4", "signature=Ed25519"])
+    scenario = load("fedavg", ["rounds=2", "hospitals=4", *CHEAP])
     with monkeypatch.context() as patch:
         honest, calls = clear.build_model, count()
         patch.setattr(
@@ -777,7 +790,7 @@ def test_who_learns_from_withdrawn_records_is_named_by_a_replay(
     """It signs that it learned from the records that are left, and learned from all."""
     scenario = parse(
         "scenario: consent\nrounds: 3\nhospitals: 4\nsignature: Ed25519\n"
-        "training: {scheme: fedavg, epochs: 1}\nmodel: {kind: logistic}\n"
+        "training: {scheme: fedavg, epochs: 1, baselines: none}\nmodel: {kind: logistic}\n"
         "notices: [{kind: withdraw, hospital: hospital-2, from_round: 1, fraction: 50 %}]\n",
         "consent.yaml",
     )

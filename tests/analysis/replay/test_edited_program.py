@@ -20,6 +20,7 @@ scenario: small
 rounds: 2
 hospitals: 4
 signature: Ed25519
+protocol: {name: majority}
 ledger: {witnesses: 1}
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 1, baselines: none}

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 BASE = """
 scenario: fair
-rounds: 3
+rounds: 2
 hospitals: 4
 signature: Ed25519
 model: {kind: logistic}
@@ -148,7 +148,7 @@ def alterations(folder, seed):
 @pytest.mark.campaign
 @pytest.mark.parametrize("settings", [(WITHDRAWAL, SALTED), *[(WITHDRAWAL,), ()] * CAMPAIGN])
 def test_no_altered_file_of_an_honest_run_blames_a_hospital(tmp_path, settings):
-    run = make_run(tmp_path, "rounds=2", *settings)
+    run = make_run(tmp_path, *settings)
     assert audit(run, "L5")[0] == 0
     statuses = set()
     for what, rng in alterations(tmp_path, 1):
@@ -169,7 +169,7 @@ CULPRITS = {
 @pytest.mark.campaign
 @pytest.mark.parametrize(("level", "settings"), CULPRITS.values(), ids=CULPRITS)
 def test_no_altered_file_makes_the_run_of_a_culprit_valid(tmp_path, monkeypatch, level, settings):
-    run = make_run(tmp_path, "rounds=2", *settings)
+    run = make_run(tmp_path, *settings)
     status, report = audit(run, level)
     assert (status, blamed(report)) == (1, {"hospital-2"})
     for what, _ in alterations(run, 2):
@@ -187,7 +187,7 @@ def test_no_altered_file_makes_the_run_of_a_culprit_valid(tmp_path, monkeypatch,
 
 @pytest.mark.parametrize("setting", [SALTED, IGNORED])
 def test_a_changed_list_is_a_finding_about_that_file(tmp_path, setting):
-    run = make_run(tmp_path, "rounds=2", WITHDRAWAL, setting)
+    run = make_run(tmp_path, WITHDRAWAL, setting)
     for ids in range(1, 151), [8, 4], ["nobody"]:
         (run / LIST).write_text("".join(f"{each}\n" for each in ids))
         status, report = audit(run, "L5")
@@ -207,7 +207,7 @@ def test_a_missing_private_file_is_named_and_the_rest_is_compared(tmp_path, file
 
 
 def test_a_page_is_not_drawn_from_a_changed_scenario(tmp_path):
-    scenario = make_run(tmp_path) / "scenario.yaml"
+    scenario = make_run(tmp_path, "rounds=1") / "scenario.yaml"
     fault = "faults: [{kind: bias, hospital: hospital-3, verdict: accept}]"
     scenario.write_text(scenario.read_text().replace("faults: []", fault))
     done = tclearn("report", "run", cwd=tmp_path)
@@ -247,10 +247,11 @@ def fail_on_many_rows(x):
 
 
 @pytest.mark.parametrize(
-    "version", [cap_one_column, lambda x: torch.dropout(x, 0.5, True), fail_on_many_rows]
+    ("version", "rounds"),
+    [(cap_one_column, 2), (lambda x: torch.dropout(x, 0.5, True), 3), (fail_on_many_rows, 1)],
 )
-def test_an_upgraded_package_blames_nobody(tmp_path, install, version):
-    run = make_run(tmp_path, MODULE, "validation.score=likelihood")
+def test_an_upgraded_package_blames_nobody(tmp_path, install, version, rounds):
+    run = make_run(tmp_path, MODULE, f"rounds={rounds}", "validation.score=likelihood")
     assert audit(run, "L5")[0] == 0
     install(version)
     for level in "L4", "L5":
@@ -261,7 +262,7 @@ def test_an_upgraded_package_blames_nobody(tmp_path, install, version):
 
 
 def test_changed_frozen_weights_blame_nobody_and_are_not_exported(tmp_path, install):
-    run = make_run(tmp_path, MODULE)
+    run = make_run(tmp_path, MODULE, "rounds=1")
     assert "not checked without --allow-code" in tclearn("export-model", run, cwd=tmp_path).stdout
     save_backbone(tmp_path, 1)
     status, report = audit(run, "L5")

@@ -1,6 +1,5 @@
 """Each field of a genesis is changed in turn, and signed anew by an edited copy of tclearn."""
 
-import shutil
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass, replace
 from fnmatch import fnmatchcase
@@ -89,6 +88,15 @@ def found(kind):
     return scenario, bootstrap(scenario)
 
 
+def write_inputs(run, scenario, coalition):
+    """Write all of a new run but its genesis."""
+    (run / "ledger" / "hospital-1").mkdir(parents=True)
+    (run / "scenario.yaml").write_text(resolved_yaml(scenario), "utf-8")
+    name = coalition.founded.model.file.hex()
+    (run / "blobs" / "sha256" / name[:2]).mkdir(parents=True)
+    (run / "blobs" / "sha256" / name[:2] / name).write_bytes(coalition.first_model.file)
+
+
 def audit_signed(run, scenario, coalition, genesis, barrier_every=None):
     """Audit a run that has just been founded; None if its genesis cannot even be read."""
     edited = replace(provenance(), sources=sha256(b"edited"))
@@ -97,14 +105,9 @@ def audit_signed(run, scenario, coalition, genesis, barrier_every=None):
         decode_block(encode_block(block))
     except Violation:
         return None
-    shutil.rmtree(run, ignore_errors=True)
-    replica = run / "ledger" / "hospital-1"
-    replica.mkdir(parents=True)
-    (replica / "00000000.seg").write_bytes(frame(encode_block(block)))
-    (run / "scenario.yaml").write_text(resolved_yaml(scenario), "utf-8")
-    name = coalition.founded.model.file.hex()
-    (run / "blobs" / "sha256" / name[:2]).mkdir(parents=True)
-    (run / "blobs" / "sha256" / name[:2] / name).write_bytes(coalition.first_model.file)
+    if not run.exists():
+        write_inputs(run, scenario, coalition)
+    (run / "ledger" / "hospital-1" / "00000000.seg").write_bytes(frame(encode_block(block)))
     return tclearn.audit(run, level="L4")
 
 

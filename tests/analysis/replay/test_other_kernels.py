@@ -30,6 +30,8 @@ scenario: small
 rounds: 2
 hospitals: 4
 signature: Ed25519
+protocol: {name: majority}
+ledger: {witnesses: 1}
 model: {kind: mlp, hidden: [8]}
 training: {scheme: fedavg, epochs: 1, baselines: none}
 """
@@ -208,6 +210,8 @@ scenario: wide
 rounds: 1
 hospitals: 4
 signature: Ed25519
+protocol: {name: majority}
+ledger: {witnesses: 1}
 data: {source: wide.csv, label: y}
 model: logistic
 training: {scheme: fedavg, learning_rate: 0.002}

@@ -6,11 +6,12 @@ import re
 import shutil
 from contextlib import contextmanager
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
 import tclearn
-from tclearn.analysis.replay import rerun
+from tclearn.analysis.replay import rerun, stated_results
 from tclearn.analysis.replay.report import ReplayReportBuilder
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
@@ -23,6 +24,7 @@ from tclearn.simulation.coalition.workers import NO_WORKERS
 from tclearn.simulation.runs.reading import inputs
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.summary import read_summary
+from tclearn.simulation.runs.writing.measuring import write_results
 from tclearn.simulation.runs.writing.running import resume
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import run_with_copy
@@ -36,6 +38,7 @@ description: Four hospitals.
 rounds: 2
 hospitals: 4
 signature: Ed25519
+protocol: {name: majority}
 ledger: {witnesses: 1}
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 1}
@@ -168,15 +171,32 @@ def unmarked_parts(run):
     )
 
 
+def measuring_once():
+    """Let one simulation write its results again only if an edit has reached their inputs."""
+    last_inputs = summary = None
+
+    def write(scratch, scenario, coalition, beginning, outcome, *rest):
+        nonlocal last_inputs, summary
+        given = scenario, coalition, replace(beginning, started=None), outcome, rest
+        if given != last_inputs:
+            summary = write_results(scratch, scenario, coalition, beginning, outcome, *rest)
+            last_inputs = given
+        return summary
+
+    return patch.object(stated_results, "write_results", write)
+
+
 @contextmanager
 def comparing_results(run):
     """Yield the last step of L5, which tells if it finds a fault; all calls share a simulation."""
     rebuilt = inputs.rebuild(run, next(walk(run / "ledger" / "hospital-1")).block, None)
+    shared_results = measuring_once()
     with rerun.replay_in_scratch(rebuilt, lambda *_: None, stated=read_summary(run)) as repetition:
 
         def finds():
             tally = ReplayReportBuilder()
-            rerun.compare_results(run, repetition, rebuilt, tally, NO_WORKERS)
+            with shared_results:
+                rerun.compare_results(run, repetition, rebuilt, tally, NO_WORKERS)
             return bool(tally.report().findings)
 
         yield finds

@@ -29,7 +29,7 @@ class Model(nn.Sequential):
     def __init__(self):
         super().__init__(nn.BatchNorm1d(30), nn.Linear(30, 2))
 """
-SMALL = "hospitals=4", "rounds=4"
+SMALL = "hospitals=4", "rounds=4", "protocol=majority", "ledger.witnesses=1"
 ENLARGES = poison("hospital: 1, attack: scaling, factor: 50")
 
 
@@ -43,7 +43,7 @@ def run_with_limit(out, factor):
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(bootstrap, "find_step_limit", falsify)
-        run(seven(*SMALL), out)
+        run(seven(*SMALL, "rounds=2"), out)
     return out
 
 
