@@ -23,7 +23,7 @@ SMALL = ("hospitals=4", "signature=Ed25519", "model={kind: logistic}", "training
 
 
 def small(*settings):
-    return load("fedavg", [*SMALL, *settings])
+    return load("fedavg", [*SMALL, "training.baselines=none", *settings])
 
 
 @pytest.mark.skipif(not Path("/proc/self/fd").is_dir(), reason="names descriptors through /proc")

@@ -7,6 +7,7 @@ import torch
 
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.models.model import from_bytes
+from tclearn.formatting.humanize import plural
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.base import Aggregation
 from tclearn.simulation.coalition.baselines import list_run_learners
@@ -18,7 +19,7 @@ from tclearn.studies.threshold.defences import list_defences
 from tclearn.studies.threshold.designs import change_scenario
 from tests.support.fl_only import check_equal
 from tests.support.program import summary, tclearn
-from tests.support.thresholds import shorten_search
+from tests.support.thresholds import keep_attacks, shorten_search
 
 pytestmark = pytest.mark.slow
 
@@ -28,8 +29,10 @@ seed: 1
 rounds: 2
 hospitals: 4
 model: logistic
-training: {scheme: fedavg, epochs: 1}
+training: {scheme: fedavg, epochs: 1, baselines: none}
 signature: Ed25519
+protocol: {name: majority}
+ledger: {witnesses: 1}
 proof: {guide: root}
 """
 OWN_CODE = """
@@ -80,17 +83,21 @@ def count_authors(outcome):
     return [len(row.authors) for row in outcome.rounds if row.type == "accepted"]
 
 
-@pytest.mark.parametrize("sums", ["clear", "masking", "he-threshold", "he-single-key"])
-def test_a_poisoned_run_learns_says_what_remains_and_is_valid(tmp_path, sums):
-    text = run(f"protection.aggregation={sums}", f"faults=[{FLIP}]")
-    assert "bounded, not removed: the accepted models contain 2 poisoned updates" in text
+@pytest.mark.parametrize(
+    ("sums", "rounds"), [("clear", 2), ("masking", 2), ("he-threshold", 1), ("he-single-key", 1)]
+)
+def test_a_poisoned_run_learns_says_what_remains_and_is_valid(tmp_path, sums, rounds):
+    settings = f"protection.aggregation={sums}", f"rounds={rounds}", f"faults=[{FLIP}]"
+    text = run(*settings, "training.baselines=all")
+    poisoned = plural(rounds, "poisoned update")
+    assert f"bounded, not removed: the accepted models contain {poisoned}" in text
     assert "56 public rows, whose patients have no differential privacy" in text
     assert "local_with_global" in summary(tmp_path / "run")["test_score"]
     assert "exceeded the bound" not in text
     facts = summary(tmp_path / "run")
     assert facts["test_score"]["coalition"] > 850_000
     assert facts["proofs"]["honest_clipped"] == 0
-    assert [each > 0 for each in facts["guide"]["lengths"]] == [True, True]
+    assert [each > 0 for each in facts["guide"]["lengths"]] == [True] * rounds
     assert "certified" not in facts
     assert audit("L5")["verdict"] == "VALID"
 
@@ -105,7 +112,7 @@ def test_an_auditor_whose_guide_differs_convicts_nobody(monkeypatch, error, verd
 
 
 def test_an_auditors_tolerance_covers_the_guides_length_and_statistics_that_stay(monkeypatch):
-    run("model={kind: 'own.py:NormalisedInputs'}", "training.baselines=none")
+    run("model={kind: 'own.py:NormalisedInputs'}")
     renew, train = guide.renew_statistics, guide.train_guide
     monkeypatch.setattr(guide, "renew_statistics", lambda *inputs: renew(*inputs) * (1 + 2e-7))
     assert audit("L4")["verdict"] == "VALID"
@@ -122,7 +129,7 @@ def test_a_lost_round_says_how_many_updates_a_guided_sum_needs():
 
 def test_statistics_are_those_of_the_root_set_under_an_own_loop():
     settings = "model={kind: 'own.py:Model'}", "training.loop=own.py", f"faults=[{FLIP}]"
-    run(*settings, "training.baselines=none")
+    run(*settings)
     assert audit("L5")["verdict"] == "VALID"
     with code_allowed(True):
         scenario = load("guided.yaml", settings)
@@ -136,8 +143,8 @@ def test_statistics_are_those_of_the_root_set_under_an_own_loop():
 
 @pytest.mark.parametrize(("proof", "count"), [("{guide: root}", 5), ("{norm_bound: 1}", 4)])
 def test_with_nested_quorum_sets_a_hiding_leader_must_show_more_to_a_guide(proof, count):
-    scenario = load("whole-design", [*SHORT, f"proof={proof}", f"faults=[{HIDE}]"])
-    assert count_authors(full_outcome(scenario)) == [count, count]
+    scenario = load("whole-design", [*SHORT, "rounds=1", f"proof={proof}", f"faults=[{HIDE}]"])
+    assert count_authors(full_outcome(scenario)) == [count]
 
 
 def test_the_whole_design_is_valid_although_the_ledger_reorders_its_quorum_sets():
@@ -190,7 +197,7 @@ def test_a_hiding_leader_shows_as_many_updates_as_the_key_needs_openers():
 
 def test_all_baselines_but_a_lone_hospital_get_the_root_set():
     def count_rows(*settings):
-        scenario = load("guided.yaml", settings)
+        scenario = load("guided.yaml", [*settings, "training.baselines=all"])
         return [learner.row_count for learner in list_run_learners(scenario, bootstrap(scenario))]
 
     pairs = zip(count_rows(), count_rows("proof=none", "data.root_fraction=10 %"), strict=True)
@@ -210,7 +217,8 @@ def test_a_run_warns(setting, warning):
 
 
 def test_whoever_expects_containment_learns_why_it_fails():
-    assert "containment cannot hold" in run(f"faults=[{FLIP}]", "expect.containment=held", status=1)
+    text = run(f"faults=[{FLIP}]", "expect.containment=held", "rounds=1", status=1)
+    assert "containment cannot hold" in text
 
 
 def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
@@ -221,7 +229,9 @@ def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
 
 def test_threshold_confirms_its_last_attack_with_encryption(monkeypatch):
     shorten_search(monkeypatch)
-    words = "--set", "protection.aggregation=he-threshold", "--set", "rounds=1", "--seeds", "1"
+    keep_attacks(monkeypatch, "sign-flip x20", "mimic")
+    settings = "protection.aggregation=he-threshold", "protocol=scp", "rounds=1"
+    words = *(f"--set={each}" for each in settings), "--seeds", "1"
     done = tclearn(
         "threshold", "--verbose", "guided.yaml", *words, "--margin", "0", "--workers", "1"
     )

@@ -21,6 +21,7 @@ BASE = {
     "rounds": 2,
     "hospitals": "by-site",
     "signature": "Ed25519",
+    "protocol": "majority",
     "model": {"kind": "logistic"},
     "training": {"scheme": "fedavg", "epochs": 5, "learning_rate": 0.2},
 }

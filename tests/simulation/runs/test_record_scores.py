@@ -13,6 +13,8 @@ scenario: growing
 hospitals: 4
 rounds: 3
 signature: Ed25519
+protocol: {name: majority}
+ledger: {witnesses: 1}
 model: mlp
 training: {scheme: fedavg, epochs: 1, baselines: none}
 data: {arrivals: {first: 10 %, rate: 45 %, rounds_per_year: 1}}

@@ -23,6 +23,9 @@ from tests.support.library_runs import SHORT_FORMS
 
 pytestmark = pytest.mark.slow
 
+CHEAPER = ("signature=Ed25519", "training.baselines=none")
+"""Signatures and baselines are resumed alike in all scenarios, so only a few keep their own."""
+LATE_BARRIER = ("rounds=6", *CHEAPER, "ledger={barrier_every: 4, checkpoint_every: 1}")
 SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
 OF_CHANCE = frozenset({"worst_error", "costs"})
 """What encryption makes of chance, and processor time."""
@@ -98,10 +101,18 @@ def test_a_resumption_that_lacks_a_file_changes_nothing(selecting, tmp_path, nam
     assert read_files(cut) == files
 
 
-def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(tmp_path, monkeypatch):
+@pytest.fixture(scope="module")
+def past_barrier(tmp_path_factory) -> Path:
+    """A run that was stopped after it had written beyond its barrier at height 4."""
+    folder = tmp_path_factory.mktemp("past-barrier")
+    return stopped_after(folder / "cut", load("honest", LATE_BARRIER), events=2400).path
+
+
+def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(
+    past_barrier, tmp_path, monkeypatch
+):
     """Somebody may hold a copy of the discarded block."""
-    settings = ("rounds=6", "signature=Ed25519", "ledger={barrier_every: 4, checkpoint_every: 1}")
-    cut = stopped_after(tmp_path / "cut", load("honest", settings), events=2400).path
+    cut = shutil.copytree(past_barrier, tmp_path / "cut")
     kept = shutil.copytree(cut / "ledger" / "hospital-1", tmp_path / "kept" / "hospital-1")
     files = read_files(cut)
     with monkeypatch.context() as patch:  # as an upgrade might
@@ -116,12 +127,10 @@ def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(tmp_path, m
 
 
 def test_a_run_is_resumed_after_a_power_failure_that_spoiled_its_last_writes(
-    tmp_path: Path,
+    past_barrier: Path, tmp_path: Path
 ) -> None:
-    settings = ("rounds=6", "signature=Ed25519", "ledger={barrier_every: 4, checkpoint_every: 1}")
-    scenario = load("honest", settings)
-    whole = run(scenario, tmp_path / "whole")
-    stopped_after(tmp_path / "cut", scenario, events=2400)
+    whole = run(load("honest", LATE_BARRIER), tmp_path / "whole")
+    shutil.copytree(past_barrier, tmp_path / "cut")
     flushed = json.loads((tmp_path / "cut" / "barrier.json").read_bytes())["segments"]
     for name, size in flushed.items():
         segment = tmp_path / "cut" / "ledger" / name
@@ -139,7 +148,7 @@ def test_a_run_is_resumed_after_a_power_failure_that_spoiled_its_last_writes(
 
 
 def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> None:
-    settings = ("rounds=4", "faults=[]", "signature=Ed25519", "ledger.barrier_every=2")
+    settings = ("rounds=4", "faults=[]", *CHEAPER, "ledger.barrier_every=2")
     stopped_after(tmp_path, load("quickstart", settings), events=900)
     metrics = tmp_path / "metrics"
     for table in metrics.iterdir():
@@ -155,7 +164,7 @@ def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> N
 
 
 def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_path: Path) -> None:
-    settings = ("rounds=4", "faults=[]", "signature=Ed25519", "ledger.barrier_every=2")
+    settings = ("rounds=4", "faults=[]", *CHEAPER, "ledger.barrier_every=2")
     stopped_after(tmp_path, load("quickstart", settings), events=100)
     with pytest.raises(StoreError, match="stopped before its first resume point; run it again"):
         resume(tmp_path)
@@ -163,8 +172,6 @@ def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_p
 
 
 QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
-CHEAPER = ("signature=Ed25519", "training.baselines=none")
-"""Signatures and baselines are resumed alike in all scenarios, so only a few keep their own."""
 REPETITIVE = (
     *("fedavg", "honest", "masked-colluders", "private", "scp-hierarchical", "scp-honest"),
     *("screening", "segmentation", "selection", "survival", "member-leaves", "norm-proof"),
@@ -174,7 +181,10 @@ SHORTER = {
     **dict.fromkeys(REPETITIVE, ("rounds=3", *CHEAPER)),
     **SHORT_FORMS,
     "arrivals": ("rounds=7", *CHEAPER),
-    "consent-withdrawn": ("rounds=4", "notices.0.from_round=1", "notices.1.from_round=3"),
+    "consent-withdrawn": (
+        *("rounds=4", "training.epochs=1"),
+        *("notices.0.from_round=1", "notices.1.from_round=3"),
+    ),
     "masked-cheat": ("rounds=2", "faults.0.from_round=1", *CHEAPER),
     "masked-round": ("rounds=2", *CHEAPER),
     "one-stops-all": ("rounds=6", *CHEAPER),

@@ -17,7 +17,10 @@ from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
-SMALL = ("hospitals=4", "rounds=2", "model={kind: logistic}", "signature=Ed25519", "faults=[]")
+SMALL = (
+    *("hospitals=4", "rounds=2", "model={kind: logistic}", "signature=Ed25519", "faults=[]"),
+    *("training.epochs=1", "training.baselines=none"),
+)
 RANDOM = (*SMALL, "secrets=random")
 
 

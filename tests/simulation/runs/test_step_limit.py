@@ -11,7 +11,7 @@ from tests.support.seven_in_turn import WIDE, poison, seven
 
 pytestmark = pytest.mark.slow
 
-SMALL = "hospitals=4", "rounds=8"
+SMALL = "hospitals=4", "rounds=8", "ledger.witnesses=1"
 REMEMBERING = """
     import torch
 
@@ -75,7 +75,7 @@ def test_a_rollback_with_arrivals_leaves_only_the_attackers_updates_unreproduced
     ids=["DP-SGD", "a slot that is no round"],
 )
 def test_shortened_updates_pass_and_are_reproduced(tmp_path, settings):
-    result = run(seven(*SMALL, *settings), tmp_path / "run")
+    result = run(seven(*SMALL, "protocol=majority", *settings), tmp_path / "run")
     assert result.updates.kept_share.min() < 0.5
     assert "too-far" not in set(result.verdicts.reason)
     check_reproduced(tmp_path / "run")

@@ -20,6 +20,7 @@ SMALL = {
     "rounds": 4,
     "hospitals": 4,
     "signature": "Ed25519",
+    "protocol": "majority",
     "model": {"kind": "logistic"},
 }
 FEDAVG = {"scheme": "fedavg", "epochs": 2}
@@ -88,9 +89,9 @@ def test_a_long_run_says_after_its_first_round_what_the_rest_takes(machine, tmp_
 
 
 def test_a_masked_run_counts_rounds_and_not_blocks(machine, tmp_path):
-    machine.run(tmp_path / "run", **MASKED)
+    machine.run(tmp_path / "run", rounds=3, **MASKED)
     height, then_s, left = machine.estimates[0]
-    assert (height, left.round_count) == (3, 3)  # after the keys, a collection and its model
+    assert (height, left.round_count) == (3, 2)  # after the keys, a collection and its model
     assert left.total_s == pytest.approx(machine.now_s - then_s, rel=0.1)
 
 

@@ -109,7 +109,8 @@ def test_class_weights_and_prevalence_are_each_corrected_once(tmp_path):
 
 def test_every_one_of_33_sites_has_its_gain(tmp_path):
     file = write_case(tmp_path, 3000, 4, sites=33)
-    run(load(file, ["rounds=1", "protocol=majority", "ledger.witnesses=1"]), tmp_path / "run")
+    settings = "rounds=1", "protocol={name: authority, authority: site-0}", "ledger.witnesses=1"
+    run(load(file, settings), tmp_path / "run")
     sites = load_run(tmp_path / "run").facts.gain.sites
     assert len({row.site for row in sites if row.gain is not None}) == 33
     earlier = load(file, ["data.semantics=6"])

@@ -27,6 +27,7 @@ scenario: warned
 seed: 601
 rounds: 8
 signature: Ed25519
+protocol: {name: majority}
 hospitals: 4
 model: {kind: mlp}
 training: {scheme: fedavg, steps: 10, batch_size: 32, baselines: none}
@@ -117,11 +118,11 @@ def test_a_score_that_is_undefined_for_a_constant_does_not_end_the_run(file):
     [
         [],
         ["proof.adaptive={floor: 10}"],
-        ["privacy={level: hospital, epsilon: 50, clip: 0.3}"],
+        ["privacy={level: hospital, epsilon: 8, clip: 0.3}"],
     ],
 )
 def test_the_advice_on_a_loose_bound_can_be_followed(file, settings):
-    loose = "rounds=3", "proof.norm_bound=100", *settings
+    loose = "rounds=3", "model={kind: logistic}", "proof.norm_bound=100", *settings
     advice = re.findall(r"(proof\.[a-z_.]+) to ([\d.]+)", warnings_of(file, *loose))
     assert advice
     assert "norm bound" not in warnings_of(file, *loose, *map("=".join, advice))
