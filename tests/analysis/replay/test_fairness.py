@@ -262,7 +262,7 @@ def test_an_upgraded_package_blames_nobody(tmp_path, install, version, rounds):
 
 
 def test_changed_frozen_weights_blame_nobody_and_are_not_exported(tmp_path, install):
-    run = make_run(tmp_path, MODULE, "rounds=1")
+    run = make_run(tmp_path, MODULE, "rounds=3")
     assert "not checked without --allow-code" in tclearn("export-model", run, cwd=tmp_path).stdout
     save_backbone(tmp_path, 1)
     status, report = audit(run, "L5")
