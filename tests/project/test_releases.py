@@ -33,6 +33,7 @@ from tclearn.cli.app import app
 from tclearn.config import provenance
 from tclearn.crypto.digest import digest_encoded
 from tclearn.crypto.encoding import decode, encode
+from tclearn.crypto.norm_proof import verify
 from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
 from tclearn.ledger.storage.segments import read_records
@@ -346,7 +347,8 @@ def test_the_figures_of_the_early_releases_are_still_written(written_today):
 
 
 @pytest.mark.campaign
-def test_every_public_name_of_a_release_exists(stored, unpack, written_today):
+def test_every_public_name_of_a_release_exists(stored, unpack, written_today, monkeypatch):
+    monkeypatch.setattr("tclearn.crypto.norm_proof.verify", verify)  # not its memoised form
     public = (HERE / stored.name / "public.txt").read_text("utf-8").splitlines()
     imports = [line.split()[1] for line in public if line.startswith("import ")]
     folder, _, names = written_today
