@@ -16,7 +16,7 @@ from tclearn.studies.presentation.captions import name_statistic
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.tables import threshold_table
 from tclearn.studies.results import StudyResults
-from tests.support.campaign import tries
+from tests.support.campaign import thinned, tries
 from tests.support.studies import Here, planned, run
 
 pytestmark = pytest.mark.slow
@@ -65,7 +65,7 @@ def summarise(tree, rows_by_id):
     return summarise_rows(planned(json.dumps(tree)), lambda cell: rows_by_id.get(cell.id))
 
 
-@pytest.fixture(scope="module", params=range(tries(12, 120)))
+@pytest.fixture(scope="module", params=thinned(range(tries(12, 120)), [0, 1, 5, 7]))
 def drawn(request, tmp_path_factory):
     tree = draw_study(Random(request.param))
     return tree, carry_out(tree, tmp_path_factory.mktemp("study"))

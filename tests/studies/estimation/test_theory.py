@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import astuple, replace
-from itertools import combinations, pairwise
+from itertools import combinations, pairwise, product
 from typing import Any
 
 import pytest
@@ -24,6 +24,7 @@ from tclearn.studies.execution.replication import protocol_row
 from tclearn.studies.execution.task import CellTask
 from tclearn.studies.faults.placement import Placement, place, purpose_of
 from tclearn.studies.statistics import ThresholdBracket
+from tests.support.campaign import thinned
 from tests.support.studies import formula_of
 from tests.support.trials import VOTING
 from tests.support.trust_scenarios import organisations, scenario
@@ -94,8 +95,14 @@ def check_bound(
     return found
 
 
-@pytest.mark.parametrize("protocol", VOTING)
-@pytest.mark.parametrize("count", [4, 5, 6, 7, 10, 13])
+FLAT = thinned(
+    product(VOTING, [4, 5, 6, 7, 10, 13]),
+    [*product(VOTING, [4, 5]), ("pbft", 6), ("scp", 7), ("majority", 10), ("pbft", 13)],
+)
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize(("protocol", "count"), FLAT)
 def test_flat_two_thirds_break_where_more_than_a_third_are_faulty(
     protocol: str, count: int
 ) -> None:
@@ -150,9 +157,23 @@ def test_an_authority_is_the_only_one_who_counts(fault: Mapping[str, Any]) -> No
     assert check_bound(base, "agreement", SPLIT) == ThresholdBracket(0, 1)
 
 
-@pytest.mark.parametrize("protocol", VOTING)
-@pytest.mark.parametrize("placement", ["first", "last", "targeted"])
-@pytest.mark.parametrize("shape", [(2, 3, 2, 3), (3, 4, 2, 3)])
+NINE = 2, 3, 2, 3
+TWELVE = 3, 4, 2, 3
+TWO_LEVELS = thinned(
+    product(VOTING, ["first", "last", "targeted"], [NINE, TWELVE]),
+    [
+        ("majority", "last", TWELVE),
+        ("majority", "targeted", NINE),
+        ("pbft", "first", TWELVE),
+        ("pbft", "last", NINE),
+        ("scp", "first", NINE),
+        ("scp", "targeted", TWELVE),
+    ],
+)
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize(("protocol", "placement", "shape"), TWO_LEVELS)
 def test_two_levels_break_where_their_sets_say(
     protocol: str, placement: Placement, shape: tuple[int, int, int, int]
 ) -> None:

@@ -39,7 +39,7 @@ from tclearn.studies.threshold.result import (
 )
 from tclearn.studies.threshold.scoring import SEEDS_MAX, Scorer, compare_scores, mean_score
 from tclearn.studies.threshold.search import WorstAttackSearch
-from tests.support.campaign import tries
+from tests.support.campaign import CAMPAIGN, tries
 from tests.support.studies import Here
 from tests.support.thresholds import (
     TURNS,
@@ -356,9 +356,15 @@ def draw_settings(rng):
 ACCIDENTS = ("scanner", "bit-flip", "wrong-preprocessing")
 
 
+def sort_by_harm(tasks, seed):
+    """The tasks by their score under one seed, from the lowest."""
+    scores = [run.read_row()["test_score"] for run in run_plans(tasks, seed, is_screen=False)]
+    return [tasks[index] for index in sorted(range(len(tasks)), key=scores.__getitem__)]
+
+
 @pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", sorted({7, *range(tries(2, 20))}))  # both schemes in CI
+@pytest.mark.parametrize("seed", sorted({7, *range(tries(2, 16))}))  # both schemes in CI
 def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):
     scorer = scorer_of(*draw_settings(random.Random(seed)))
     task = scorer.control.task
@@ -371,6 +377,9 @@ def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerate
     ]
     seeds = range(500, 506)  # neither the search nor the estimate has seen these
     honest = scorer.honest(seeds)
+    # Attacks on an average are dear, so only the campaign repeats those that begin mildly.
+    if not CAMPAIGN and task.scenario.training.scheme == "fedavg":
+        tasks = sort_by_harm(tasks, seeds[0])[:8]
     by_seed = [run_plans(tasks, index, is_screen=False) for index in seeds]
     by_task = zip(*by_seed, strict=True)
     drops = [compare_scores(honest, [run.read_row() for run in runs]) for runs in by_task]

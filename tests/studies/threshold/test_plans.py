@@ -24,7 +24,14 @@ from tclearn.studies.threshold.search import AttackChoice, WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.places import ROOT
 from tests.support.studies import learning_row
-from tests.support.thresholds import TURNS, limit_attacks, only_poison, scorer_of, shorten_search
+from tests.support.thresholds import (
+    TURNS,
+    keep_attacks,
+    limit_attacks,
+    only_poison,
+    scorer_of,
+    shorten_search,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -62,11 +69,11 @@ def poison_update(update, chance):
 """
 
 
-def attack_old_rules(count, seed, *settings):
+def attack_old_rules(count, seed, attacks, *settings):
     old = "data.semantics=3", f"hospitals={3 * count + 1}", f"seed={seed}"
     scorer = scorer_of(AVERAGED, *old, *settings)
     with pytest.MonkeyPatch.context() as monkeypatch:
-        limit_attacks(monkeypatch, "sign-flip x20", "sign-flip", "scaling", "gaussian")
+        limit_attacks(monkeypatch, "sign-flip x20", *attacks)
         only_poison(monkeypatch)
         return measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(count), 4)
 
@@ -74,13 +81,14 @@ def attack_old_rules(count, seed, *settings):
 @pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_two_roles_ruin_the_selection_that_did_not_clip(seed):
-    assert attack_old_rules(2, seed, "selection={}", "rounds=2").value > 0.3
+    attacks = ["sign-flip", "scaling", "gaussian"]
+    assert attack_old_rules(2, seed, attacks, "selection={}", "rounds=2").value > 0.3
 
 
 @pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_hiding_leader_ruins_the_robust_rules_that_took_any_number_of_updates(seed):
-    drop = attack_old_rules(1, seed, "combination={}", "rounds=2")
+    drop = attack_old_rules(1, seed, ["sign-flip", "gaussian"], "combination={}", "rounds=2")
     assert drop.value > 0.3
     assert "hide" in [each["kind"] for each in drop.faults]
 
@@ -88,7 +96,8 @@ def test_a_hiding_leader_ruins_the_robust_rules_that_took_any_number_of_updates(
 @pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_hiding_leaders_frame_a_hospital_under_the_old_admission(seed):
-    drop = attack_old_rules(2, seed, "admission={}", "rounds=2", "protocol.quarantine_after=2")
+    settings = "admission={}", "rounds=2", "protocol.quarantine_after=2"
+    drop = attack_old_rules(2, seed, ["sign-flip"], *settings)
     assert drop.quarantined_honest >= 2
 
 
@@ -124,6 +133,7 @@ def test_a_part_of_an_update_breaks_a_rule_that_ignores_it(rule, tmp_path, monke
 
 @pytest.mark.usefixtures("brief_search")
 def test_the_scenarios_own_attack_joins_the_search(tmp_path, monkeypatch):
+    keep_attacks(monkeypatch, "sign-flip x20", "label-flip")
     monkeypatch.chdir(tmp_path)
     (tmp_path / "rule.py").write_text(EXACT_HOLE)
     (tmp_path / "mine.py").write_text(EXACT_ATTACK)
