@@ -44,7 +44,9 @@ SMALL: Mapping[str, tuple[str, ...]] = {
 
 
 def small(name: str) -> StudyPlan:
-    return plan(load(name, [*SMALL[name], "replications=1", "expect=[]"]))
+    return plan(
+        load(name, [*SMALL[name], "replications=1", "expect=[]", "training.baselines=none"])
+    )
 
 
 def results_of(folder: Path, name: str) -> dict[str, Any]:

@@ -31,5 +31,6 @@ def test_the_smallest_detectable_effect_is_found_four_times_in_five():
 
 def test_the_attack_finds_withdrawn_patients_until_they_are_unlearned():
     changes = ["data.source=low-dose", "rounds=8", "withdraw.0.patients=30 %", "signature=Ed25519"]
+    changes.append("training.baselines=none")
     models = measure_unlearning(load("patients-withdraw", changes), 3, lambda *_: None).models
     assert models["not unlearned"].excess.mean > 0.03 > abs(models["unlearned"].excess.mean)

@@ -2,9 +2,9 @@
 
 from dataclasses import replace
 
-from tclearn.loading.scenario import parse
+from tclearn.loading.scenario import iter_files, parse
 from tclearn.studies.running import run_study
-from tclearn.studies.threshold import effort, search
+from tclearn.studies.threshold import designs, effort, search
 from tclearn.studies.threshold.attacks import list_roles
 from tclearn.studies.threshold.designs import (
     design_ledger_study,
@@ -31,12 +31,19 @@ model: {kind: logistic}
 UNPROTECTED = "data.semantics=4"
 """A setting with a known hole for the search to find: the vote has no floor and no step limit."""
 
+_controls = {}
+
 
 def shorten_search(monkeypatch):
     """Leave only the listed attacks and the teams, for tests of what happens around the search."""
     brief = replace(effort._BRIEF, levels=0, broods=0)
     for name in "_WIDE", "_IN_TURN", "_BRIEF":
         monkeypatch.setattr(effort, name, brief)
+
+
+def shorten_halts(monkeypatch):
+    """Spare the hundreds of runs that show termination, which leaves the row `halt` provisional."""
+    monkeypatch.setattr(designs, "runs_for_termination", lambda _: 2)
 
 
 def keep_attacks(monkeypatch, *names):
@@ -69,8 +76,16 @@ def scorer_of(*settings, **options):
     return scorer_for(parse(TURNS, "turns", overrides=settings), **options)
 
 
+def _plan_control_once(scenario, margin):
+    """Many tests share a scenario. One with files is planned anew, because they may change."""
+    key = scenario.model_dump_json(), margin
+    if key not in _controls or any(iter_files(scenario)):
+        _controls[key] = plan_control(scenario, margin)
+    return _controls[key]
+
+
 def scorer_for(scenario, *, margin="3 %", engine=None, progress=None):
-    control = plan_control(scenario, margin)
+    control = _plan_control_once(scenario, margin)
     meter = WorkMeter(progress or ToleranceProgress())
     return Scorer(control, RememberingEngine(engine or Here(), lambda: False, meter))
 

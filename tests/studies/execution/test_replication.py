@@ -197,7 +197,7 @@ def test_poisoned_candidates_are_counted_where_they_end() -> None:
 @pytest.mark.usefixtures("temporary")
 def test_the_slots_of_reviews_neither_detect_poison_nor_lose_models() -> None:
     reviewed = QUICK | {
-        "training": {"epochs": 1, "scheme": "fedavg"},
+        "training": {"epochs": 1, "scheme": "fedavg", "baselines": "none"},
         "validation": {"checks": []},
         "review": {"reviewers": 2, "every": 2},
     }

@@ -5,19 +5,28 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.loading.scenario import parse
 from tclearn.simulation.adversaries.fault_log import FaultAccount
 from tclearn.studies.faults.idle_faults import count_idle_faults, is_untested
 from tclearn.studies.measures import IDLE
+from tclearn.studies.threshold.model_threshold import find_model_threshold
 from tests.support.program import called
-from tests.support.thresholds import keep_attacks, only_poison, shorten_search
+from tests.support.thresholds import (
+    keep_attacks,
+    only_poison,
+    scorer_for,
+    shorten_halts,
+    shorten_search,
+)
 
 pytestmark = pytest.mark.usefixtures("without_workers")
 
 STUDY = Path(__file__).parents[2] / "cases" / "accounts" / "idle-attackers-in-study.yaml"
+SHORT = "replications=2", "signature=Ed25519", "training.baselines=none"
 
 
 def study(folder, *settings):
-    options = [f"--set={each}" for each in ("replications=2", *settings)]
+    options = [f"--set={each}" for each in (*SHORT, *settings)]
     status, said, *_ = called("study", STUDY, "--out", folder / "out", "--workers", "1", *options)
     results = json.loads((folder / "out" / "results.json").read_text("utf-8"))
     return status, " ".join(said.split()), results
@@ -72,25 +81,45 @@ def test_a_mean_gets_a_note(tmp_path):
     assert "Not every fault was tested" in said
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("tolerance", "tolerated"), [("100 %", 1), ("3 %", 2)])
-def test_threshold_tolerates_no_more_attackers_than_lead_or_vote_falsely(
-    tmp_path, monkeypatch, tolerance, tolerated
-):
+ONE_ROUND = """
+scenario: one
+hospitals: 7
+rounds: 1
+signature: Ed25519
+model: logistic
+training: {steps: 1}
+protocol: pbft
+validation: {checks: [global], epsilon_global: 100 %}
+"""
+
+
+@pytest.fixture
+def one_attack(monkeypatch):
     shorten_search(monkeypatch)
     keep_attacks(monkeypatch, "sign-flip x20")
     only_poison(monkeypatch)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("one_attack")
+def test_threshold_tolerates_no_more_attackers_than_lead_or_vote_falsely(tmp_path, monkeypatch):
+    shorten_halts(monkeypatch)
     file = tmp_path / "one.yaml"
-    file.write_text(
-        "{scenario: one, hospitals: 7, rounds: 1, model: logistic, training: {steps: 1},"
-        f" protocol: pbft, validation: {{checks: [global], epsilon_global: {tolerance}}}}}",
-        "utf-8",
-    )
+    file.write_text(ONE_ROUND, "utf-8")
     options = ["--seeds", "1", "--margin", "99 %", "--workers", "1", "--json"]
     said = called("threshold", file, "--out", tmp_path / "out", *options)[1]
     model = json.loads(said)["thresholds"]["model"]
-    assert (model["tolerated"], model["decided"]) == (tolerated, False)
-    assert ("not tested with 2 malicious" in model["note"]) is (tolerated == 1)
+    assert (model["tolerated"], model["decided"]) == (1, False)
+    assert "not tested with 2 malicious" in model["note"]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("one_attack")
+def test_an_attacker_who_only_votes_falsely_is_tested_too():
+    strict = parse(ONE_ROUND, "one", overrides=["validation.epsilon_global=3 %"])
+    model = find_model_threshold(scorer_for(strict, margin="99 %"), 1, ledger_tolerated=2).tolerance
+    assert (model.tolerated, model.decided) == (2, False)
+    assert "not tested with 2 malicious" not in model.note
 
 
 @pytest.mark.parametrize(("drop", "untested"), [(1, False), (5, True), (50, False)])

@@ -202,7 +202,7 @@ def test_a_trigger_takes_only_values_that_patients_have():
     ids=["lucky at first", "clearly behind"],
 )
 def test_a_final_of_triggers_goes_on_until_one_is_ahead(first_rises, seed_count, monkeypatch):
-    scorer = scorer_of("rounds=1")
+    scorer = scorer_of("rounds=1", "training.epochs=1")
     contest = Contest(scorer, aims.choose_aims(split_cohort(scorer.scenario)), 10, quick=False)
     first, steady = contest.admit([plant({"worst radius": 50}), plant({"worst area": 50})])
     used_seeds = set()

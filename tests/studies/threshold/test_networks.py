@@ -17,7 +17,7 @@ from tclearn.studies.threshold.break_scenarios import run_ledger_break
 from tclearn.studies.threshold.memberships import list_memberships
 from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance
 from tests.support.studies import Here, planned, run
-from tests.support.thresholds import CASES, measure_ledger
+from tests.support.thresholds import CASES, measure_ledger, shorten_halts
 
 pytestmark = pytest.mark.slow
 
@@ -110,8 +110,9 @@ def test_a_timeout_that_lets_no_proposal_through_ends_the_runs_and_the_search(
 ):
     monkeypatch.setattr("tclearn.simulation.coalition.monitor.vetoes.LATE_SLOTS_MAX", 2)
     monkeypatch.setattr(measuring, "open_engine", lambda *_: nullcontext(Here()))
+    shorten_halts(monkeypatch)
     settings = ["network={}", "rounds=1", "protocol.proposal_timeout=1 ms", "time_limit=20 s"]
-    scenario = load(STAR, settings)
+    scenario = load(STAR, [*settings, "signature=Ed25519"])
     assert full_outcome(scenario).reason == ALWAYS_LATE
 
     with measuring.measure_tolerance(scenario, tmp_path, margin="3 %") as result:

@@ -23,7 +23,7 @@ def test_shared_foundings_give_the_rows_of_fresh_ones():
     plans = [AttackPlan.alike(Role(name), ["hospital-2"]) for name in names]
     guide = FEDAVG, "proof.guide=root", "data.root_fraction=5 %"
     for settings in (), (FEDAVG, "selection={}"), guide:
-        control = scorer_of("rounds=3", "training.epochs=1", *settings).control.task
+        control = scorer_of("hospitals=4", "rounds=3", "training.steps=2", *settings).control.task
         for plan in (*plans, NO_ATTACK):
             task = plan.apply_to(control)
             assert replicate(task, 0, 2, measurement) == replications(task, 0, 2)
