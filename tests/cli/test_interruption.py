@@ -1,5 +1,6 @@
 """Runs that are stopped, killed, or run out of disk: what they recorded is there and audits."""
 
+import os
 import signal
 from contextlib import suppress
 from pathlib import Path
@@ -7,7 +8,7 @@ from subprocess import TimeoutExpired
 
 import pytest
 
-from tests.support.program import ended, in_a_process, one_object, started, summary, tclearn
+from tests.support.program import ended, forked, one_object, started, summary, tclearn
 from tests.support.systems import needs_path, needs_signals
 
 pytestmark = pytest.mark.slow
@@ -19,16 +20,16 @@ FILE_SIZE_MAX = 300_000
 """Bytes: enough for some blocks of a replica, not for all."""
 
 
-def start_long_run(folder):
+def start_long_run(folder, start=forked):
     """Return the process when it has decided a round."""
-    process = started(*LONG, cwd=folder)
+    process = start(*LONG, cwd=folder)
     assert any("rejected" in line for line in process.stdout)
     return process
 
 
 @needs_signals
 def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> None:
-    process = start_long_run(tmp_path)
+    process = start_long_run(tmp_path, started)
     process.send_signal(signal.SIGINT)
     process.send_signal(signal.SIGINT)
     status, out, err = ended(process)
@@ -44,7 +45,7 @@ def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> N
 
 
 def test_sigterm_in_a_run_ends_it_with_one_json_object(tmp_path: Path) -> None:
-    process = started(*LONG, "--json", cwd=tmp_path)
+    process = forked(*LONG, "--json", cwd=tmp_path)
     assert process.stderr is not None
     assert any("rejected" in line for line in process.stderr)
     process.terminate()
@@ -95,14 +96,16 @@ def test_a_run_that_was_killed_audits_as_unfinished(tmp_path: Path) -> None:
     check_incomplete(tmp_path, ("INCOMPLETE", "VALID_PREFIX"))
 
 
+def limit_file_size() -> None:
+    import resource
+
+    signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (FILE_SIZE_MAX, FILE_SIZE_MAX))
+
+
 def test_a_full_disk_is_a_sentence_and_earlier_blocks_stay(tmp_path: Path) -> None:
-    resource = pytest.importorskip("resource", reason="Windows lacks ulimit")
-
-    def small_files() -> None:
-        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-        resource.setrlimit(resource.RLIMIT_FSIZE, (FILE_SIZE_MAX, FILE_SIZE_MAX))
-
-    status, _, err = ended(started(*LONG, cwd=tmp_path, prepare=small_files))
+    pytest.importorskip("resource", reason="Windows lacks ulimit")
+    status, _, err = ended(forked(*LONG, cwd=tmp_path, prepare=limit_file_size))
     *_, sentence, note = err.splitlines()
     assert status == 2
     assert sentence.startswith("tclearn: cannot write the ledger r/ledger/hospital-")
@@ -130,15 +133,19 @@ def test_a_reader_that_leaves_in_a_run_stops_it(tmp_path: Path) -> None:
     check_incomplete(tmp_path, ("INCOMPLETE",))
 
 
+def print_to_full_disk() -> None:
+    os.dup2(os.open("/dev/full", os.O_WRONLY), 1)
+
+
 @needs_path("/dev/full")
 def test_a_result_that_cannot_be_printed_is_on_the_disk(tmp_path: Path) -> None:
     words = ("run", "quickstart", "--set", "rounds=1", "--set", "faults=[]", "--out", "r")
-    with Path("/dev/full").open("wb") as full:
-        done = in_a_process(*words, "--json", cwd=tmp_path, stdout=full.fileno())
-    assert done.returncode == 2
-    lines = done.stderr.splitlines()
+    words += ("--set", "proof=none", "--set", "training.baselines=none")
+    status, _, err = ended(forked(*words, "--json", cwd=tmp_path, prepare=print_to_full_disk))
+    assert status == 2
+    lines = err.splitlines()
     assert lines[-1] == "tclearn: cannot write to stdout: No space left on device"
-    assert "Traceback" not in done.stderr
+    assert "Traceback" not in err
     assert summary(tmp_path / "r")["status"] == "finished"
     assert tclearn("audit", "r", cwd=tmp_path).returncode == 0
 
