@@ -26,12 +26,6 @@ from tests.support.program import (
 )
 from tests.support.systems import needs_path
 
-SCENARIOS = [
-    pytest.param(entry.name, marks=() if entry.name == "quickstart" else pytest.mark.slow)
-    for entry in library()
-]
-"""`make test` runs and audits the quickstart, and `make test-slow` the others."""
-
 AUDITS: dict[str, tuple[int, str]] = {
     "fedavg": (0, "VALID"),
     "honest": (0, "VALID"),
@@ -40,6 +34,58 @@ AUDITS: dict[str, tuple[int, str]] = {
     "two-faced-leader": (3, "INCOMPLETE"),
     "two-thirds-twin": (0, "VALID"),
 }
+
+CHEAPER = ("training.baselines=none", "signature=Ed25519")
+BASELINES = "training.baselines=all"
+ONE_EPOCH = "training.epochs=1"
+LOGISTIC = "model={kind: logistic}"
+AT_ONCE = "faults.0.from_round=1"
+FROM_ROUND_2 = "faults.0.from_round=2"
+
+ABRIDGED = {
+    "arrivals": ("rounds=4", ONE_EPOCH),
+    "colluding-acceptance": ("rounds=4", ONE_EPOCH),
+    "consent-withdrawn": (
+        "rounds=4",
+        "notices.0.from_round=1",
+        "notices.1.from_round=3",
+        ONE_EPOCH,
+    ),
+    "federated-trust": ("rounds=4", ONE_EPOCH),
+    "forked-collection": ("rounds=1", LOGISTIC, ONE_EPOCH),
+    "framed-hospital": (ONE_EPOCH,),
+    "hidden-poisoner": ("rounds=4", FROM_ROUND_2),
+    "honest": ("rounds=3",),
+    "joint-key": ("rounds=2", FROM_ROUND_2, LOGISTIC, ONE_EPOCH),
+    "masked-cheat": ("rounds=2", AT_ONCE, LOGISTIC, ONE_EPOCH),
+    "masked-false-sum": ("rounds=3", LOGISTIC, ONE_EPOCH),
+    "masked-round": ("rounds=3",),
+    "member-leaves": ("rounds=3", LOGISTIC, ONE_EPOCH),
+    "norm-proof": ("rounds=2",),
+    "norm-proof-forged": ("rounds=3", ONE_EPOCH),
+    "one-stops-all": ("rounds=6",),
+    "partition-heals": ("rounds=4",),
+    "private": ("rounds=2", ONE_EPOCH),
+    "read-only": ("rounds=6",),
+    "scp-hierarchical": ("rounds=3",),
+    "scp-honest": ("rounds=2", ONE_EPOCH),
+    "scp-stellar-core": ("rounds=1",),
+    "screening": ("rounds=2", "screening.patients=12"),
+    "selection": ("rounds=3", BASELINES),
+    "slice-liar": ("rounds=5", ONE_EPOCH),
+    "slow-links": ("rounds=2", ONE_EPOCH),
+    "unsafe-join": ("rounds=5", ONE_EPOCH),
+    "whole-design": ("rounds=2", ONE_EPOCH, BASELINES),
+}
+"""Outside the campaign, these scenarios run with their settings here and with `CHEAPER`.
+Every fault and notice still takes effect, and no setting changes `expect`."""
+
+SCENARIOS = [
+    pytest.param(entry.name, marks=() if entry.name == "quickstart" else pytest.mark.slow)
+    for entry in library()
+    if entry.name not in ABRIDGED
+]
+"""`make test` runs and audits the quickstart, and `make test-slow` the others."""
 
 SHORT = ("--set", "rounds=1", "--set", "hospitals=3", "--set", "faults=[]")
 
@@ -71,6 +117,14 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(library_run, 
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
+@pytest.mark.parametrize("name", ABRIDGED)
+def test_a_scenario_comes_out_as_expected_abridged_or_whole(library_run, tmp_path, name) -> None:
+    done = library_run(name) if CAMPAIGN else run_once(name, tmp_path, CHEAPER + ABRIDGED[name])
+    check_as_expected(name, done)
+
+
+@pytest.mark.slow
 def test_the_short_form_of_ten_years_still_recalls_its_backdoor(library_run) -> None:
     (recall,) = summary(library_run("ten-years").path)["drill"]["recalls"]
     assert (recall["ground"], recall["poisoned_kept"]) == ("backdoor", 0)
@@ -82,6 +136,12 @@ def test_the_short_form_of_ten_years_still_recalls_its_backdoor(library_run) -> 
 @pytest.mark.parametrize("name", SHORT_FORMS)
 def test_a_long_scenario_comes_out_as_expected_at_its_full_length(tmp_path, name: str) -> None:
     check_as_expected(name, run_once(name, tmp_path))
+
+
+@pytest.mark.slow
+def test_a_run_with_more_files_than_it_keeps_in_memory_is_valid(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("tclearn.ledger.storage.recent_blobs.RECENT_COUNT_MAX", 2)
+    check_as_expected("fedavg", run_once("fedavg", tmp_path, (*CHEAPER, "rounds=2")))
 
 
 def check_as_expected(name: str, done: LibraryRun) -> None:
