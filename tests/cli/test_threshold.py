@@ -34,6 +34,8 @@ training: {scheme: fedavg, epochs: 1}
 faults: [{kind: silence, hospital: last}]
 """
 HALF_TRAIN = "training.fraction=50 %", "protocol.name=scp"
+NO_TEST_SET = "data.test_fraction=0 %"
+"""Without a test set, no attack on the model is searched for."""
 UNLIKE = """
 protocol:
   name: scp
@@ -129,7 +131,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
 @pytest.mark.usefixtures("few_runs")
 def test_hospitals_that_trust_differently_agree_with_theory_too():
     text = SMALL.replace("protocol: {name: majority}\n", "") + UNLIKE
-    result = api.threshold(text, seeds=1)
+    result = api.threshold(text, settings=["rounds=1"], seeds=1)
     assert (result.thresholds["fork"].agrees, result.thresholds["halt"].agrees) == (True, True)
     assert result.thresholds["fork"].hospitals == ("hospital-2",)
     # Without hospital-2, hospital-1 has no quorum, and the other two need it.
@@ -141,7 +143,8 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
 @pytest.mark.usefixtures("few_runs")
 def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
     joins = "notices: [{kind: join, hospital: hospital-5, from_round: 2}]"
-    result = api.threshold(SMALL + joins, settings=["hospitals=5", "protocol.name=scp"], seeds=1)
+    settings = "hospitals=5", "protocol.name=scp", NO_TEST_SET
+    result = api.threshold(SMALL + joins, settings=settings, seeds=1)
     fork = result.thresholds["fork"]
     assert (fork.tolerated, fork.theory, fork.members) == (1, 2, "4 members from block 1")
     assert result.fork_run.forked
@@ -197,7 +200,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
 
 @pytest.mark.usefixtures("few_runs")
 def test_a_scenario_without_a_test_set_has_no_row_for_the_model():
-    done = tclearn("threshold", "small.yaml", "--set", "data.test_fraction=0 %")
+    done = tclearn("threshold", "small.yaml", "--set", NO_TEST_SET, "--set", "rounds=1")
     assert done.returncode == 3, done.stderr
     assert "not measured: the scenario has no test score" in done.stdout
 

@@ -108,4 +108,5 @@ def test_a_scenario_runs_is_valid_and_can_be_passed_on(tmp_path, names, poisoned
     check_audit(tmp_path, sees_poison=poisoned and load(tmp_path / "pairs.yaml").keeps_blocks)
     succeed(tmp_path, "share", "run", "--out", "shared", "--force")
     succeed(tmp_path, "report", "run", "--allow-code")
-    plan_thresholds(tmp_path / "pairs.yaml")
+    if poisoned:  # the plans leave out all faults, so the honest scenario has the same ones
+        plan_thresholds(tmp_path / "pairs.yaml")
