@@ -28,6 +28,7 @@ from tclearn.ledger.storage.segments import (
     segment_path,
 )
 from tests.corpus.attacks import H1, H2, Scene, cosigned, head, staged, whole
+from tests.support.campaign import tries
 from tests.support.forge import Forge
 from tests.support.fuzzing import JSON, fuzzed, patched
 from tests.support.limits import limited
@@ -146,7 +147,7 @@ SUMMARIES = st.fixed_dictionaries({"replicas": JSON | st.dictionaries(NAMES, END
 
 
 @pytest.mark.campaign
-@FUZZED
+@settings(FUZZED, max_examples=tries(60, 1600))
 @given((JSON | SUMMARIES).map(lambda value: json.dumps(value).encode()) | st.binary(max_size=30))
 def test_a_summary_of_any_content_is_a_finding_or_nothing(scene: Scene, content: bytes) -> None:
     (scene.run / "run.json").write_bytes(content)

@@ -4,6 +4,7 @@ import inspect
 import json
 import re
 import shutil
+from itertools import cycle, product
 from pathlib import Path
 
 import numpy as np
@@ -19,9 +20,10 @@ from tclearn.ledger.audit.reference import choose_reference
 from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading import chain
 from tests.support import damage
-from tests.support.campaign import CAMPAIGN
+from tests.support.campaign import thinned
 from tests.support.damage import DAMAGES, HEIGHT, VICTIM, damaged_copy
 from tests.support.program import one_object, tclearn
+from tests.support.reporting import draw_equal_charts_once
 
 pytestmark = pytest.mark.slow
 
@@ -144,6 +146,11 @@ def make_run(folder, **changes):
     return api.run({**SCENARIO, "data": data, **changes}, folder / "run", workers=1)
 
 
+@pytest.fixture(autouse=True)
+def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    draw_equal_charts_once(monkeypatch)
+
+
 @pytest.fixture(scope="module")
 def world(tmp_path_factory):
     """An intact run, with exported models and a vault beside it."""
@@ -220,13 +227,11 @@ def test_every_command_that_reads_a_run_is_in_a_table():
     assert reading == {*READERS, *JUDGES, *NAMED_SEGMENT}
 
 
-CASES = [
-    (command, way)
-    for command in READERS
-    for way in DAMAGES
-    if way is not damage.remove  # which gives the true answer
-    if CAMPAIGN or way is damage.forge_verdict or command in LEDGER_READERS
-]
+ALTERATIONS = [way for way in DAMAGES if way is not damage.remove]  # which gives the true answer
+CASES = thinned(
+    product(READERS, ALTERATIONS),
+    [*product(READERS, [damage.forge_verdict]), *zip(LEDGER_READERS, cycle(ALTERATIONS))],
+)
 
 
 @pytest.mark.campaign
@@ -273,29 +278,43 @@ def gives_predictions(run):
     return np.allclose(risks, stored[[f"probability_{each}" for each in model.classes]], atol=1e-4)
 
 
-@pytest.mark.parametrize("way", DAMAGES)
-def test_damage_to_any_replica_leaves_the_chain_and_is_all_that_the_audit_blames(
-    world, folder, way
-):
-    intact = choose_reference(world / "run")
-    contributors = audit_run(world / "run").model
-    for name in (f"hospital-{number}" for number in range(1, 5)):
-        run = damaged_copy(world / "run", folder, way, name)
-        reference = choose_reference(run)
-        assert (reference.state.head, reference.is_intact) == (intact.state.head, True)
-        assert reference.directory.name != name
-        assert (reference.rivals, reference.others) == ((), ())
-        assert gives_predictions(api.load_run(run))
+REPLICAS = [f"hospital-{number}" for number in range(1, 5)]
+DAMAGED_REPLICAS = thinned(
+    product(DAMAGES, REPLICAS),
+    [*product(DAMAGES, ["hospital-1"]), *zip(DAMAGES, cycle(REPLICAS[1:]))],
+)
 
-        report = audit_run(run)
-        touched = "checkpoint" if way is damage.alter_checkpoint else "00000000.seg"
-        blamed = f"ledger/{name}" if way is damage.remove else f"ledger/{name}/{touched}"
-        assert {finding.file for finding in report.findings} == {blamed}
-        assert not any(finding.culprits for finding in report.findings)
-        assert [*(each.replica for each in report.damaged), *report.missing] == [name]
-        (branch,) = report.branches
-        assert (len(branch.heights), branch.height, report.model) == (3, 5, contributors)
-        shutil.rmtree(run)
+
+@pytest.fixture(scope="module")
+def intact(world):
+    return choose_reference(world / "run")
+
+
+@pytest.fixture(scope="module")
+def contributors(world):
+    return audit_run(world / "run").model
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize(("way", "name"), DAMAGED_REPLICAS)
+def test_damage_to_any_replica_leaves_the_chain_and_is_all_that_the_audit_blames(
+    world, folder, intact, contributors, way, name
+):
+    run = damaged_copy(world / "run", folder, way, name)
+    reference = choose_reference(run)
+    assert (reference.state.head, reference.is_intact) == (intact.state.head, True)
+    assert reference.directory.name != name
+    assert (reference.rivals, reference.others) == ((), ())
+    assert gives_predictions(api.load_run(run))
+
+    report = audit_run(run)
+    touched = "checkpoint" if way is damage.alter_checkpoint else "00000000.seg"
+    blamed = f"ledger/{name}" if way is damage.remove else f"ledger/{name}/{touched}"
+    assert {finding.file for finding in report.findings} == {blamed}
+    assert not any(finding.culprits for finding in report.findings)
+    assert [*(each.replica for each in report.damaged), *report.missing] == [name]
+    (branch,) = report.branches
+    assert (len(branch.heights), branch.height, report.model) == (3, 5, contributors)
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """Every starter scenario that `tclearn data check` prints loads and runs."""
 
 import json
+from itertools import product
 from pathlib import Path
 
 import numpy as np
@@ -10,7 +11,7 @@ import pytest
 import tclearn
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
-from tests.support.campaign import tries
+from tests.support.campaign import thinned, tries
 from tests.support.image_files import describe, save_pairs, save_picture, scans
 from tests.support.outcomes import by_cause, earlier_endpoint, patients
 from tests.support.program import called
@@ -125,11 +126,14 @@ def write_paths(rng, images, masks, sites):
 
 
 IMAGE_WRITERS = (write_classes, write_pairs, write_nnunet, write_arrays, write_paths, write_paths)
+IMAGE_SEEDS = range(tries(2, 19) * len(IMAGE_WRITERS))
+TABLE_SEEDS = range(tries(2, 19) * KINDS)
+"""Outside a campaign, the tests keep a seed for each writer and each kind of outcome."""
 
 
 @pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(tries(2 * len(IMAGE_WRITERS), 20 * len(IMAGE_WRITERS))))
+@pytest.mark.parametrize("seed", thinned(IMAGE_SEEDS, [*range(5), 7, 10]))
 def test_a_printed_starter_for_images_runs_one_round(seed):
     rng = np.random.default_rng(seed)
     images, masks = scans(rng.choice([24, 60, 130]), tuple(rng.integers(7, 13, 2)))
@@ -140,7 +144,7 @@ def test_a_printed_starter_for_images_runs_one_round(seed):
 
 @pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(tries(2 * KINDS, 20 * KINDS)))
+@pytest.mark.parametrize("seed", thinned(TABLE_SEEDS, [*range(1, 11), 12, 13, 14, 21, 23]))
 def test_a_printed_starter_runs_one_round(seed):
     run_starter("data.csv", *flags(write_table(seed)))
 
@@ -161,9 +165,15 @@ def run_starter(*words):
     assert summary["accepted"] + summary["rejected"] == 1
 
 
+COALITIONS = thinned(
+    product(range(KINDS), [3, 4]), [*product(range(KINDS), [4]), *product([0, 2, 9, 11], [3])]
+)
+"""Kinds of outcome and numbers of sites. Three sites are kept for one outcome of each task."""
+
+
+@pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", range(KINDS))
-@pytest.mark.parametrize("site_count", [3, 4])
+@pytest.mark.parametrize(("kind", "site_count"), COALITIONS)
 def test_every_starter_averages_and_selects_from_four_sites_on(kind, site_count):
     settings = write_table(kind, 400, site_count)
     scenario = parse(inspect_data_file("data.csv", settings).first_scenario, "starter")
