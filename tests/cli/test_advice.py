@@ -57,7 +57,13 @@ POISONED = [
     "faults=[{kind: poison, hospital: 3, attack: sign-flip, factor: 50}]",
 ]
 SAMPLED = [*POISONED, "training.fraction=90 %"]
-MASKED = [*POISONED, "proof={norm_bound: 30}", "protection.aggregation=masking", "model=logistic"]
+MASKED = [
+    *POISONED,
+    "proof={norm_bound: 30}",
+    "protection.aggregation=masking",
+    "model=logistic",
+    "rounds=2",
+]
 
 
 @pytest.mark.parametrize(
@@ -80,7 +86,7 @@ MASKED = [*POISONED, "proof={norm_bound: 30}", "protection.aggregation=masking",
         ("quickstart", SAMPLED, "admission={}", "learning"),
         (
             "quickstart",
-            [*SAMPLED, "data={source: table.csv, targets: [y]}", "task=regression"],
+            [*SAMPLED, "data={source: table.csv, targets: [y]}", "task=regression", "rounds=2"],
             "combination={}",
             "learning",
         ),

@@ -54,7 +54,9 @@ def test_openssl_accepts_the_certificates(tmp_path, suite) -> None:
 
 
 def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
-    small = settings("rounds=1", "faults=[]", "hospitals=4", "model={kind: logistic}")
+    small = settings(
+        "rounds=1", "faults=[]", "hospitals=4", "model={kind: logistic}", "training.baselines=none"
+    )
     limit = "at most 1 of 4 members malicious"
     done = tclearn("run", "joint-key", *small, "--out", "r", "--verbose", cwd=tmp_path)
     assert limit in done.stdout

@@ -20,6 +20,8 @@ from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_rec
 from tests.support.program import one_object, tclearn
 from tests.support.recorded import END, recorded
 
+BRIEF = "rounds=1", "faults=[]", "training.baselines=none"
+
 
 @pytest.fixture(scope="module")
 def one(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -126,10 +128,14 @@ def test_many_runs_with_long_names_fit_80_columns(one: Path, tmp_path: Path) -> 
 
 @pytest.mark.slow
 def test_the_facts_of_a_design_follow_from_its_settings(one: Path, tmp_path: Path) -> None:
-    base = "rounds=1", "faults=[]", "training.baselines=none", "protection.transport=hybrid"
+    base = *BRIEF, "protection.transport=hybrid"
     designs = {
         "turns": ["hospitals=5", "protocol.rule=majority"],
-        "noisy": ["training.scheme=fedavg", "privacy={epsilon: 3, delta: 0.001}"],
+        "noisy": [
+            "training.scheme=fedavg",
+            "training.batch_size=all",
+            "privacy={epsilon: 3, delta: 0.001}",
+        ],
         "selected": ["training.scheme=fedavg", "selection={}"],
     }
     paths = [one, *(recorded(tmp_path / name, *base, *more) for name, more in designs.items())]
@@ -145,7 +151,7 @@ def test_the_facts_of_a_design_follow_from_its_settings(one: Path, tmp_path: Pat
 
 
 def test_three_colluders_of_five_can_read_a_masked_update(one, tmp_path):
-    base = "rounds=1", "faults=[]", "hospitals=5", "training.baselines=none"
+    base = *BRIEF, "hospitals=5"
     masks = "training.scheme=fedavg", "proof.norm_bound=1", "protection.aggregation=masking"
     runs = [load_run(one), load_run(recorded(tmp_path / "masked", *base, *masks))]
     facts = {row.name: row.values for row in compare_with_security(runs).sections["design"]}
@@ -244,7 +250,7 @@ def test_runs_of_one_name_are_told_apart_by_their_paths(
 def test_a_table_is_the_same_setting_in_two_runs_until_it_changes(tmp_path):
     table = tmp_path / "ward.csv"
     rows = [f"{row % 37},{int(row % 37 > 18)},{row % 11}\n" for row in range(300)]
-    settings = f"data.source={table}", "data.label=ill", "rounds=1", "faults=[]"
+    settings = f"data.source={table}", "data.label=ill", "hospitals=2", *BRIEF
     runs = []
     for name, row_count in (("first", 300), ("again", 300), ("shorter", 280)):
         table.write_text("x,ill,z\n" + "".join(rows[:row_count]), "utf-8")
@@ -260,6 +266,6 @@ def test_the_copies_of_an_input_are_compared_by_their_content(tmp_path):
     for name, delay in (("first", 20), ("again", 20), ("slower", 30)):
         rows = (f"hospital-{a},hospital-{b},{delay}\n" for a, b in permutations(range(1, 5), 2))
         file.write_text("from,to,ms\n" + "".join(rows), "utf-8")
-        runs.append(recorded(tmp_path / name, f"network.latencies={file}"))
+        runs.append(recorded(tmp_path / name, f"network.latencies={file}", *BRIEF))
     assert compared(*runs[:2])["scenario"] == {}
     assert compared(*runs[1:])["scenario"].keys() == {"network.latencies"}

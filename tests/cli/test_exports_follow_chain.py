@@ -95,7 +95,7 @@ def test_a_withdrawn_model_is_exported_with_a_warning_and_a_restored_one_by_its_
 
 
 def test_a_marked_model_keeps_the_height_of_its_original(tmp_path):
-    call = make_run(tmp_path)
+    call = make_run(tmp_path, settings=["rounds=2"])
     call("export-model run --height 1")
     assert call(f"{EMBED} hospital-1 --out marked").stderr == ""
     assert result(call(f"check-model marked {GENESIS} --json"))["height"] == 1
@@ -125,7 +125,7 @@ def test_a_watermark_trains_on_the_rows_that_the_ledger_says_remain(tmp_path, mo
 
 def test_a_watermark_says_that_it_voids_differential_privacy(tmp_path):
     settings = "rounds=1", "training.scheme=fedavg", "privacy={level: record, epsilon: 3}"
-    call = make_run(tmp_path, settings=settings)
+    call = make_run(tmp_path, settings=[*settings, "training.batch_size=all"])
     call("export-model run")
     done = call(f"{EMBED} hospital-1 --json")
     assert (done.returncode, "differential privacy does not cover" in done.stderr) == (0, True)

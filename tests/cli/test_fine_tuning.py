@@ -39,8 +39,8 @@ def train(model, round):
         each.data += 0.01 * each.requires_grad
 """
 SETTINGS = (
-    "rounds: 3, hospitals: 4, data: {source: data.npz}, model: {kind: module, file: nets.py}, "
-    "training: {scheme: fedavg, learning_rate: 0.3, epochs: 2, baselines: none}"
+    "rounds: 3, hospitals: 2, data: {source: data.npz}, model: {kind: module, file: nets.py}, "
+    "training: {scheme: fedavg, learning_rate: 0.3, epochs: 2, baselines: none}, signature: Ed25519"
 )
 RUN = ("run", "project/run.yaml", "--allow-code", "--out", "out")
 
@@ -158,6 +158,7 @@ def test_class_weights_take_effect_at_sites_with_one_class(weights, semantics, e
     frame = pd.DataFrame({"site": sites, "constant": 1.0, "ill": sites == "referral"})
     settings = {
         "rounds": 6,
+        "protocol": {"name": "majority"},
         "signature": "Ed25519",
         "model": {"kind": "logistic"},
         "training": {"scheme": "fedavg", "steps": 1, "learning_rate": 2, "baselines": "none"},

@@ -28,7 +28,13 @@ class Net(torch.nn.Linear):
             torch.empty(2**60, dtype=torch.uint8)
         return super().forward(rows)
 """
-SMALL = "scenario: small\nhospitals: 4\nrounds: 2\nsignature: Ed25519\ntraining: {epochs: 1}\n"
+SMALL = """
+scenario: small
+hospitals: 4
+rounds: 2
+signature: Ed25519
+training: {epochs: 1, baselines: none}
+"""
 
 
 @pytest.fixture(scope="module")

@@ -93,7 +93,12 @@ def test_a_model_is_what_its_card_says(own: Path, tmp_path: Path) -> None:
     status, out, _ = called("check-model", copy, *genesis)
     assert status == 1
     assert "hospital-2.safetensors was changed" in out
-    stranger = recorded(tmp_path / "other", "seed=8") / "ledger" / "hospital-1" / "00000000.seg"
+    stranger = (
+        recorded(tmp_path / "other", "seed=8", "rounds=1", "faults=[]")
+        / "ledger"
+        / "hospital-1"
+        / "00000000.seg"
+    )
     assert called("check-model", other, "--genesis", stranger)[0] == 1
 
 

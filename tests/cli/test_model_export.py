@@ -38,6 +38,7 @@ hospitals: 3
 rounds: 2
 signature: Ed25519
 model: {kind: mlp, hidden: [64]}
+training: {baselines: none}
 data:
   source: clinic.csv
   label: outcome

@@ -72,7 +72,7 @@ def describe(kind, **keys):
     return {
         "scenario": "own",
         "seed": 3,
-        "hospitals": 4,
+        "hospitals": 2,
         "rounds": 1,
         "signature": "Ed25519",
         "data": {"source": "notes.npz", "prepare": {"scale": False}},

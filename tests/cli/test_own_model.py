@@ -30,6 +30,7 @@ hospitals: 4
 rounds: 1
 signature: Ed25519
 model: {kind: module, file: nets.py, name: Small, arguments: {width: 5}}
+training: {epochs: 1}
 """
 
 

@@ -8,6 +8,7 @@ import re
 import shutil
 import struct
 from base64 import b64decode
+from functools import cache
 from itertools import product
 
 import pytest
@@ -36,7 +37,13 @@ withdraw:
   - {{patients: [P-1040, P-1044], hospital: north, from_round: 2}}
 """
 AGES = range(20, 26)
-SMALL = {"rounds": 1, "hospitals": 4, "signature": "Ed25519", "model": {"kind": "logistic"}}
+SMALL = {
+    "training.baselines": "none",
+    "rounds": 1,
+    "hospitals": 4,
+    "signature": "Ed25519",
+    "model": {"kind": "logistic"},
+}
 PUBLIC = re.compile(
     r"run\.json|\.gitattributes|blobs/sha256/../[0-9a-f]{64}|evidence/.*\.cbor"
     r"|ledger/[^/]*/(\d{8}\.seg|checkpoint|checkpoints/\d{8}\.note)"
@@ -112,10 +119,15 @@ def guess_records(card):
 
 def confirm(guesses, sources, listed):
     """The listed digests that a guess gives, plain or under the secret of one of the sources."""
-    keys = [digest("tclearn/record-key/v1", each) for each in sources]
-    messages = [row.to_bytes(8, "little") + each for row in range(100) for each in guesses]
-    keyed = (hmac.digest(key, each, "sha256") for key in keys for each in messages)
-    return listed.intersection(guesses) | listed.intersection(keyed)
+    keyed = (confirm_under(source, tuple(guesses), frozenset(listed)) for source in sources)
+    return listed.intersection(guesses).union(*keyed)
+
+
+@cache
+def confirm_under(source, guesses, listed):
+    key = digest("tclearn/record-key/v1", source)
+    messages = (row.to_bytes(8, "little") + each for row in range(100) for each in guesses)
+    return listed.intersection(hmac.digest(key, each, "sha256") for each in messages)
 
 
 @pytest.mark.parametrize("consent", [False, True])
@@ -189,7 +201,7 @@ def test_what_cannot_be_shared_is_refused_and_leaves_nothing(clinic, tmp_path):
 
 
 def test_the_copy_of_a_fork_keeps_its_evidence_and_is_invalid(tmp_path):
-    settings = {"signature": "Ed25519", "model": {"kind": "logistic"}}
+    settings = {"rounds": 1, "signature": "Ed25519", "model": {"kind": "logistic"}}
     run = api.run("majority-twin", tmp_path / "run", settings=settings)
     assert tclearn("share", run.path, "--out", tmp_path / "copy").returncode == 1
     assert api.audit(tmp_path / "copy").findings == api.audit(run).findings

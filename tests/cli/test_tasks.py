@@ -204,12 +204,16 @@ def test_arrays_get_a_scenario_that_learns_their_task(tmp_path, task):
     assert summary_of(tmp_path)["test_score"]["coalition"] > 850_000
 
 
+@pytest.fixture(scope="module")
+def clean(tmp_path_factory):
+    outcome, _ = run(tmp_path_factory.mktemp("clean"))
+    return outcome
+
+
 @pytest.mark.parametrize(
     "accident", ["stale-model", "wrong-preprocessing, factor: 1000", "bit-flip, bits: 60"]
 )
-def test_an_accident_changes_the_model(tmp_path, accident):
-    (tmp_path / "clean").mkdir()
-    clean, _ = run(tmp_path / "clean")
+def test_an_accident_changes_the_model(clean, tmp_path, accident):
     second = clean.rounds[1].proposer
     faulty, _ = run(tmp_path, f"faults: [{{kind: poison, hospital: {second}, attack: {accident}}}]")
     assert faulty.rounds[0].global_loss == clean.rounds[0].global_loss

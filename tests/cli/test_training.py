@@ -81,9 +81,10 @@ def test_a_loop_with_batch_norm_and_fedadam_is_valid_under_masks(tmp_path):
         training=FEDAVG | {"loop": "mine.py", "server": {}, "baselines": "none"},
         proof={"norm_bound": 2},
         protection={"aggregation": "masking"},
+        rounds=2,
     )
     assert status == 0, out
-    assert "3 accepted, 0 rejected" in out
+    assert "2 accepted, 0 rejected" in out
     assert "baselines not trained" in out
     assert re.search(r"BatchNorm statistics took [1-9]\d? % of the squared norm", out)
     first, *_, last = accepted_models(tmp_path)
@@ -119,7 +120,7 @@ def test_fedadam_falls_back_to_the_mean_after_a_rejected_round(tmp_path, checked
 
 @pytest.mark.parametrize("pipeline", [False, True])
 def test_a_drawn_fraction_of_hospitals_trains(tmp_path, pipeline):
-    training = FEDAVG | {"fraction": "30 %", "pipeline": pipeline}
+    training = FEDAVG | {"fraction": "30 %", "pipeline": pipeline, "baselines": "none"}
     status, out = run(tmp_path, model=LOGISTIC, training=training, rounds=5)
     assert status == 0, out
     bodies = (step.block.core.body for step in steps(tmp_path))
