@@ -20,17 +20,21 @@ from tclearn.simulation.consensus_only.trial import Verdicts, build_trial
 from tclearn.simulation.engine.findings import Invariant, Status
 from tests.support import trials
 from tests.support.adversity import adversity
-from tests.support.campaign import tries
+from tests.support.campaign import thinned, tries
 from tests.support.engine import Run, run
 
 pytestmark = pytest.mark.slow
 
 BATCHES = 12
 TRIALS = tries(48, 960)
-RUNS = tries(12, 48)
+ROUNDS = 8
 FOUND = (21, 294)
 """Seeds of runs that once failed: a twin had a longer log than its hospital; the one authority is a
 poisoner, and locks another out."""
+SEEDS = thinned(range(tries(24, 32)), kept=(4, 12, 13, 18, 22))
+SHORT_RUNS = ((2, 2), (7, 4), (9, 2), (10, 4), (11, 2))
+"""Seeds with fewer rounds, in which they reach what the kept seeds do not."""
+RUNS = [*((seed, ROUNDS) for seed in sorted({*SEEDS, *FOUND})), *SHORT_RUNS]
 PARTITIONS: tuple[dict[str, Any], ...] = (
     {},
     {"partition": "dirichlet", "alpha": 0.3},
@@ -50,22 +54,23 @@ def test_no_honest_hospital_is_convicted_in_a_random_trial(batch: int) -> None:
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize("batch", range(BATCHES))
+@pytest.mark.parametrize(("seed", "rounds"), RUNS)
 def test_no_honest_hospital_is_wronged_in_a_random_run(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, batch: int
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int, rounds: int
 ) -> None:
-    for seed in sorted(each for each in {*range(RUNS), *FOUND} if each % BATCHES == batch):
-        keys = adversity(seed, rounds=8)
-        # Patients that are unlike, and thresholds that notice: honest hospitals refuse each other.
-        data = PARTITIONS[seed % 3]
-        keys |= {"data": data, "validation": {"epsilon_global": "2 %", "epsilon_local": "1 %"}}
-        found = run(tmp_path / str(seed), **keys)
-        check_blame(found, Scenario.model_validate({"scenario": "x", **keys}))
-        if found.verdicts["termination"] != "held":
-            with monkeypatch.context() as patient:
-                patient.setattr(StallDetector, "is_stalled", lambda *_: False)
-                further = run(tmp_path / f"{seed}-further", **keys)
-            assert further.types == found.types, f"seed {seed} had not stalled"
+    keys = adversity(seed, rounds)
+    if rounds < ROUNDS:
+        keys["training"]["baselines"] = "none"
+    # Patients that are unlike, and thresholds that notice: honest hospitals refuse each other.
+    data = PARTITIONS[seed % 3]
+    keys |= {"data": data, "validation": {"epsilon_global": "2 %", "epsilon_local": "1 %"}}
+    found = run(tmp_path / str(seed), **keys)
+    check_blame(found, Scenario.model_validate({"scenario": "x", **keys}))
+    if found.verdicts["termination"] != "held":
+        with monkeypatch.context() as patient:
+            patient.setattr(StallDetector, "is_stalled", lambda *_: False)
+            further = run(tmp_path / f"{seed}-further", **keys)
+        assert further.types == found.types, f"seed {seed} had not stalled"
 
 
 def check_blame(found: Run, scenario: Scenario) -> None:

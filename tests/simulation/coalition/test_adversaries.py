@@ -1,5 +1,6 @@
 """Liars in the full engine: below the bound nothing forks, and nobody honest is ever accused."""
 
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,7 @@ from tclearn.consensus.proofs.forensics import convict
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.simulation.adversaries.fault_model import faulty_hospitals
+from tests.support.campaign import thinned
 from tests.support.engine import PROTOCOLS, crash, faults, run, spoken
 
 pytestmark = pytest.mark.slow
@@ -75,6 +77,35 @@ MAY_STOP = {
 }
 """Where the cut never heals; and where votes split: one each, and no ballot to try again."""
 
+CASES = thinned(
+    product(PROTOCOLS, BELOW),
+    kept=[
+        ("scp", "two-faced verdicts"),
+        ("scp", "two-faced statements"),
+        ("scp", "two-faced leader"),
+        ("scp", "false slices to some"),
+        ("scp", "mutations"),
+        ("scp", "rare mutations"),
+        ("scp", "split below the bound"),
+        ("scp", "firewall"),
+        ("scp", "twin"),
+        ("scp", "silent liar"),
+        ("majority", "accepts all"),
+        ("majority", "rejects all"),
+        ("majority", "mutations"),
+        ("majority", "delay"),
+        ("majority", "twin"),
+        ("majority", "twin and false slices"),
+        ("pbft", "two-faced leader"),
+        ("pbft", "false slices"),
+        ("pbft", "collusion"),
+        ("pbft", "mutations"),
+        ("pbft", "split below the bound"),
+        ("pbft", "firewall"),
+    ],
+)
+"""Every adversary meets at least one protocol, and in the campaign all."""
+
 
 def liars(scenario_faults: list[Any]) -> set[str]:
     """Who was made faulty; of a split, whoever is twinned in the end."""
@@ -84,8 +115,8 @@ def liars(scenario_faults: list[Any]) -> set[str]:
     return set(faulty_hospitals(named.faults))
 
 
-@pytest.mark.parametrize("name", BELOW)
-@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.campaign
+@pytest.mark.parametrize(("protocol", "name"), CASES)
 def test_below_the_bound_nothing_forks_and_nobody_honest_is_accused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, protocol: str, name: str
 ) -> None:

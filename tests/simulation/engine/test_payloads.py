@@ -43,6 +43,7 @@ from tclearn.simulation.consensus_only.trial import Trial, Verdicts, build_trial
 from tclearn.simulation.consensus_only.values import SlotValues, accepts, reason_of
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.findings import Invariant
+from tests.support.campaign import thinned
 from tests.support.engine import MADE_BY
 
 pytestmark = pytest.mark.slow
@@ -50,6 +51,8 @@ pytestmark = pytest.mark.slow
 ROUNDS = 2
 PROTOCOLS = ("majority", "pbft", "scp", "authority")
 COMPARED = ("agreement", "validity", "termination")
+SEEDS = thinned(range(200), kept=[*range(12), 21, 27, 44, 59, 165, 166, 169, 170, 187, 194])
+"""The first twelve pair each protocol with each rate of acceptance; the others take rare paths."""
 
 
 class NoCosts(CostProfile):
@@ -223,21 +226,21 @@ def stops(scenario: Scenario) -> bool:
     return any(fault.kind == "crash" for fault in scenario.faults)
 
 
-@pytest.mark.parametrize("part", range(10))
-def test_200_scenarios_take_one_course_whatever_is_agreed_about(part: int) -> None:
-    for seed in range(20 * part, 20 * part + 20):
-        good_ppm = (1_000_000, 700_000, 0)[seed % 3]
-        scenario = scenario_of(seed)
-        first, second = both(scenario, good_ppm)
-        if second.verdicts["termination"] == "held" and stops(scenario):
-            # A coalition has one slot more, its end, for which there may be too few by then.
-            first.verdicts["termination"] = "held"
-        assert first.verdicts == second.verdicts, seed
-        # Agreement alone is over with the last decision that it waits for; others come later.
-        assert second.decided.items() <= first.decided.items(), seed
-        assert second.said <= first.said, seed
-        more = first.said - second.said
-        assert all(first.said_us[each] >= second.end_us for each in more), seed
+@pytest.mark.campaign
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_scenario_takes_one_course_whatever_is_agreed_about(seed: int) -> None:
+    good_ppm = (1_000_000, 700_000, 0)[seed % 3]
+    scenario = scenario_of(seed)
+    first, second = both(scenario, good_ppm)
+    if second.verdicts["termination"] == "held" and stops(scenario):
+        # A coalition has one slot more, its end, for which there may be too few by then.
+        first.verdicts["termination"] = "held"
+    assert first.verdicts == second.verdicts
+    # Agreement alone is over with the last decision that it waits for; others come later.
+    assert second.decided.items() <= first.decided.items()
+    assert second.said <= first.said
+    more = first.said - second.said
+    assert all(first.said_us[each] >= second.end_us for each in more)
 
 
 @pytest.mark.parametrize("protocol", ["majority", "pbft"])
