@@ -43,12 +43,13 @@ CRASHES = (
     "faults=[{kind: crash, hospital: hospital-2, at: 100 ms, recover: 2 s}, "
     "{kind: crash, hospital: hospital-3, at: 3 s, recover: 4 s}]"
 )
+NO_BASELINES = ("--set", "training.baselines=none")
 SHORT = {
     "quickstart": ("--set", "rounds=5", "--set", "training.epochs=1"),
     "fedavg": ("--set", "rounds=2"),
-    "majority-twin": (),
+    "majority-twin": NO_BASELINES,
     "crash-recover": ("--set", "rounds=4", *LOSSY, "--set", CRASHES),
-    "pbft-view-change": ("--set", "rounds=2"),
+    "pbft-view-change": ("--set", "rounds=2", *NO_BASELINES),
 }
 """Each with a poisoner, contributions of all, twins that fork, crashes and loss, or views."""
 

@@ -32,6 +32,15 @@ pytestmark = [pytest.mark.slow, pytest.mark.campaign]
 
 read = YAML(typ="safe").load
 ROUNDS = 3
+UNDER_SCP = ("slices", "twin", "split", "equivocate", "cut-off", "down")
+"""The course of consensus matters most to these experiments."""
+
+
+def read_experiment(name):
+    """Its settings and faults. Outside the campaign, most take PBFT, which needs fewer messages."""
+    settings, faults = EXPERIMENTS[name]
+    protocol = "scp" if CAMPAIGN or name in UNDER_SCP else "pbft"
+    return f"{settings}protocol: {{name: {protocol}}}", read(f"[{faults}]")
 
 
 def in_rounds(fault, first, last):
@@ -169,8 +178,7 @@ OF_NETWORK = (add_short_partition, add_short_delay)
 @pytest.mark.parametrize("name", EXPERIMENTS)
 @pytest.mark.campaign
 def test_a_respelling_changes_no_curve_and_no_invariant(write, name):
-    settings, text = EXPERIMENTS[name]
-    faults = read(f"[{text}]")
+    settings, faults = read_experiment(name)
     original = write(settings, faults)
     chains = [OF_SPELLING + OF_NETWORK]
     if CAMPAIGN:
@@ -221,8 +229,7 @@ def observe_second_round(text):
 @pytest.mark.parametrize("kind", [kind for kind in TESTED if has_key({"kind": kind}, "from_round")])
 @pytest.mark.campaign
 def test_a_hospital_is_honest_outside_the_rounds_of_its_fault(write, kind):
-    settings, text = EXPERIMENTS[kind]
-    fault = read(text)
+    settings, (fault,) = read_experiment(kind)
     if "hospital" in fault:
         # Many faults need a turn to lead, so the leader of round 2 has the fault.
         honest, _ = run_in_full(write(settings, []))

@@ -27,7 +27,8 @@ ADMITTING = """
 hospitals: 5
 rounds: 6
 data: {test_fraction: 20 %}
-training: {epochs: 2, scheme: fedavg}
+protocol: {name: pbft}
+training: {epochs: 2, scheme: fedavg, baselines: none}
 admission: {}
 combination: {}
 """
@@ -92,7 +93,7 @@ seed: {seed}
 rounds: 12
 hospitals: 5
 data: {{partition: dirichlet, alpha: 0.5}}
-training: {{scheme: fedavg}}
+training: {{scheme: fedavg, baselines: none}}
 signature: Ed25519
 admission: {{}}
 """

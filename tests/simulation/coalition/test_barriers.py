@@ -147,7 +147,8 @@ def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
 def test_a_long_run_does_not_keep_the_votes_and_blocks_of_settled_slots(monkeypatch):
     monkeypatch.setattr(checker, "_FORGET_EVERY", 4)
     settings = ["rounds=19", "hospitals=4", "ledger.barrier_every=4", "training.epochs=1"]
-    scenario = load("fedavg", [*settings, "signature=Ed25519", "model={kind: logistic}"])
+    settings += ["training.baselines=none", "signature=Ed25519", "model={kind: logistic}"]
+    scenario = load("fedavg", settings)
     counts = []
 
     def count(row):

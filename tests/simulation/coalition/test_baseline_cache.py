@@ -55,7 +55,7 @@ def test_measured_baselines_are_not_trained_again_but_meet_the_new_trigger(monke
 def test_the_class_weights_of_a_private_run_give_other_baselines(monkeypatch):
     forget_baselines(monkeypatch)
     assert trains(*found())
-    assert trains(*found("privacy: {epsilon: 100, delta: 0.001, level: hospital, clip: 1}"))
+    assert trains(*found("privacy: {epsilon: 2, delta: 0.001, level: hospital, clip: 1}"))
 
 
 def test_equal_rows_of_other_patients_give_other_baselines(monkeypatch):

@@ -119,7 +119,11 @@ def with_extra_turns(folder):
     """A hospital is quarantined, so that the others lead more often than planned."""
     poisoner = "{kind: poison, hospital: hospital-2, attack: nan}"
     return run(
-        folder, rounds=8, privacy=PRIVACY, protocol={"quarantine_after": 1}, faults=faults(poisoner)
+        folder,
+        rounds=8,
+        privacy=PRIVACY,
+        protocol={"name": "pbft", "quarantine_after": 1},
+        faults=faults(poisoner),
     )
 
 

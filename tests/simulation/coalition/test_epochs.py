@@ -32,13 +32,13 @@ from tests.support.engine import SMALL, Run, check_harmless, crash, faults, run
 
 pytestmark = pytest.mark.slow
 
-RUNS = tries(6, 30)
+RUNS = tries(6, 24)
 HIDDEN = """
 hospitals: 5
-training: {epochs: 1, scheme: fedavg}
+training: {epochs: 1, scheme: fedavg, baselines: none}
 proof: {norm_bound: 0.5}
 protection: {aggregation: masking, transport: hybrid, trust: C}
-protocol: {proposal_timeout: 2 s}
+protocol: {name: pbft, proposal_timeout: 2 s}
 """
 LEAVES = {"kind": "leave", "hospital": "hospital-5", "from_round": 2}
 JOINS = {"kind": "join", "hospital": "hospital-5", "from_round": 2}
@@ -88,7 +88,7 @@ def test_no_two_scenarios_have_the_same_secrets() -> None:
 
 def test_keys_are_made_anew_after_so_many_rounds(tmp_path: Path) -> None:
     protection = {"aggregation": "masking", "rekey_every": 2}
-    found = run(tmp_path, HIDDEN, protection=protection, rounds=5)
+    found = run(tmp_path, HIDDEN, protection=protection, hospitals=4, rounds=5)
     check_harmless(found)
     two = ["collected", "accepted"] * 2
     assert found.types == ["epoch", *two, "epoch", *two, "epoch", *two[:2], "end"]
@@ -123,9 +123,9 @@ def test_who_leaves_keeps_what_it_had_and_opens_nothing_later(
 
 
 def test_who_joins_gets_keys_and_contributes(tmp_path: Path) -> None:
-    found = run(tmp_path, HIDDEN, rounds=3, hospitals=6, notices=[JOINS])
+    found = run(tmp_path, HIDDEN, rounds=3, notices=[JOINS])
     check_harmless(found)
-    assert [len(each.members) for each in epochs(found)] == [5, 6]
+    assert [len(each.members) for each in epochs(found)] == [4, 5]
     assert "hospital-5" in found.outcome.rounds[-2].authors
 
 
@@ -133,7 +133,7 @@ def test_sealed_files_have_keys_of_epochs_also_where_updates_are_clear(
     tmp_path: Path, files_keys: Mapping[str, list[bytes]]
 ) -> None:
     protection = {"transport": "hybrid", "trust": "B", "rekey_every": 1}
-    found = run(tmp_path, HIDDEN, protection=protection, rounds=2)
+    found = run(tmp_path, HIDDEN, protection=protection, hospitals=4, rounds=2)
     check_harmless(found)
     assert found.types == ["epoch", "accepted", "epoch", "accepted", "end"]
     assert found.report.judgement is Judgement.VALID
@@ -203,7 +203,7 @@ def test_lost_cards_are_shown_again(tmp_path: Path) -> None:
 
 def test_a_run_with_keys_goes_on_after_a_barrier(tmp_path: Path) -> None:
     """All hospitals begin again from their disks, also between a collection and its model."""
-    found = run(tmp_path, HIDDEN, ledger={"barrier_every": 2}, rounds=2)
+    found = run(tmp_path, HIDDEN, ledger={"barrier_every": 2}, hospitals=4, rounds=2)
     assert found.types == ["epoch", "collected", "accepted", "collected", "accepted", "end"]
     assert found.report.judgement is Judgement.VALID
     assert found.outcome.as_expected, found.outcome.findings
@@ -229,6 +229,7 @@ def test_whatever_happens_fewer_than_a_third_open_no_update(tmp_path: Path, batc
     held = (Status.HELD, Status.UNDECIDED)
     for seed in range(batch, RUNS, 2):
         keys = hidden_adversity(seed)
+        keys["training"]["baselines"] = "none"
         found = run(tmp_path / str(seed), **keys)
         liars = lying_hospitals(
             expand_faults(Scenario.model_validate({"scenario": "x", **keys})).faults

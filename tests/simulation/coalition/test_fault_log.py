@@ -11,6 +11,9 @@ from tclearn.simulation.runs.measurements.account_warnings import warn_of_idle_f
 from tests.support.engine import run
 from tests.support.faults import DOWN, FEDAVG, KINDS, LIE
 
+UNDER_SCP = ("slices", "mutate", "equivocate", "split")
+"""These faults take other paths under SCP. The others get the protocol with the fewest messages."""
+
 
 def test_every_kind_of_fault_has_an_occasion_and_an_example():
     kinds = TypeAdapter(Fault).json_schema()["discriminator"]["mapping"]
@@ -32,7 +35,8 @@ def test_a_fault_acts_only_if_its_occasion_comes(tmp_path, lie_file, kind, acts)
     settings, acting, idle, beside = KINDS[kind]
     faults = f"{{kind: {kind}, {acting}}}" if acts else f"{{kind: {kind}, {idle}}}, {beside}"
     text = f"{settings}faults: [{faults}]".replace("LIE", f"'{lie_file}'")
-    accounts = run(tmp_path, text).outcome.accounts
+    protocol = {"name": "scp" if kind in UNDER_SCP else "majority"}
+    accounts = run(tmp_path, text, protocol=protocol).outcome.accounts
     assert accounts.faults[0].acted is acts
     warnings = warn_of_idle_faults(accounts, CURRENT_SEMANTICS)
     assert [f"'{kind}'" in warning for warning in warnings] == [True] * (not acts)

@@ -15,8 +15,8 @@ rounds: 5
 hospitals: 4
 signature: Ed25519
 model: {kind: logistic}
-training: {scheme: fedavg, epochs: 1}
-protocol: {quarantine_after: 0}
+training: {scheme: fedavg, epochs: 1, baselines: none}
+protocol: {name: pbft, quarantine_after: 0}
 notices:
   - {kind: opinion, hospital: hospital-1, from_round: 1}
   - {kind: opinion, hospital: hospital-2, from_round: 1}

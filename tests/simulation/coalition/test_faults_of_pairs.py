@@ -115,6 +115,7 @@ rounds: 5
 hospitals: 5
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 1, learning_rate: 0.02}
+protocol: {name: pbft}
 proof: {norm_bound: 4}
 protection: {aggregation: masking, search: {}}
 faults: [{kind: poison, hospital: last-1, attack: sign-flip, factor: 20, from_round: 3}]

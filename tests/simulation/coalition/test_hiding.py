@@ -96,4 +96,5 @@ def test_a_run_warns_if_attackers_can_be_half_of_the_draw(settings, warns):
 )
 def test_learning_alone_hides_what_a_whole_run_hides(settings, attacks):
     poisons = [poison(number, attack) for number, attack in enumerate(attacks, 1)]
-    check_equal(scenario_with("rounds=2", *settings, faults=[*poisons, hide(2)]))
+    settings = "rounds=2", "protocol.name=pbft", *settings
+    check_equal(scenario_with(*settings, faults=[*poisons, hide(2)]))

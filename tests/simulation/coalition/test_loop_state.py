@@ -45,6 +45,7 @@ BASE = {
     "signature": "Ed25519",
     "model": {"kind": "logistic"},
     "training": TRAINING,
+    "protocol": {"name": "pbft"},
 }
 
 
@@ -145,7 +146,8 @@ def test_a_resumed_run_continues_from_its_states(scenario, tmp_path):
 
 def test_a_run_whose_first_hospital_lags_at_a_barrier_resumes_to_the_same_chain(scenario, tmp_path):
     faults = [{"kind": "partition", "groups": [[1], [2, 3, 4]], "heal": "never"}]
-    chosen, rows = scenario(ledger={"barrier_every": 2}, faults=faults, rounds=4), []
+    chosen = scenario(ledger={"barrier_every": 2}, faults=faults, protocol={"name": "scp"})
+    rows = []
     stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 3 else None)
     whole = run(chosen, tmp_path / "whole").facts
     run(chosen, tmp_path / "cut", rows.append, stopping=lambda: nullcontext(stop))
@@ -175,7 +177,7 @@ def test_after_a_fork_states_and_requests_are_those_of_the_scored_side(scenario,
 
 def test_moon_is_valid_under_masks(tmp_path):
     settings = ["rounds=2", "training.epochs=1", "training.baselines=none", "signature=Ed25519"]
-    settings += ["proof.norm_bound=2", "protection.aggregation=masking"]
+    settings += ["proof.norm_bound=2", "protection.aggregation=masking", "protocol.name=pbft"]
     options = [word for each in settings for word in ("--set", each)]
     out = tmp_path / "run"
     assert called("run", EXAMPLES / "moon.yaml", "--allow-code", "--out", out, *options)[0] == 0

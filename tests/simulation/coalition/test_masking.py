@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from shutil import copytree
 from typing import Any
 
 import numpy as np
@@ -33,13 +34,15 @@ from tests.support.engine import Run, check_harmless, crash, crash_after, faults
 
 pytestmark = pytest.mark.slow
 
-HIDDEN = """
+UNDER_SCP = """
 hospitals: 5
 training: {epochs: 1, scheme: fedavg}
 proof: {norm_bound: 0.5}
 protection: {aggregation: masking}
-protocol: {proposal_timeout: 2 s}
+protocol: {name: scp, proposal_timeout: 2 s}
 """
+HIDDEN = UNDER_SCP.replace("scp", "pbft")
+"""PBFT needs fewer messages, and serves where the course of consensus does not matter."""
 FORGERY = (
     "{kind: poison, hospital: hospital-5, attack: scaling, factor: 50, forges: true, "
     "until_round: 1}"
@@ -68,7 +71,7 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> tuple[Run, list[UpdateMes
             others.append((host._context.clock.now_us, message))
         return [message]
 
-    return run(tmp_path_factory.mktemp("whole"), HIDDEN, change=listen), updates, others
+    return run(tmp_path_factory.mktemp("whole"), UNDER_SCP, change=listen), updates, others
 
 
 def test_only_sums_are_opened_and_the_audit_checks_them(whole: Any) -> None:
@@ -226,13 +229,24 @@ def test_a_changed_file_is_found(whole: Any, what: str) -> None:
     }
 
 
-@pytest.mark.parametrize("trust", ["A", "B"], ids=["in clear", "sealed"])
+@pytest.fixture(scope="module")
+def forged(tmp_path_factory: pytest.TempPathFactory) -> Run:
+    """A run in which one hospital hides another update than it proved, and the others go on."""
+    protection = {"aggregation": "masking", "transport": "hybrid", "trust": "A"}
+    folder = tmp_path_factory.mktemp("forged")
+    return run(folder, HIDDEN, protection=protection, faults=faults(FORGERY), rounds=2)
+
+
+@pytest.mark.parametrize("is_sealed", [False, True], ids=["in clear", "sealed"])
 def test_one_bit_anywhere_in_any_file_is_found_and_the_file_named(
-    tmp_path: Path, trust: str
+    tmp_path: Path, forged: Run, is_sealed: bool
 ) -> None:
     """Of models, sums, pledges, proofs and evidence, all at once."""
-    trusted = {"aggregation": "masking", "transport": "hybrid", "trust": trust}
-    found = run(tmp_path, HIDDEN, protection=trusted, faults=faults(FORGERY), rounds=2)
+    if is_sealed:
+        trusted = {"aggregation": "masking", "transport": "hybrid", "trust": "B"}
+        found = run(tmp_path, HIDDEN, protection=trusted, faults=faults(FORGERY), rounds=2)
+    else:
+        found = replace(forged, folder=copytree(forged.folder, tmp_path / "run"))
     assert found.types[:3] == ["epoch", "collected", "evidence"]
     chance, named = np.random.default_rng(5), set()
     for path in (found.folder / "blobs").rglob("*"):
@@ -248,7 +262,7 @@ def test_one_bit_anywhere_in_any_file_is_found_and_the_file_named(
 
 def test_an_auditor_without_the_key_of_sealed_files_checks_the_chain_alone(tmp_path: Path) -> None:
     trusted = {"aggregation": "masking", "transport": "hybrid", "trust": "B"}
-    found = run(tmp_path, HIDDEN, protection=trusted, rounds=1)
+    found = run(tmp_path, HIDDEN, protection=trusted, hospitals=4, rounds=1)
     assert found.report.judgement is Judgement.VALID
     assert found.report.counters.blobs > 0
     (found.folder / KEY_FILE).unlink()
@@ -297,10 +311,9 @@ def test_each_malformed_part_of_a_hidden_round_is_refused_and_changes_nothing(
     assert any("share of" in each for each in refused)
 
 
-def test_who_hides_another_update_than_it_proved_is_named_and_nobody_else(tmp_path: Path) -> None:
-    found = run(tmp_path, HIDDEN, faults=faults(FORGERY), rounds=2)
-    assert found.outcome.as_expected, found.outcome.findings
-    assert found.types == [
+def test_who_hides_another_update_than_it_proved_is_named_and_nobody_else(forged: Run) -> None:
+    assert forged.outcome.as_expected, forged.outcome.findings
+    assert forged.types == [
         "epoch",
         "collected",
         "evidence",
@@ -309,17 +322,17 @@ def test_who_hides_another_update_than_it_proved_is_named_and_nobody_else(tmp_pa
         "accepted",
         "end",
     ]
-    assert convicted(found) == {"hospital-5": Misconduct.OPENING}
-    assert [each.node for each in found.report.recorded] == ["hospital-5"]
-    assert found.outcome.rounds[4].authors == tuple(f"hospital-{n}" for n in (1, 2, 3, 4))
-    assert found.report.judgement is Judgement.VALID
+    assert convicted(forged) == {"hospital-5": Misconduct.OPENING}
+    assert [each.node for each in forged.report.recorded] == ["hospital-5"]
+    assert forged.outcome.rounds[4].authors == tuple(f"hospital-{n}" for n in (1, 2, 3, 4))
+    assert forged.report.judgement is Judgement.VALID
 
 
-@pytest.mark.parametrize("text", [HIDDEN, "training: {scheme: fedavg}"], ids=["hidden", "clear"])
+@pytest.mark.parametrize("text", [UNDER_SCP, "training: {scheme: fedavg}"], ids=["hidden", "clear"])
 def test_who_signs_two_updates_for_one_slot_is_named(tmp_path: Path, text: str) -> None:
     """As a hospital does that runs twice under one key: the leader gets both."""
     found = run(tmp_path, text, faults=faults("{kind: twin, hospital: hospital-3}"), rounds=1)
-    slot = 1 + (text == HIDDEN)
+    slot = 1 + (text == UNDER_SCP)
     evidence = decode_evidence(
         (found.folder / "evidence" / f"{slot}-hospital-3-updates.cbor").read_bytes()
     )
@@ -333,7 +346,7 @@ def test_a_poisoner_within_the_bound_costs_rounds_and_nobody_is_blamed(tmp_path:
     turned = faults(
         "{kind: poison, hospital: hospital-3, attack: sign-flip, factor: 20, from_round: 2}"
     )
-    found = run(tmp_path, HIDDEN, faults=turned, proof={"norm_bound": 8.0}, rounds=3)
+    found = run(tmp_path, HIDDEN, faults=turned, proof={"norm_bound": 8.0}, hospitals=4, rounds=3)
     rounds = ["collected", "accepted", *["collected", "rejected"] * 2]
     assert found.types == ["epoch", *rounds, "end"]
     assert found.outcome.unexpected == ("learning",)
@@ -348,19 +361,19 @@ def test_who_runs_twice_shows_in_a_dispute_what_counts_or_nothing(tmp_path: Path
         "{kind: twin, hospital: hospital-5}",
         "{kind: collude, hospitals: [hospital-2, hospital-5]}",
     )
-    found = run(tmp_path, HIDDEN, faults=faults(*lies), rounds=1)
+    found = run(tmp_path, UNDER_SCP, faults=faults(*lies), rounds=1)
     assert found.outcome.as_expected, found.outcome.findings
     assert set(convicted(found)) == {"hospital-2", "hospital-5"}
 
 
 def test_a_cheat_with_a_new_key_is_named(tmp_path: Path) -> None:
     """Its signatures are judged by the key that it had."""
-    forged = faults(
+    forgery = faults(
         "{kind: poison, hospital: hospital-5, attack: scaling, factor: 50, forges: true, "
         "from_round: 3}"
     )
     rotate = [{"kind": "rotate", "hospital": "hospital-5", "from_round": 2}]
-    found = run(tmp_path, HIDDEN, faults=forged, notices=rotate, rounds=3)
+    found = run(tmp_path, UNDER_SCP, faults=forgery, notices=rotate, rounds=3)
     assert [each.node for each in found.report.recorded] == ["hospital-5"]
     assert (found.outcome.accused, found.lines("refuse")) == ({"hospital-5": 1}, [])
     assert found.types.index("membership") < found.types.index("evidence")
@@ -368,7 +381,7 @@ def test_a_cheat_with_a_new_key_is_named(tmp_path: Path) -> None:
 
 def test_a_leader_that_adds_up_wrongly_is_named(tmp_path: Path) -> None:
     false = faults("{kind: miscount, hospital: hospital-1}")
-    found = run(tmp_path, HIDDEN, faults=false, rounds=1)
+    found = run(tmp_path, HIDDEN, faults=false, hospitals=4, rounds=1)
     assert found.outcome.as_expected, found.outcome.findings
     assert found.types == ["epoch", "collected", "rejected", "evidence", "end"]
     assert convicted(found) == {"hospital-1": Misconduct.SUM}
@@ -393,7 +406,7 @@ def test_a_cheat_cannot_end_the_ledger_before_it_is_named(tmp_path: Path) -> Non
 def test_a_crash_of_all_before_a_dispute_saves_no_cheat(tmp_path: Path) -> None:
     """What an author shows is on no disk, and follows from what is."""
     crashes = [crash(f"hospital-{number}", 450_000, 900_000) for number in range(1, 6)]
-    found = run(tmp_path, HIDDEN, faults=[*faults(FORGERY), *crashes], rounds=1)
+    found = run(tmp_path, UNDER_SCP, faults=[*faults(FORGERY), *crashes], rounds=1)
     assert found.types == ["epoch", "collected", "evidence", "end"]
     assert convicted(found) == {"hospital-5": Misconduct.OPENING}
 
@@ -541,7 +554,7 @@ def test_a_crash_between_the_two_slots_loses_nothing(
 ) -> None:
     """The others rebuild what a silent author does not show; one that is back shows it again."""
     assert crash_after(monkeypatch, "hospital-4", "append", back_us, number=1) == []
-    found = run(tmp_path, HIDDEN, rounds=1)
+    found = run(tmp_path, UNDER_SCP, rounds=1)
     assert found.types[1:3] == ["collected", "accepted"]
     assert found.outcome.rounds[2].authors == tuple(f"hospital-{n}" for n in range(1, 6))
     assert not found.outcome.accused
@@ -558,7 +571,7 @@ def test_who_crashes_hands_in_the_same_update_with_the_same_signature(tmp_path: 
         return [message]
 
     crashes = [crash("hospital-4", 500_000, 501_000)]
-    found = run(tmp_path, HIDDEN, change=listen, faults=crashes, rounds=1, signature="ML-DSA-44")
+    found = run(tmp_path, UNDER_SCP, change=listen, faults=crashes, rounds=1, signature="ML-DSA-44")
     assert found.types == ["epoch", "collected", "accepted", "end"]
     assert len(signed) == 2
     assert signed[0] == signed[1]
@@ -569,7 +582,7 @@ def test_a_leader_that_crashes_between_the_two_slots_costs_no_round(
 ) -> None:
     """The next leader puts the same sum to the vote; nobody trains again."""
     assert crash_after(monkeypatch, "hospital-1", "append", 30_000_000, number=1) == []
-    found = run(tmp_path, HIDDEN, rounds=1)
+    found = run(tmp_path, UNDER_SCP, rounds=1)
     assert found.types[1:4] == ["collected", "rejected", "accepted"]
     assert found.outcome.rounds[3].authors == tuple(f"hospital-{n}" for n in range(1, 6))
     assert {row.fate.value for row in found.outcome.updates} == {"accepted"}
@@ -580,7 +593,7 @@ def test_a_leader_that_crashes_between_the_two_slots_costs_no_round(
 def test_a_round_without_enough_authors_opens_nothing(tmp_path: Path) -> None:
     """Two of five are away: no sum of three is ever put to the vote."""
     away = faults(*({"kind": "silence", "hospital": f"hospital-{number}"} for number in (4, 5)))
-    found = run(tmp_path, HIDDEN, faults=away, rounds=1, time_limit="20 s")
+    found = run(tmp_path, UNDER_SCP, faults=away, rounds=1, time_limit="20 s")
     assert "collected" not in found.types
     assert found.verdicts["agreement"] == "held"
 
@@ -611,7 +624,7 @@ def test_who_can_fork_the_ledger_opens_an_honest_update(tmp_path: Path) -> None:
             handed[message.entry.author] = message
         return [message]
 
-    found = run(tmp_path, HIDDEN, change=listen, faults=faults("{kind: split}"), rounds=3)
+    found = run(tmp_path, UNDER_SCP, change=listen, faults=faults("{kind: split}"), rounds=3)
     assert (found.verdicts["agreement"], found.verdicts["confidentiality"]) == ("violated",) * 2
     victim, norm = NodeId("hospital-1"), found.coalition.plan.norm
     message = handed[victim]

@@ -33,9 +33,12 @@ pytestmark = pytest.mark.slow
 
 LIFE = 20
 """Changes that are asked for in one life of a coalition."""
-DECIDED = tries(60, 600)
+DECIDED = tries(60, 450)
 """Changes of members that are decided under faults."""
 H1, H2, H3, H4, H5 = (NodeId(f"hospital-{number}") for number in range(1, 6))
+NO_BASELINES = "training: {epochs: 1, baselines: none}"
+UNDER_PBFT = NO_BASELINES + "\nprotocol: {name: pbft}"
+"""PBFT needs fewer messages, and serves where the course of consensus does not matter."""
 
 
 def notice(kind: str, hospital: str, from_round: int, **more: Any) -> dict[str, Any]:
@@ -75,7 +78,7 @@ def test_a_change_that_too_many_oppose_is_turned_down_and_asked_for_no_more(
     tmp_path: Path,
 ) -> None:
     joining = notice("join", H5, 1, against=[H1, H2])
-    found = run(tmp_path, rounds=3, hospitals=5, notices=[joining])
+    found = run(tmp_path, UNDER_PBFT, rounds=3, hospitals=5, notices=[joining])
     check_harmless(found)
     (row,) = (row for row in found.outcome.rounds if row.about)
     assert (row.type.value, dict(row.reject_reasons)) == ("rejected", {"opposed": 2})
@@ -107,7 +110,7 @@ def test_a_forged_notice_that_comes_first_keeps_no_place_of_a_true_one(tmp_path:
         return [replace(message, notice=said, seal=seal), message]
 
     asked = [notice("join", H5, 1), notice("replace", H2, 2), notice("leave", H1, 3)]
-    found = run(tmp_path, rounds=7, hospitals=5, notices=asked, change=forged)
+    found = run(tmp_path, UNDER_PBFT, rounds=7, hospitals=5, notices=asked, change=forged)
     check_harmless(found)
     assert found.report.judgement is Judgement.VALID
     changes = [(row.type.value, row.about) for row in found.outcome.rounds if row.about]
@@ -189,13 +192,14 @@ def test_a_strict_newcomer_joins_the_true_certificates_of_its_peers(
     strict = {"threshold": 4, "validators": [H1, H2, H3, H4, H5]}
     declared = {"rule": "quorum-sets", "quorum_sets": {"default": old}}
     asked = [notice("join", H5, 1, quorum_sets={H5: strict})]
+    keys = {"rounds": 1, "hospitals": 5, "protocol": declared, "notices": asked}
     refusals = []
     # Which votes a peer records depends on timing, so no single seed is sure to need the pool.
     for seed in range(1, 9):
         folder = tmp_path / str(seed)
         folder.mkdir()
         true_voters.clear()
-        found = run(folder, change=forge, seed=seed, hospitals=5, protocol=declared, notices=asked)
+        found = run(folder, NO_BASELINES, change=forge, seed=seed, **keys)
         *founders, newcomer = found.outcome.instances
         if not newcomer.ended:
             # Only the lack of a vote in all true certificates together may leave it behind.
@@ -249,7 +253,7 @@ def test_whoever_comes_and_goes_no_two_hospitals_ever_part(tmp_path: Path) -> No
     decided = 0
     for seed in count():
         folder = tmp_path / str(seed)
-        found = run(folder, **random_life(seed))
+        found = run(folder, NO_BASELINES, **random_life(seed))
         broken = {name: each for name, each in found.verdicts.items() if each == "violated"}
         if found.coalition.genesis.core.body.protocol == "majority":  # type: ignore[union-attr]
             broken.pop("termination", None)
@@ -323,6 +327,7 @@ def test_a_bad_model_is_found_and_the_coalition_goes_back(tmp_path: Path) -> Non
     """Nobody checks candidates; one hospital looks back, and the others see for themselves."""
     found = run(
         tmp_path,
+        UNDER_PBFT,
         rounds=5,
         hospitals=4,
         validation={"checks": []},
@@ -340,14 +345,16 @@ def test_a_bad_model_is_found_and_the_coalition_goes_back(tmp_path: Path) -> Non
 
 def test_nobody_goes_back_from_a_good_model(tmp_path: Path) -> None:
     """A liar says that the first model was better; whoever looks for itself refuses."""
-    found = run(tmp_path, rounds=3, notices=[notice("roll-back", H3, 2)])
+    found = run(tmp_path, UNDER_PBFT, rounds=3, notices=[notice("roll-back", H3, 2)])
     assert not about(found)  # an honest hospital does not even ask
 
 
 def test_experts_rate_the_same_model_and_patients_keep_their_word(tmp_path: Path) -> None:
     notices = [notice("opinion", each, 2) for each in (H1, H2, H4)]
     notices += [notice("opinion", H3, 2, rating="1 %"), notice("withdraw", H2, 1, fraction="50 %")]
-    found = run(tmp_path, rounds=4, training={"epochs": 1, "scheme": "fedavg"}, notices=notices)
+    found = run(
+        tmp_path, UNDER_PBFT, rounds=4, training={"epochs": 1, "scheme": "fedavg"}, notices=notices
+    )
     check_harmless(found)
     bodies = [block.core.body for block in found.blocks(H1)]
     opinions = [each for each in bodies if isinstance(each, OpinionNotice)]

@@ -19,6 +19,14 @@ pytestmark = pytest.mark.slow
 
 LIBOQS = next(each for each in providers() if each.name == "liboqs")
 TIME_LIMIT_S = 600
+PROGRAM = """
+import runpy
+from tclearn.osutil.gc_tuning import collect_rarely
+
+collect_rarely()
+runpy.run_module("tests.support.hash_seeds", run_name="__main__")
+"""
+"""Like the command, it tunes the collector before it imports the libraries."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +46,7 @@ def said(tmp_path_factory: pytest.TempPathFactory) -> tuple[Said, Said]:
     libraries = ("openssl", "liboqs" if "ML-DSA-65" in LIBOQS.algorithms else "openssl")
     running = [
         subprocess.Popen(
-            [sys.executable, "-m", "tests.support.hash_seeds", folder],
+            [sys.executable, "-c", PROGRAM, folder],
             cwd=ROOT,
             env=os.environ | {"PYTHONHASHSEED": hash_seed, "TCLEARN_SIGNATURES": library},
             stdout=subprocess.PIPE,

@@ -132,13 +132,21 @@ def list_sites(name):
 def _list_known(name, count):
     """The newest message of each kind from other worlds, and among the first `count` of one."""
     newest = {}
-    for other in (*(other for other in WORLDS if other != name), name):
-        for sender, message, state in record(other).log[: count if other == name else None]:
-            genesis = state.genesis
-            form = genesis.norm is None, genesis.masks, genesis.model.size_bytes
-            key = describe_kind(message), sender == LIAR, other == name, form
-            newest[key] = sender, message, state
-    return list(newest.values())
+    for other in WORLDS:
+        if other != name:
+            newest |= _index_newest(other)
+    return [*newest.values(), *_index_newest(name, count).values()]
+
+
+@cache
+def _index_newest(name, count=None):
+    """By kind, the newest among the first `count` entries in the log of a world."""
+    newest = {}
+    for sender, message, state in record(name).log[:count]:
+        genesis = state.genesis
+        form = genesis.norm is None, genesis.masks, genesis.model.size_bytes
+        newest[describe_kind(message), sender == LIAR, form] = sender, message, state
+    return newest
 
 
 def _is_movable(sender, message, then, recording):
