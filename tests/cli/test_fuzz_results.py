@@ -19,7 +19,6 @@ from tests.support.limits import limited
 from tests.support.program import called
 from tests.support.recorded import recorded
 from tests.support.reporting import (
-    draw_equal_charts_once,
     make_study,
     quantile_results,
     threshold_results,
@@ -34,11 +33,6 @@ FUZZED = settings(
 PIECES = st.sampled_from(
     [b"", b",", b"\n", b'"', b"nan", b"-1", b"1e999", b"9" * 30, b"\xff", b"\0", b"\x1b[2J", b"{}"]
 )
-
-
-@pytest.fixture(autouse=True)
-def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    draw_equal_charts_once(monkeypatch)
 
 
 @pytest.fixture(scope="module")

@@ -23,7 +23,6 @@ from tests.support import damage
 from tests.support.campaign import thinned
 from tests.support.damage import DAMAGES, HEIGHT, VICTIM, damaged_copy
 from tests.support.program import one_object, tclearn
-from tests.support.reporting import draw_equal_charts_once
 
 pytestmark = pytest.mark.slow
 
@@ -144,11 +143,6 @@ def make_run(folder, **changes):
     table.to_csv(folder / "table.csv", index=False)
     data = {"source": str(folder / "table.csv"), "label": "y"}
     return api.run({**SCENARIO, "data": data, **changes}, folder / "run", workers=1)
-
-
-@pytest.fixture(autouse=True)
-def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    draw_equal_charts_once(monkeypatch)
 
 
 @pytest.fixture(scope="module")

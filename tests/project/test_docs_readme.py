@@ -22,7 +22,6 @@ import pytest
 
 from docs.generators.figures import draw
 from docs.generators.reference import generated
-from tclearn.crypto.norm_proof import verify
 from tests.support.documents import DOCUMENTS, as_anchor, write_files
 from tests.support.places import ROOT
 from tests.support.program import tclearn as program
@@ -247,8 +246,7 @@ def test_every_file_that_the_architecture_names_exists() -> None:
 # docs/reference/scenario-files.md
 
 
-def test_the_schemas_and_reference_pages_are_generated_from_the_code(monkeypatch) -> None:
-    monkeypatch.setattr("tclearn.crypto.norm_proof.verify", verify)  # not its memoised form
+def test_the_schemas_and_reference_pages_are_generated_from_the_code() -> None:
     for file, content in generated().items():
         assert file.read_text("utf-8") == content, "run make docs"
 

@@ -23,7 +23,6 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import torch
-import vl_convert
 import yaml
 from packaging.version import Version
 
@@ -33,7 +32,6 @@ from tclearn.cli.app import app
 from tclearn.config import provenance
 from tclearn.crypto.digest import digest_encoded
 from tclearn.crypto.encoding import decode, encode
-from tclearn.crypto.norm_proof import verify
 from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
 from tclearn.ledger.storage.segments import read_records
@@ -132,22 +130,6 @@ def call(words):
     if status == 2:
         print(err)  # noqa: T201 (shown with a failure)
     return status, out
-
-
-@pytest.fixture(autouse=True, scope="module")
-def _draw_equal_charts_once():
-    """The releases stored the same runs and studies, so their pages share many charts."""
-    draw, drawings = vl_convert.vegalite_to_svg, {}
-
-    def draw_once(specification, **options):
-        key = repr((specification, options))
-        if key not in drawings:
-            drawings[key] = draw(specification, **options)
-        return drawings[key]
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(vl_convert, "vegalite_to_svg", draw_once)
-        yield
 
 
 def extract(archive, folder):
@@ -347,8 +329,7 @@ def test_the_figures_of_the_early_releases_are_still_written(written_today):
 
 
 @pytest.mark.campaign
-def test_every_public_name_of_a_release_exists(stored, unpack, written_today, monkeypatch):
-    monkeypatch.setattr("tclearn.crypto.norm_proof.verify", verify)  # not its memoised form
+def test_every_public_name_of_a_release_exists(stored, unpack, written_today):
     public = (HERE / stored.name / "public.txt").read_text("utf-8").splitlines()
     imports = [line.split()[1] for line in public if line.startswith("import ")]
     folder, _, names = written_today

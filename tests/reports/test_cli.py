@@ -9,9 +9,9 @@ import pytest
 
 from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading.results import load_run
+from tests.support.memoising import draw_anew
 from tests.support.program import one_object, tclearn
 from tests.support.reporting import (
-    draw_equal_charts_once,
     make_run,
     make_study,
     quantile_results,
@@ -19,11 +19,6 @@ from tests.support.reporting import (
 )
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture(autouse=True)
-def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    draw_equal_charts_once(monkeypatch)
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +91,7 @@ def test_a_report_is_written_anew_and_nothing_else_is_overwritten(
 def test_the_same_run_gives_the_same_page(
     run: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.undo()  # Vega must draw the charts of both pages
+    draw_anew(monkeypatch)
     for name in ("a.html", "b.html"):
         assert tclearn("report", run, "--out", name, cwd=tmp_path).returncode == 0
     assert (tmp_path / "a.html").read_bytes() == (tmp_path / "b.html").read_bytes()

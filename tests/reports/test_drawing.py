@@ -25,6 +25,7 @@ from tclearn.reports.charts.chart import (
 from tclearn.reports.charts.palette import PALETTE, Role
 from tclearn.reports.charts.vega.lines import line_chart
 from tclearn.reports.drawing import Format, svg, write_figures
+from tests.support.memoising import draw_anew
 from tests.support.places import ROOT
 from tests.support.reporting import HOSTILE
 
@@ -81,7 +82,10 @@ def test_names_along_an_axis_are_drawn_as_they_are() -> None:
 
 
 @pytest.mark.parametrize("form", get_args(Format))
-def test_every_kind_of_chart_is_drawn_and_twice_the_same(tmp_path: Path, form: Format) -> None:
+def test_every_kind_of_chart_is_drawn_and_twice_the_same(
+    tmp_path: Path, form: Format, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    draw_anew(monkeypatch)
     charts = CHARTS if form == "svg" else CHARTS[:1]
     first = write_figures(charts, tmp_path / "first", form)
     second = write_figures(charts, tmp_path / "second", form)

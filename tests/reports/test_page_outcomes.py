@@ -34,7 +34,6 @@ from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
 from tests.support.reporting import (
-    draw_equal_charts_once,
     make_study,
     quantile_results,
     threshold_results,
@@ -94,11 +93,6 @@ CHANGED = {
     "killed": ("interrupted", tear),
     "failed": ("interrupted", lambda run: restate(run, status="failed", reason="disk is full")),
 }
-
-
-@pytest.fixture(autouse=True)
-def _charts_drawn_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    draw_equal_charts_once(monkeypatch)
 
 
 @pytest.fixture(scope="module")

@@ -81,7 +81,8 @@ class _Recorder:
         report = yield
         if report.when == "teardown":
             spent_s = _measure_cpu_s()
-            report.cpu_s = spent_s - self._spent_s
+            # The sum falls when a process ends unawaited, as those of the browser do.
+            report.cpu_s = max(0.0, spent_s - self._spent_s)
             self._spent_s = spent_s
         return report
 

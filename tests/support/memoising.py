@@ -5,9 +5,10 @@ compute for themselves, and so do the tests of the core packages, which test the
 """
 
 import pickle
-from functools import lru_cache, partial
+from functools import lru_cache, partial, wraps
 
 import pytest
+import vl_convert
 from ruamel.yaml import YAML
 
 from tclearn.config.parsing import yaml_loader
@@ -17,6 +18,7 @@ from tclearn.crypto.keys import signature
 from tclearn.fl.data import samples_digest
 from tclearn.fl.tasks import TASKS
 from tclearn.fl.training import baselines, linear_fit
+from tclearn.simulation.coalition.learning import norms
 
 _SIGNATURES_MAX = 8192
 _TEXT_LENGTH_MAX = 10_000
@@ -25,7 +27,10 @@ _TEXTS_MAX = 64
 
 _load_verifier = signature._verifier
 _verify_proof = norm_proof.verify
+_draw = vl_convert.vegalite_to_svg
 _valid_proofs = set()
+_proofs = {}
+_drawings = {}
 _fitted_models = {}
 
 
@@ -34,6 +39,7 @@ def _is_signed(provider, public_key, signed, message, context):
     return _load_verifier(provider, public_key)(signed, message, context)
 
 
+@wraps(_verify_proof)  # tests inspect this public function
 def _verify_proof_once(params, commitment, proof, context, *, around=None, within=()):
     if around is not None:
         _verify_proof(params, commitment, proof, context, around=around, within=within)
@@ -43,6 +49,22 @@ def _verify_proof_once(params, commitment, proof, context, *, around=None, withi
     if claim not in _valid_proofs:
         _verify_proof(params, commitment, proof, context, within=within)
         _valid_proofs.add(claim)
+
+
+def _prove_once(opening, context, randomness, *, within):
+    half_spaces = tuple(half_space.digest for half_space in within)
+    opened = sha256(opening.commitment), sha256(opening.payload.tobytes())
+    key = opening.params, opened, context, randomness, half_spaces
+    if key not in _proofs:
+        _proofs[key] = norm_proof.prove(opening, context, randomness, within=within)
+    return _proofs[key]
+
+
+def _draw_once(specification, **options):
+    key = repr((specification, options))
+    if key not in _drawings:
+        _drawings[key] = _draw(specification, **options)
+    return _drawings[key]
 
 
 def _fit_once(task, output_count, samples, folds, class_weights=None):
@@ -83,3 +105,10 @@ def memoise(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(norm_proof, "verify", _verify_proof_once)
     patch.setattr(baselines, "fit_linear", _fit_once)
     patch.setattr(yaml_loader, "YAML", _YamlParsingOnce)
+    patch.setattr(norms, "prove", _prove_once)
+    patch.setattr(vl_convert, "vegalite_to_svg", _draw_once)
+
+
+def draw_anew(patch: pytest.MonkeyPatch) -> None:
+    """For a test that compares two drawings: Vega numbers its ids across all of them."""
+    patch.setattr(vl_convert, "vegalite_to_svg", _draw)

@@ -5,8 +5,6 @@ import json
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 import tclearn
 
 Axes = list[tuple[str, list[Any]]]
@@ -25,24 +23,6 @@ faults:
   - {{kind: poison, hospital: hospital-3, attack: sign-flip, factor: 20.0}}
 """
 """Four rounds; the third is poisoned and refused."""
-
-
-_drawings: dict[str, str] = {}
-
-
-def draw_equal_charts_once(patch: pytest.MonkeyPatch) -> None:
-    """Let Vega draw each specification once. The program still makes every specification."""
-    import vl_convert
-
-    draw = vl_convert.vegalite_to_svg
-
-    def draw_once(specification: dict[str, Any], **options: Any) -> str:
-        key = json.dumps([specification, options])
-        if key not in _drawings:
-            _drawings[key] = draw(specification, **options)
-        return _drawings[key]
-
-    patch.setattr(vl_convert, "vegalite_to_svg", draw_once)
 
 
 def make_run(folder: Path) -> Path:
