@@ -58,6 +58,7 @@ def notebook(tmp_path, monkeypatch):
     torch.set_default_dtype(torch.float32)
 
 
+@pytest.mark.slow
 def test_neither_caller_nor_model_changes_how_a_call_computes(notebook, tmp_path):
     (tmp_path / "net.py").write_text(MODEL)
     training = {"baselines": "none", "scheme": "fedavg", "steps": 1}

@@ -15,6 +15,8 @@ from tclearn.ledger.audit import Judgement
 from tclearn.loading.data import split_cohort
 from tclearn.simulation.runs.reading.results import RunResult
 
+pytestmark = pytest.mark.slow
+
 SMALL: dict[str, Any] = {
     "scenario": "small",
     "rounds": 1,
@@ -147,7 +149,6 @@ def test_the_trained_model_takes_patients_as_they_were_measured() -> None:
         model.tensor(frame.drop(columns="marker"))
 
 
-@pytest.mark.slow
 def test_a_packed_run_is_audited_replayed_and_reported_as_by_the_commands() -> None:
     run = tclearn.run(SMALL)
     archive = tclearn.pack(run).path

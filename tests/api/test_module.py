@@ -12,6 +12,7 @@ from tclearn.ledger.audit import Judgement
 from tests.support.program import environment
 
 
+@pytest.mark.slow
 def test_a_run_is_made_opened_and_audited(tmp_path: Path) -> None:
     folder = tmp_path / "run"
     settings = (

@@ -46,6 +46,7 @@ def run(frame, data, **settings):
     return tclearn.run("s.yaml", "run", settings={"data": {"source": "t.csv", **data}, **settings})
 
 
+@pytest.mark.slow
 def test_a_model_and_its_export_outlive_the_training_file(frame):
     data = {"targets": ["crp"], "columns": {"categories": ["ward"]}}
     result = run(frame, data, task="regression")
@@ -96,6 +97,7 @@ def test_a_network_of_images_needs_no_file_and_refuses_other_sides():
             model.predict(other.copy())
 
 
+@pytest.mark.slow
 def test_settings_add_to_the_types_of_a_frame(frame):
     frame = frame.assign(
         stage=np.resize([1, 2, -9], COUNT),
@@ -129,6 +131,7 @@ def test_commands_take_odd_names_and_skip_a_frame_beside_the_runs(frame):
     assert called("compare", *sorted(Path("runs").iterdir()))[0] == 0
 
 
+@pytest.mark.slow
 def test_an_export_has_its_cut_off_without_the_training_file(frame):
     frame["y"] = (frame.crp > 5).astype(int)
     result = run(frame, {"label": "y", "columns": {"drop": ["ward"]}}, rounds=2)
@@ -146,6 +149,7 @@ def test_an_export_has_its_cut_off_without_the_training_file(frame):
     assert export("c.safetensors", "--height", "0") is None  # other weights
 
 
+@pytest.mark.slow
 def test_a_refused_prediction_advises_no_key_of_a_scenario(frame):
     model = run(frame, {"label": "y", "columns": {"drop": ["ward"]}}).model()
     for cell in ("NA", "<0.1", "3 mg", "2024-01-31", "high"):

@@ -20,6 +20,8 @@ from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_rec
 from tests.support.program import one_object, tclearn
 from tests.support.recorded import END, recorded
 
+pytestmark = pytest.mark.slow
+
 BRIEF = "rounds=1", "faults=[]", "training.baselines=none"
 
 
@@ -126,7 +128,6 @@ def test_many_runs_with_long_names_fit_80_columns(one: Path, tmp_path: Path) -> 
     assert text.count("VALID") == len(runs)
 
 
-@pytest.mark.slow
 def test_the_facts_of_a_design_follow_from_its_settings(one: Path, tmp_path: Path) -> None:
     base = *BRIEF, "protection.transport=hybrid"
     designs = {
@@ -246,7 +247,6 @@ def test_runs_of_one_name_are_told_apart_by_their_paths(
     assert header.split() == [str(one), str(other), str(one)]
 
 
-@pytest.mark.slow
 def test_a_table_is_the_same_setting_in_two_runs_until_it_changes(tmp_path):
     table = tmp_path / "ward.csv"
     rows = [f"{row % 37},{int(row % 37 > 18)},{row % 11}\n" for row in range(300)]
@@ -259,7 +259,6 @@ def test_a_table_is_the_same_setting_in_two_runs_until_it_changes(tmp_path):
     assert compared(*runs[1:])["scenario"].keys() == {"data.source", "data.sha256"}
 
 
-@pytest.mark.slow
 def test_the_copies_of_an_input_are_compared_by_their_content(tmp_path):
     file = tmp_path / "delays.csv"
     runs = []

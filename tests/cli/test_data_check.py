@@ -99,6 +99,7 @@ def test_an_id_among_the_features_is_a_remark(tmp_path: Path) -> None:
     assert "case_no: is a different number in each row: an id? drop it" in given.remarks
 
 
+@pytest.mark.slow
 def test_the_first_scenario_of_a_table_runs(table: Path, found: dict[str, Any]) -> None:
     path = table.with_name("first.yaml")
     path.write_text(found["scenario"] + "rounds: 1\nsignature: Ed25519\n", "utf-8")
@@ -117,6 +118,7 @@ def test_the_first_scenario_of_a_table_runs(table: Path, found: dict[str, Any]) 
     assert "Hôpital Évry  hopital-evry" in out
 
 
+@pytest.mark.slow
 def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> None:
     frame = clinics().drop(columns=["seen", "note", "crp"])
     frame["outcome"] = CHANCE.integers(0, 2, COUNT)
@@ -236,6 +238,7 @@ def test_roles_are_found_in_a_wide_table_with_misleading_names():
     assert "died: a writes 'yes', 'no', and the others write '0', '1'" in seen.remarks
 
 
+@pytest.mark.slow
 def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     frame = clinics()

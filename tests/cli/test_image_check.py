@@ -15,6 +15,8 @@ from tests.support.image_files import class_folders, describe, save_pairs, save_
 from tests.support.program import called
 from tests.support.systems import windows_lacks
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def in_own_folder(tmp_path, monkeypatch):
@@ -137,7 +139,6 @@ def test_an_earlier_run_reads_and_identifies_its_folder_as_before(tmp_path):
     assert scenario_digest(earlier) == before
 
 
-@pytest.mark.slow
 def test_a_run_scores_regions_and_not_ignore_and_its_model_is_served(tmp_path):
     import torch
 

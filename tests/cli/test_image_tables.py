@@ -62,6 +62,7 @@ def test_a_row_without_its_target_is_left_out_with_its_image(folder):
     assert (dataset.image_names[0], dataset.targets[0, 0]) == ("01.png", AGE[1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outcome", [{"label": NODULE}, {"mask": MASK_PATHS}])
 def test_the_test_rows_of_the_table_are_t(folder, outcome):
     split = ["test"] * 30 + ["val"] * 10 + ["train"] * 80

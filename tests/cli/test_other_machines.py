@@ -58,6 +58,7 @@ def names_in(folder):
     return sorted(each.name for each in folder.iterdir())
 
 
+@pytest.mark.slow
 def test_hospitals_with_the_names_of_devices_get_other_folders(tmp_path):
     write_scenario(tmp_path, **DEVICES)
     succeed(*RUN, "r", cwd=tmp_path)
@@ -67,6 +68,7 @@ def test_hospitals_with_the_names_of_devices_get_other_folders(tmp_path):
     succeed("ledger", "show", "r", "1", "--replica", "aux", cwd=tmp_path)
 
 
+@pytest.mark.slow
 def test_such_hospitals_keep_their_names_in_json(tmp_path):
     write_scenario(tmp_path, **DEVICES)
     commands = ("replay r", "ledger log r", "ledger show r 1", "anchor r --out a.json", "audit r")
@@ -87,6 +89,7 @@ def test_such_hospitals_keep_their_names_in_json(tmp_path):
     succeed("audit", "r", cwd=tmp_path)
 
 
+@pytest.mark.slow
 @windows_lacks("folders with the names of devices")
 def test_an_earlier_run_with_such_folders_is_still_valid(tmp_path, monkeypatch):
     write_scenario(tmp_path, **DEVICES)

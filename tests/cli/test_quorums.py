@@ -76,6 +76,7 @@ def test_failed_nodes_are_left_out(tmp_path: Path) -> None:
     assert "There is no quorum" in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "status", "answer"),
     [
@@ -186,6 +187,7 @@ def test_help_has_examples(tmp_path: Path) -> None:
         assert "Example" in done.stdout
 
 
+@pytest.mark.slow
 def test_the_command_loads_neither_torch_nor_simpy() -> None:
     code = (
         "import sys; import tclearn.reports.console.quorums;"

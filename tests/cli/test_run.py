@@ -111,6 +111,7 @@ FAULTY_TABLES: dict[str, tuple[Table, str]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_scenario_of_the_library_comes_out_as_its_author_expects(library_run, name: str) -> None:
     check_as_expected(name, library_run(name))
@@ -179,6 +180,7 @@ def test_the_library_that_is_listed_is_the_library_that_is_run(tmp_path: Path) -
     assert set(AUDITS) <= {entry.name for entry in library()}
 
 
+@pytest.mark.slow
 def test_what_is_not_expected_has_status_1_and_what_is_undecided_3(tmp_path: Path) -> None:
     wrong = "expect={agreement: violated}"
     done = tclearn("run", "quickstart", *SHORT, "--set", wrong, "--out", "r", cwd=tmp_path)

@@ -18,6 +18,8 @@ from tclearn.simulation.coalition.outcome import RoundRow
 from tclearn.simulation.runs.reading.results import RunResult
 from tests.support.program import one_object, summary, tclearn, unwrapped
 
+pytestmark = pytest.mark.slow
+
 SCREEN = {"COLUMNS": "80"}
 SMALL = "scenario: small\nhospitals: 4\nrounds: 2\nmodel: logistic\nsignature: Ed25519\n"
 

@@ -8,6 +8,8 @@ import tclearn as api
 from tclearn.ledger.format.checkpoint import parse_note
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = {
     "scenario": "few-witnesses",
     "hospitals": ["ash", "h2", "h3", "h10", "h11", "h12"],

@@ -98,6 +98,7 @@ def test_the_defaults_of_a_stored_scenario_are_not_chosen():
     assert len(notes(stored.replace("epochs: 5", "epochs: 6"))) == 1
 
 
+@pytest.mark.slow
 def test_a_stored_scenario_is_recognised_after_any_edit():
     stored = yaml.safe_load(resolved_yaml(load(CASES / "base.yaml")))
     sections = "training={scheme: fedavg, steps: 3, baselines: none}", "protocol={}", "network={}"
@@ -169,6 +170,7 @@ def test_a_check_is_chosen_if_the_storing_release_did_not_have_it():
     assert note.startswith("validation.checks.step")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LEAST_LENGTHS)
 def test_a_written_timeout_differs_from_auto_also_when_stored(name):
     def digest(value, semantics):

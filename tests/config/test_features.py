@@ -37,6 +37,7 @@ def test_every_need_can_be_unmet_and_every_key_exists():
         assert list_schemas(path, grammar()), key
 
 
+@pytest.mark.slow
 def test_the_covering_set_holds_every_feature_and_every_allowed_pair():
     assert {pair for names in covering_set() for pair in combinations(names, 2)} == {
         *allowed_pairs()
@@ -45,6 +46,7 @@ def test_the_covering_set_holds_every_feature_and_every_allowed_pair():
     assert FEATURES.keys() - used == {"gpu", "layer bounds", "stolen key"}
 
 
+@pytest.mark.slow
 def test_its_scenarios_are_accepted_and_have_the_features_that_their_settings_state(tmp_path):
     for names in covering_set():
         stated = {feature for name in names for feature in SETTINGS[name].features}

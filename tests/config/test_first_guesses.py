@@ -110,6 +110,7 @@ def load_line(line: str):
     return parse(SEVEN + line, "second.yaml", overrides=needed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("guess", "beginning"), LINES.items())
 def test_a_guess_gets_one_message_with_a_line_that_loads(guess, beginning):
     (message,) = refuse(SEVEN + guess)
@@ -118,6 +119,7 @@ def test_a_guess_gets_one_message_with_a_line_that_loads(guess, beginning):
     assert load_line(line).name == "guess"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("guess", "hint"), HINTS.items())
 def test_a_guess_gets_one_message_with_its_hint(guess, hint):
     (message,) = refuse(SEVEN + guess)

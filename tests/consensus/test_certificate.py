@@ -145,6 +145,7 @@ def certificates(draw: st.DrawFn) -> Said:
     return draw(st.dictionaries(st.sampled_from(NODES), KINDS_OF[protocol]))
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @settings(max_examples=tries(50, 100))
 @given(certificates(), quorum_sets(), st.sampled_from(NODES))
@@ -176,6 +177,7 @@ def test_the_decided_quorum_is_the_largest_of_all(said: Said, sets: QuorumSets) 
         assert len(found) == max(map(len, quorums))
 
 
+@pytest.mark.slow
 @given(certificates())
 def test_what_counts_together_is_what_one_view_or_counter_has(said: Said) -> None:
     numbers = set[int]().union(*map(numbers_of, said.values()))
@@ -346,6 +348,7 @@ def test_voters_may_be_nobody_or_everybody(voters: tuple[NodeId, ...]) -> None:
     check_voters(voters, FLAT)
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @settings(max_examples=tries(50, 100))
 @given(quorum_sets(), st.sets(st.sampled_from(NODES)), st.sampled_from(NODES))
@@ -367,6 +370,7 @@ def test_a_set_of_voters_is_checked_as_their_plain_votes_are(
     assert outcomes[0] == outcomes[1]
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @settings(max_examples=tries(50, 100))
 @given(quorum_sets(), st.sets(st.sampled_from(NODES)), st.sampled_from(NODES))

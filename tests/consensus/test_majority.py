@@ -191,6 +191,7 @@ JUSTIFIED = st.lists(st.lists(st.sampled_from(OUTCOMES), max_size=3), min_size=5
 RULES = (majority_of, two_thirds_of)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(
     st.integers(1, 5),
@@ -209,6 +210,7 @@ def test_honest_nodes_agree_in_every_order_and_under_every_rule(
         assert sum(values[:1] == [value] for values in may[:count]) >= quorum_set.threshold
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(st.sampled_from([4, 5]), JUSTIFIED, st.integers(0, 2**32))
 def test_two_thirds_hold_against_one_liar_in_every_order(

@@ -80,6 +80,7 @@ def test_a_v_blocking_set_hits_every_slice(
     assert is_v_blocking(quorum_set, members) == all(members & each for each in slices)
 
 
+@pytest.mark.slow
 @given(st.lists(quorum_sets(NODES[:5]), min_size=5, max_size=5), st.data())
 def test_the_greatest_quorum_is_the_union_of_all_quorums_inside(
     sets: list[QuorumSet], data: st.DataObject

@@ -97,6 +97,7 @@ def two_level(threshold: int, count: int, inner_threshold: int, inner_count: int
     return ClosedForm(outer.quorum * inner.quorum, outer.blocking * inner.blocking, splitting)
 
 
+@pytest.mark.slow
 def test_networks_of_organisations_have_the_closed_form() -> None:
     for count, size in product((1, 2, 3, 5), (1, 2, 3, 4)):
         for threshold, inner_threshold in product(range(1, count + 1), range(1, size + 1)):
@@ -143,6 +144,7 @@ def test_a_family_says_its_sizes_and_lists_its_sets() -> None:
     assert family.nodes == fbas.members
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("steps", [0, 1, 5, 25, 125, 625])
 @pytest.mark.parametrize("how", [Engine.PYTHON, Engine.AUTO])
 def test_at_the_deadline_bounds_are_proved(steps: int, how: Engine) -> None:
@@ -159,6 +161,7 @@ def test_at_the_deadline_bounds_are_proved(steps: int, how: Engine) -> None:
     assert (quorum.lower or 0) <= (smallest.upper or 0) <= (quorum.upper or 0)
 
 
+@pytest.mark.slow
 def test_a_network_of_twenty_four_organisations_returns_bounds_at_once() -> None:
     fbas = lopsided(24)
     blocking = minimum_blocking_set(fbas, after(40))
@@ -193,6 +196,7 @@ def looks(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return counted
 
 
+@pytest.mark.slow
 def test_when_the_time_is_up_a_large_network_gets_bounds_with_little_more_work(
     looks: list[int],
 ) -> None:

@@ -327,6 +327,7 @@ def test_an_honest_node_among_liars_never_contradicts_itself(start: int) -> None
         check_honest(hostile.said)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 @pytest.mark.parametrize("setting", ["flat", "two levels"])
 def test_honest_networks_under_chaos_never_contradict_themselves(setting: str, seed: int) -> None:

@@ -83,6 +83,7 @@ def some_event(chance: random.Random, claims: list[Digest]) -> AgreementInput:
     return Receive(chance.choice(NODES[1:]), make(chance, claims))
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**32))
 def test_whatever_is_said_it_does_the_same(seed: int) -> None:
     chance = random.Random(seed)

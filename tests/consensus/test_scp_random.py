@@ -12,6 +12,7 @@ from tclearn.consensus.statements import BallotStatement
 from tests.support.scp_network import SETTINGS, VALUES, Network, flat, names
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", SETTINGS)
 @pytest.mark.parametrize("seed", range(12))
 def test_chaos_never_breaks_agreement_and_fair_delivery_brings_a_decision(

@@ -258,6 +258,7 @@ class Play:
         return said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=[case.name for case in CASES])
 def test_a_node_says_what_the_transcript_says(case: Case, monkeypatch: pytest.MonkeyPatch) -> None:
     play = Play(case.setting, monkeypatch)

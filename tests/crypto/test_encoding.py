@@ -193,6 +193,7 @@ def test_a_value_that_contains_itself_does_not_encode() -> None:
         encode(loop)
 
 
+@pytest.mark.slow
 def test_an_encoding_has_at_most_64_mebibytes() -> None:
     largest = bytes(SIZE_MAX - 5)
     assert decode(encode(largest)) == largest
@@ -227,12 +228,14 @@ def test_tuples_enumerations_and_read_only_maps_encode_as_what_they_are() -> Non
     assert encode(value) == encode(["red", 7, {"a": [1]}])
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(VALUES)
 def test_every_value_decodes_from_its_encoding(value: Value) -> None:
     assert decode(encode(value)) == value
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(st.dictionaries(KEYS, SCALARS, max_size=8), st.randoms(use_true_random=False))
 def test_the_order_in_which_a_map_was_made_does_not_matter(value: Any, random: Any) -> None:
@@ -241,6 +244,7 @@ def test_the_order_in_which_a_map_was_made_does_not_matter(value: Any, random: A
     assert encode(dict(items)) == encode(value)
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(VALUES)
 def test_our_decoder_reads_what_cbor2_writes_in_the_order_of_rfc_8949(value: Any) -> None:
@@ -264,6 +268,7 @@ def test_bytes_that_decode_are_the_encoding_of_what_they_decode_to(data: bytes) 
     assert encode(value) == data
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(VALUES, st.data())
 def test_an_edited_encoding_is_refused_or_another_value(value: Value, data: st.DataObject) -> None:
@@ -287,6 +292,7 @@ def test_every_prefix_of_an_encoding_is_refused(value: Value) -> None:
             decode(encoded[:size])
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @settings(deadline=None, max_examples=tries(15, 30))
 @given(VALUES)

@@ -224,6 +224,7 @@ def test_a_part_of_a_decryption_is_flooded_as_wide_as_computed(members: Members)
     assert 1.9 < widest / 2**WIDE < 2
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 def test_the_largest_sums_are_exact() -> None:
     """At the ends of what a norm proof allows; in the campaign for fifty members and a million."""

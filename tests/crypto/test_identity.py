@@ -131,6 +131,7 @@ def test_names_have_a_natural_order() -> None:
     assert sorted(sorted(names), key=natural_sort_key) == names != sorted(names)
 
 
+@pytest.mark.slow
 @given(st.sets(st.text("ab01-", min_size=1, max_size=6), max_size=8))
 def test_no_two_names_are_equal_in_the_natural_order(names: set[str]) -> None:
     assert len({natural_sort_key(name) for name in names}) == len(names)

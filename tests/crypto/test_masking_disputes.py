@@ -70,6 +70,7 @@ def opens(handed: Mapping[str, Handed], masked_sum: Words) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_honest_members_sum_opens_and_nobody_is_blamed() -> None:
     handed = everybody()
     assert opens(handed, total_of(handed))
@@ -86,6 +87,7 @@ OTHERS: dict[str, Distort] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("distort", OTHERS.values(), ids=OTHERS)
 def test_who_masks_something_else_than_it_proved_is_named(distort: Distort) -> None:
     handed = everybody(cheat=hand_in(CHEAT, distort))
@@ -164,6 +166,7 @@ def test_two_liars_who_back_one_false_claim_are_not_named_and_nobody_else_is() -
     assert found.claims == ((CHEAT, CHEAT, SECOND), (SECOND, CHEAT, SECOND))
 
 
+@pytest.mark.slow
 def test_drawn_pairs_never_part_the_honest_authors_of_a_sum() -> None:
     """Whoever the liars are; with one pair more they could."""
     for members in range(4, 21):
@@ -206,6 +209,7 @@ def test_an_absent_partner_is_no_excuse() -> None:
     assert blame(said, total_of(handed), known).claims == ((CHEAT, CHEAT, gone),)
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 def test_no_honest_member_is_named_whatever_two_liars_say() -> None:
     """Random lies about random masks; all seeds that are disputed are shown."""

@@ -77,6 +77,7 @@ def hidden_sum(
     return remove_mask(params, add_words(handed), own, absent), expected
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.parametrize("kind", ["all at the upper end", "all at the lower end", "in turn"])
 def test_a_sum_of_fifty_members_at_the_extremes_is_exact(kind: str) -> None:

@@ -133,6 +133,7 @@ def test_every_prefix_of_every_small_tree_is_consistent() -> None:
             verify_consistency(size1, size2, proof, merkle_root(LEAVES[:size1]), root2)
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(SIZES, st.data())
 def test_an_inclusion_proof_shows_nothing_else(size: int, data: st.DataObject) -> None:

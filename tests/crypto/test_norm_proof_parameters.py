@@ -92,6 +92,7 @@ def test_layers_share_the_room_below_q() -> None:
         layered_parameters([Layer(5000, 16_000)] * 2, blocks=9)
 
 
+@pytest.mark.slow
 def test_the_guards_hold_without_assertions() -> None:
     code = (
         "from tclearn.crypto.errors import ProofError\n"

@@ -102,6 +102,7 @@ def test_ring_products_of_the_largest_entries_are_exact(value: int) -> None:
     assert product(a, b).tolist() == schoolbook(a, b)
 
 
+@pytest.mark.slow
 def test_matrices_act_as_sums_of_ring_products() -> None:
     from tclearn.crypto.norm_proof.matrices import _matrix
 

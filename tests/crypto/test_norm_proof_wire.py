@@ -39,6 +39,8 @@ from tests.support.campaign import CAMPAIGN, tries
 from tests.support.norm_proof_faults import BAD_ARRAYS, MALFORMED
 from tests.support.norm_proof_forger import CONTEXT, ONE, TOYS, secret, vector
 
+pytestmark = pytest.mark.slow
+
 MUTATIONS = tries(60, 1000)
 """Of each kind and each set of parameters: 3 parameters and more than one kind."""
 
@@ -111,7 +113,6 @@ KINDS: dict[str, Callable[[bytes, np.random.Generator], bytes]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("name", TOYS)

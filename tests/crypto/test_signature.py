@@ -469,6 +469,7 @@ def test_a_library_that_does_not_load_is_not_liboqs(
         private_key(Algorithm.ML_DSA_65, SEED, "liboqs")
 
 
+@pytest.mark.slow
 def test_liboqs_python_never_gets_to_download_anything(tmp_path: Path) -> None:
     code = (
         "import ctypes.util, pathlib, pkgutil, sys\n"

@@ -42,6 +42,7 @@ def scorer(*hidden: int) -> Scorer:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hidden", [(), (12,)])
 def test_what_the_patient_opens_is_what_the_model_says(hidden: tuple[int, ...]) -> None:
     model = scorer(*hidden)

@@ -120,6 +120,7 @@ def test_the_mean_is_that_of_the_naive_sum(updates: list[Update]) -> None:
     assert torch.allclose(fedavg(updates), torch.tensor(naive), rtol=1e-6, atol=1e-7)
 
 
+@pytest.mark.slow
 @given(updates=updates_lists, data=st.data())
 def test_the_mean_does_not_depend_on_the_order_of_arrival(
     updates: list[Update], data: st.DataObject

@@ -226,6 +226,7 @@ def test_an_anchor_that_could_not_be_read_again_is_not_written(anchor: Anchor) -
 NODES = st.from_regex(r"[a-z][a-z0-9-]{0,20}(\.[a-z0-9]{1,5})?", fullmatch=True)
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(st.dictionaries(NODES, st.integers(1, len(LEAVES)), min_size=1, max_size=4), st.binary())
 def test_an_anchor_reads_back(sizes: dict[str, int], chain: bytes) -> None:
@@ -242,6 +243,7 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(st.data())
 def test_a_random_value_anywhere_raises_nothing_but_our_error(data: st.DataObject) -> None:

@@ -78,6 +78,7 @@ CHECKPOINTS: Sequence[tuple[Attack, Level, Cell]] = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("attack", "least", "findings"), CHECKPOINTS, ids=[each[0].__name__ for each in CHECKPOINTS]
 )

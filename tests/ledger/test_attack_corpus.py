@@ -13,6 +13,7 @@ SIZE_MAX = 1_250_000
 """Bytes of the whole corpus."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
 def test_the_audit_says_of_a_case_exactly_what_is_expected(case: Path) -> None:
     expected = json.loads((case / EXPECT).read_bytes())
@@ -33,6 +34,7 @@ def test_the_corpus_is_small() -> None:
     assert len(CASES) <= 25
 
 
+@pytest.mark.slow
 def test_a_corpus_that_is_made_anew_is_judged_the_same(tmp_path: Path) -> None:
     """Its bytes differ, for ML-DSA signatures are randomised; what is wrong with it does not."""
     write_corpus(tmp_path, anew=True)

@@ -39,6 +39,8 @@ from tests.corpus.faces import verdicts_in_two_replicas
 from tests.corpus.seals import convicted as recorded
 from tests.support.forge import ROW_COUNT, Forge, grow, model_bytes, start
 
+pytestmark = pytest.mark.slow
+
 H1, H2, H3, H4, H5 = (NodeId(f"h{number}") for number in range(1, 6))
 HONEST = (H1, H2, H3)
 

@@ -403,6 +403,7 @@ def test_random_bytes_raise_nothing_but_our_error(data: bytes) -> None:
     assert format_note(note) == data
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(st.data())
 def test_a_changed_note_is_refused_or_has_the_one_form_of_what_it_says(data: st.DataObject) -> None:
@@ -415,6 +416,7 @@ def test_a_changed_note_is_refused_or_has_the_one_form_of_what_it_says(data: st.
     assert format_note(note) == changed
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(st.data())
 def test_a_changed_note_says_what_was_signed_or_does_not_verify(data: st.DataObject) -> None:
@@ -437,6 +439,7 @@ def changes(draw: st.DrawFn, sound: bytes) -> bytes:
     return sound[:start] + new + sound[end:]
 
 
+@pytest.mark.slow
 @given(st.text(max_size=60) | st.builds("{}+{}+{}".format, LINES, LINES, LINES))
 def test_a_random_text_as_a_verifier_key_raises_nothing_but_our_error(text: str) -> None:
     with pytest.raises(CheckpointError):

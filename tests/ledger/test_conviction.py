@@ -53,6 +53,7 @@ def blocks(run):
     return [each.block for each in walk(run / "ledger" / "hospital-1")]
 
 
+@pytest.mark.slow
 def test_only_one_module_names_the_means_to_make_a_conviction():
     """Annotations may name the class; nothing else may call it, extend it or take its token."""
     makers = set()
@@ -105,6 +106,7 @@ def test_every_command_still_takes_a_run_with_false_verdicts(run, tmp_path):
     assert "FALSE_VERDICT" in (tmp_path / "run.html").read_text()
 
 
+@pytest.mark.slow
 def test_hospitals_that_vote_without_validating_are_convicted(tmp_path):
     run = recorded(tmp_path, BIASED, "expect.validity=any", text=COLLUDERS)
     findings = audit_run(run).findings

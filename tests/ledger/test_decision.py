@@ -43,6 +43,8 @@ from tclearn.ledger.format.seal import (
 from tests.corpus.attacks import whole
 from tests.support.forge import Ballots, Forge, grow, model_bytes, start
 
+pytestmark = pytest.mark.slow
+
 H1, H2, H3, H4 = (NodeId(f"h{number}") for number in range(1, 5))
 PROTOCOLS = ("majority", "authority", "scp", "pbft")
 A = sha256(b"a")

@@ -270,6 +270,7 @@ def test_a_signed_statement_has_a_node_and_a_signature() -> None:
 # Equivocation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second"), [*CONTRADICTIONS, *SCP_CONTRADICTIONS, *PBFT_CONTRADICTIONS]
 )
@@ -421,6 +422,7 @@ def test_no_two_honest_statements_make_evidence() -> None:
         refused(Equivocation(chain_id(), first, second))
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=300)
 @given(st.data())
 def test_honest_statements_relabelled_in_any_way_make_no_evidence(data: st.DataObject) -> None:

@@ -311,6 +311,7 @@ def test_what_cannot_stand_in_a_proof_file_is_not_made(
         replace(sound(), **change)  # type: ignore[arg-type]  # a case table
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(SIZES, st.data())
 def test_a_proof_file_reads_back(size: int, data: st.DataObject) -> None:

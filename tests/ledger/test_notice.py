@@ -130,6 +130,7 @@ def test_a_notice_reads_back_and_is_audited(tmp_path: Path, notice: Notice) -> N
     assert report.replicas[0].height == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("notice", NOTICES, ids=identify)
 def test_a_notice_is_no_round_of_learning(tmp_path: Path, notice: Notice) -> None:
     forge = joined(round_count=1)
@@ -155,6 +156,7 @@ def foreign(block: Block) -> Seal:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spoil", "code"), [(bare, "BAD_ATTESTATION"), (foreign, "BAD_ATTESTATION_SIGNATURE")]
 )

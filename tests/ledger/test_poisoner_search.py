@@ -41,6 +41,7 @@ def isolates(sums, size):
     )
 
 
+@pytest.mark.slow
 def test_the_fewest_authors_are_those_that_brute_force_finds_by_rank():
     generator = np.random.default_rng(0)
     for _ in range(150):

@@ -337,6 +337,7 @@ def test_a_policy_reads_back(policy: Policy) -> None:
     assert parse_policy(format_policy(policy)) == policy
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(policies())
 def test_the_quorum_is_that_of_brute_force(policy: Policy) -> None:

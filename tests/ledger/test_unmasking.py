@@ -58,6 +58,8 @@ from tests.support.openings import (
     new_keys,
 )
 
+pytestmark = pytest.mark.slow
+
 CHEAT, GONE = NodeId("h3"), NodeId("h5")
 
 

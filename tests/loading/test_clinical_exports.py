@@ -14,6 +14,8 @@ from tclearn.loading.data_check import inspect_data_file
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 WHO = np.repeat(np.arange(120), 5)
 
 
@@ -143,7 +145,6 @@ def test_a_flag_that_always_implies_the_outcome_gets_a_remark(setting):
     assert "risky" not in said
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(DATA_SETS))
 def test_built_in_data_have_no_later_fact(name):
     entries = build_dictionary(read_data(DataSection(source=name))).entries
@@ -166,7 +167,6 @@ def run_on(frame, **settings):
     return tclearn.run("fedavg", "out", data=frame, label="outcome", settings=settings)
 
 
-@pytest.mark.slow
 def test_a_frame_keeps_its_test_fold_and_gets_the_remarks_of_a_file(capfd):
     frame = visits(fold=np.where(WHO < 30, "test", "train"), patientid=WHO)
     frame.loc[:9, "pulse"] = -999
@@ -179,7 +179,6 @@ def test_a_frame_keeps_its_test_fold_and_gets_the_remarks_of_a_file(capfd):
     assert called("audit", "out", "--level", "L5")[0] == 0
 
 
-@pytest.mark.slow
 def test_a_frame_whose_folds_are_not_used_says_so(capfd):
     frame = visits(fold=np.where(WHO < 30, "test", "train"), cv_fold=WHO % 5)
     run_on(frame, **{"data.test_fraction": "10 %"})

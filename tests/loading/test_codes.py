@@ -40,6 +40,7 @@ def withdrawn(scenario):
     return sorted(str(each) for rows in sets for each in rows.ids[rows.withdrawn_from < NEVER])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_different_ids_stay_different_patients(tmp_path, seed):
     rng = np.random.default_rng(seed)
@@ -94,6 +95,7 @@ def test_a_dropped_patient_is_not_mistaken_for_one_with_other_zeros(tmp_path):
     assert withdrawn(scenario) == []
 
 
+@pytest.mark.slow
 def test_a_patient_whose_rows_were_dropped_can_withdraw(tmp_path):
     scenario = (
         shutil.copytree(CASES / "withdrawal-of-a-dropped-row", tmp_path / "a") / "scenario.yaml"

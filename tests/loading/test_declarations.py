@@ -13,6 +13,8 @@ from tclearn.loading.data import read_data, scenario_warnings, split_cohort
 from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
 from tclearn.loading.scenario import parse
 
+pytestmark = pytest.mark.slow
+
 COUNT = 240
 OLD = "semantics: 7, "
 

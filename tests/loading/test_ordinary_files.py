@@ -12,6 +12,8 @@ from tclearn.loading.data import data_warnings, read_data
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 
+pytestmark = pytest.mark.slow
+
 ROWS = 120
 SHUFFLED = np.random.default_rng(1).permutation(ROWS)
 

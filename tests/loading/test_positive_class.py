@@ -14,6 +14,7 @@ from tclearn.loading.scenario import load, parse
 from tests.support.rare_outcomes import draw_patients, write_starter
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("names", "log_odds"),
     [
@@ -47,6 +48,7 @@ def test_the_starter_keeps_the_users_positive_class(tmp_path, positive, names):
     assert (dataset.labels == (frame.outcome == "well")).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("label", "error", "words"),
     [

@@ -12,6 +12,8 @@ from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import parse
 from tests.support.sites import SITES, make_sites
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 scenario: public
 hospitals: by-site

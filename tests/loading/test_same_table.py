@@ -21,6 +21,8 @@ from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.rules import ColumnRule
 from tests.support.campaign import thinned
 
+pytestmark = pytest.mark.slow
+
 ROWS = 24
 ALONE = thinned(range(ROWS), (0, 1, 2, 3, 9, 20, 21, 22, 23))
 """The rows that are also read one by one. Among them is every cell that a test has chosen."""

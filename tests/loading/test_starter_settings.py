@@ -38,6 +38,7 @@ def test_the_intercept_is_freed_only_beside_a_decay(tmp_path, setting, is_free):
     assert ("decay_biases: false" in starter.read_text("utf-8")) == is_free
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "momentum", "selects"),
     [

@@ -14,6 +14,8 @@ from tclearn.loading.data import check_data, split_cohort
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 
+pytestmark = pytest.mark.slow
+
 LARGE = {"east": 60, "north": 50, "south": 30}
 every_source = pytest.mark.parametrize("source", ["table.csv", "scans", "scans.csv", "scans.npz"])
 
@@ -141,7 +143,6 @@ def test_the_refusal_of_a_run_names_all_small_sites():
         check_data(parse(starter, "starter", overrides=["data.merge={}"]))
 
 
-@pytest.mark.slow
 def test_the_call_for_a_frame_merges_and_trains_like_the_starter_of_its_file():
     frame = make_frame(LARGE | {"tiny": 9})
     frame.to_csv("table.csv", index=False)

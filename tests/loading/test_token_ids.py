@@ -45,6 +45,7 @@ def _in_a_new_folder(tmp_path, monkeypatch):
     write()
 
 
+@pytest.mark.slow
 def test_an_embedding_learns_from_ids_without_a_setting(capfd):
     run = tclearn.run("a.yaml", allow_code=True)
     assert "token ids" in capfd.readouterr().err
@@ -78,6 +79,7 @@ def test_the_error_for_scaled_ids_names_the_key(setting):
     assert "data.prepare.scale: false" in said
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.* drops model")
 @pytest.mark.parametrize(
     ("keys", "are_scaled"),

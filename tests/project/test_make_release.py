@@ -14,6 +14,8 @@ import pytest
 from tests.releases.record import RECORD_BYTES_MAX
 from tests.support.places import ROOT
 
+pytestmark = pytest.mark.slow
+
 PROBE = """
 import json, random, sys
 from pathlib import Path

@@ -29,6 +29,8 @@ from tclearn.studies.threshold.result import (
     Tolerance,
 )
 
+pytestmark = pytest.mark.slow
+
 HOLDS = {"tolerated": 2, "breaks": 3}
 
 

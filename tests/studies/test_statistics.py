@@ -30,6 +30,8 @@ from tclearn.studies.statistics import (
     rate_sequence,
 )
 
+pytestmark = pytest.mark.slow
+
 # Rates
 
 
@@ -205,7 +207,6 @@ def ever(rate: float, last: int, wrong: Callable[[int, int], bool]) -> float:
     return gone
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rate", [0.02, 0.3, 0.5, 0.9, 0.999])
 @pytest.mark.parametrize("confidence", [0.8, 0.95])
 def test_a_sequence_ever_misses_the_rate_less_often_than_it_says(

@@ -89,6 +89,7 @@ def test_termination_holds_only_after_enough_runs(tmp_path, size, runs, holds):
     assert results["expectations"][0]["found"].endswith("provisionally") != holds
 
 
+@pytest.mark.slow
 def test_repeated_runs_do_not_show_termination(tmp_path):
     constant = "scenario.network.latency={distribution: constant, value: 40 ms}"
     (found,) = halted(tmp_path, 4, 299, constant)["thresholds"]

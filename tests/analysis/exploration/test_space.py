@@ -70,6 +70,7 @@ def test_a_whole_space_has_every_choice() -> None:
     assert space.size == alone + twinned
 
 
+@pytest.mark.slow
 def test_symmetry_leaves_out_what_is_only_named_differently() -> None:
     """Of majority every verdict of the whole space is that of some case of the reduced one."""
     of = system("majority", 4)

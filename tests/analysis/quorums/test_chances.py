@@ -26,6 +26,8 @@ from tclearn.simulation.consensus_only.trial import Trial
 from tests.support.fbas_random import network
 from tests.support.places import SHARED, needs
 
+pytestmark = pytest.mark.slow
+
 NETWORKS = SHARED / "data" / "fbas"
 SNAPSHOTS = (
     NETWORKS / "mobilecoin" / "mobilecoin_2021-08-02.json",

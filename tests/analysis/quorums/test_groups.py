@@ -175,6 +175,7 @@ def forks(sets, alive, liars):
     return any(first.isdisjoint(second) for first, second in combinations(quorums, 2))
 
 
+@pytest.mark.slow
 def test_the_forking_groups_are_those_of_brute_force():
     rng, nodes = stream(1, "forking groups"), list("abcdefg")
     outcomes = set()

@@ -12,6 +12,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("length_max", [0.0, 0.5, math.inf])
 @pytest.mark.parametrize(("goal", "score"), [("harm", "accuracy"), ("block", "balanced-accuracy")])
 def test_both_list_the_same_steps_but_for_rounding(goal, score, length_max):

@@ -22,6 +22,7 @@ def read(folder, names, sizes, semantics=6, **keys):
     return read_described({"": file}, TableSpec("y", **keys), semantics=SEMANTICS[semantics])[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("partition", [Iid(), Dirichlet(0.5)])
 @pytest.mark.parametrize("sizes", [(35, 35, 35), (15, 60, 25)])
 def test_renamed_classes_keep_their_sets_and_their_drift(tmp_path, sizes, partition):

@@ -45,6 +45,7 @@ def wdbc(partition: Partition, hospital_count: int = 5, seed: int = 1) -> Cohort
     )
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(
     row_count=st.integers(20, 400),
@@ -187,6 +188,7 @@ def test_as_many_hospitals_as_have_ten_rows_each_can_be_had_and_no_more(
         wdbc(partition, 46)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_no_draw_is_unlucky(seed: int) -> None:
     # Of these, 27, 4 and none could be had while draws were repeated until one was even enough.

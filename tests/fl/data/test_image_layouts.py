@@ -125,6 +125,7 @@ def test_earlier_runs_keep_their_classes(tmp_path):
     assert read(tmp_path, semantics=2).class_names == ("image", "label")
 
 
+@pytest.mark.slow
 def test_one_huge_volume_is_named_before_any_is_decoded(tmp_path):
     save_pairs(tmp_path, "images/{}.nii", "labels/{}.nii", *scans(size=(8, 8, 6)))
     for folder in ("labels", "images"):

@@ -37,6 +37,7 @@ def results(cohort, spec):
     return [*map(samples_digest, sets)], outputs.numpy().tobytes(), trained.numpy().tobytes()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("normalise", [None, "image", "channel"])
 @pytest.mark.parametrize(
     "spec", [ModelSpec("logistic", 784, 2), ModelSpec("mlp", 784, 2, (9,), evaluation_batch=5)]
@@ -52,6 +53,7 @@ def test_digests_outputs_and_weights_are_the_same_bit_for_bit(monkeypatch, spec,
     assert results(lazy, spec) == expected
 
 
+@pytest.mark.slow
 def test_reading_training_and_scoring_need_less_memory_than_the_pixels(tmp_path, monkeypatch):
     images = np.random.default_rng(0).integers(0, 256, (1500, 96, 96, 3), np.uint8)
     np.savez(tmp_path / "x.npz", features=images, labels=np.arange(1500) % 2)

@@ -31,6 +31,7 @@ def test_a_mask_with_the_qform_of_its_image_fits_and_a_shifted_one_does_not(tmp_
         check_same_grid(path, header(path, **shifted), image, "its image")
 
 
+@pytest.mark.slow
 def test_a_huge_mask_among_small_ones_is_named(tmp_path):
     for folder in (tmp_path / "images", tmp_path / "masks"):
         folder.mkdir()

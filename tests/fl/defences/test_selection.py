@@ -70,6 +70,7 @@ def test_the_radius_is_the_lower_median_or_half_of_the_second_largest_norm(norms
     assert find_radius(norms, 1) == radius
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("from_zero", [False, True])
 @pytest.mark.parametrize("length", [1e-6, 1e-5, 1e-4, 1e-2, 1, 1e4, 1e37])
 def test_estimated_costs_leave_out_the_same_updates(length, from_zero):

@@ -304,6 +304,7 @@ class Collecting(Tuned):
         return self.outputs.pop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kind",
     [

@@ -6,6 +6,7 @@ import torch
 from tclearn.fl.models.unet import UNet
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", [(1, 16, 16), (3, 13, 7), (2, 9, 8, 5), (1, 8, 8, 1)])
 @pytest.mark.parametrize("widths", [(4,), (4, 8), (2, 4, 6)])
 @pytest.mark.parametrize("norm", ["batch", "group"])

@@ -66,6 +66,7 @@ def test_a_clipped_sum_is_what_clipping_each_rows_own_gradient_gives(
     torch.testing.assert_close(found, total, rtol=1e-4, atol=1e-5)
 
 
+@pytest.mark.slow
 def test_the_gradients_of_a_module_are_clipped_row_by_row_as_well() -> None:
     def make() -> nn.Module:
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
@@ -177,6 +178,7 @@ def test_a_group_that_is_always_sampled_costs_what_less_noise_costs():
     assert group_epsilon(8.0, 0.25, 5, 0.001, 101) is None
 
 
+@pytest.mark.slow
 def test_an_audit_with_planted_patients_refutes_epsilon_only_for_clipping_by_row():
     by_patient, by_row = (
         privacy_audit.lower_bound(privacy_audit.correct_guesses(level, 0))
@@ -185,6 +187,7 @@ def test_an_audit_with_planted_patients_refutes_epsilon_only_for_clipping_by_row
     assert 0 < by_patient < privacy_audit.EPSILON < by_row
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("optimizer", ["sgd", "adam", "adamw"])
 @pytest.mark.parametrize("task", ["classification", "regression", "multi-label"])
 @pytest.mark.parametrize("decays_biases", [True, False])

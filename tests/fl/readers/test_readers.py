@@ -67,6 +67,7 @@ FULL = "\n".join(lines()) + "\n"
 WITH_COMMAS = FULL.replace(",", ";").replace(".", ",")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content"),
     [
@@ -103,6 +104,7 @@ def test_a_table_that_was_saved_in_another_way_says_the_same(
     assert same(read(tmp_path, content, name), clean)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spoil", "problem"),
     [
@@ -326,6 +328,7 @@ def test_typed_columns_are_what_their_file_says(tmp_path: Path) -> None:
 CELLS = st.text(st.characters(codec="utf-8", exclude_characters='\0\r\n"'), max_size=6)
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(
     rows=st.lists(st.tuples(CELLS, CELLS, CELLS), min_size=2, max_size=8),
@@ -348,6 +351,7 @@ def test_the_quick_way_reads_what_the_module_csv_reads(
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "content",
     [
@@ -428,6 +432,7 @@ def test_utf8_is_recognised_although_another_site_needs_an_encoding(tmp_path, cl
     assert same(read(tmp_path, FULL, encoding="cp1252"), clean)
 
 
+@pytest.mark.slow
 @settings(max_examples=80, deadline=None, derandomize=True)
 @given(
     st.lists(

@@ -12,6 +12,8 @@ from hypothesis import strategies as st
 
 from tclearn.fl.readers.buffers import mask_array, text_array, to_numpy
 
+pytestmark = pytest.mark.slow
+
 
 @given(st.lists(st.text()), st.lists(st.booleans()))
 def test_arrays_equal_those_of_arrow(texts: list[str], rows: list[bool]):
@@ -19,7 +21,6 @@ def test_arrays_equal_those_of_arrow(texts: list[str], rows: list[bool]):
     assert mask_array(np.array(rows, np.bool_)).equals(arrow.array(rows, arrow.bool_()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("dtype", "cells", "null"),
     [(np.float64, st.floats(), np.nan), (np.bool_, st.booleans(), 0), (np.int64, st.just(-7), 0)],

@@ -48,6 +48,7 @@ def trained(spec, training, rows=ROWS, keys=KEYS):
     return learn(spec, base, [rows], keys, training)[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spec", [MLP, NORMALISED], ids=["mlp", "batch-norm"])
 @pytest.mark.parametrize(
     ("optimizer", "kind", "options", "steps"),

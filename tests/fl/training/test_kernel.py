@@ -78,6 +78,7 @@ def test_a_slice_is_what_it_is_alone_to_the_bit_and_what_autograd_gives(
         assert torch.allclose(found[number], expected, atol=2e-5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hidden", [(), (5,)])
 @pytest.mark.parametrize("batch", [7, 40, ALL_ROWS])
 @pytest.mark.parametrize("steps", [None, 9])

@@ -274,6 +274,7 @@ def test_random_bytes_are_malformed_or_of_another_model_and_never_raise(file: by
     assert verdict(file, claim_of_any(file)).reason in UNREADABLE
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=300)
 @given(
     start=st.integers(0, len(FILE)),

@@ -61,6 +61,7 @@ def mean(models: list[Weights]) -> Weights:
     return {name: torch.stack([each[name] for each in models]).mean(0) for name in models[0]}
 
 
+@pytest.mark.slow
 @settings(max_examples=20)
 @given(st.lists(st.floats(-1e6, 1e6), min_size=1, max_size=50), st.integers(0, 2**32))
 def test_unused_names_agree_as_rarely_as_is_said(values: list[float], seed: int) -> None:

@@ -22,6 +22,8 @@ from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.runs.summary_parts.part import WireBytes
 from tests.support.recorded import END, recorded
 
+pytestmark = pytest.mark.slow
+
 DIMENSIONS = (
     "quantum resistance",
     "Byzantine tolerance",

@@ -9,6 +9,8 @@ from tclearn.reports.chain.branches import read_tree
 from tclearn.reports.charts.chart import ChartAxis, HeatMap
 from tclearn.reports.charts.vega.cells import heat_map
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def contained(tmp_path_factory):

@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.engine import run, status_of
 
+pytestmark = pytest.mark.slow
+
 HALT = """
 rounds: 3
 time_limit: 20 s

@@ -49,6 +49,7 @@ def test_an_idle_bias_of_a_stored_run_keeps_the_warning_that_a_replay_compares(t
     assert warning.endswith(": no verdict on a candidate was sent")
 
 
+@pytest.mark.slow
 def test_a_partition_by_rounds_has_one_account(tmp_path):
     text = "faults: [{kind: partition, groups: [[1], [4]], from_round: 2}]"
     (account,) = run(tmp_path, text).outcome.accounts.faults
@@ -60,6 +61,7 @@ def test_the_update_of_a_silent_poisoner_reaches_nobody(tmp_path):
     assert [each.acted for each in run(tmp_path, text).outcome.accounts.faults] == [False, True]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("obstacle", "acts"),
     [

@@ -16,6 +16,8 @@ from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD, Val
 from tests.support.pretrained import write_pretrained
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def scenario_file(tmp_path):
@@ -48,7 +50,6 @@ def test_stored_runs_keep_their_first_vote(scenario_file):
     assert decisions(load(scenario_file, ["data.semantics=3"]))[0] == "accepted"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("validation", ["{}", "{conformal: {history: 2}, length: {history: 2}}"])
 def test_the_audit_repeats_the_first_vote(scenario_file, tmp_path, validation):
     settings = "--set", f"validation={validation}", "--set", "rounds=5"

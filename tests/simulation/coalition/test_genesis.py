@@ -33,6 +33,7 @@ def test_the_chain_id_covers_only_what_can_change_a_result():
     assert founded("training.epochs=2").chain_id != chain_id
 
 
+@pytest.mark.slow
 def test_a_verdict_signs_the_thresholds_that_decide_it(tmp_path):
     poison = {"kind": "poison", "hospital": "hospital-2", "attack": "label-flip"}
     blocks = list(run(tmp_path, rounds=3, faults=[poison]).blocks("hospital-1"))[1:-1]
@@ -45,6 +46,7 @@ def test_a_verdict_signs_the_thresholds_that_decide_it(tmp_path):
             assert (verdict.reason == "local-score") is (scores["local"] < scores["local-min"])
 
 
+@pytest.mark.slow
 def test_a_check_that_is_off_has_no_threshold(tmp_path):
     block = list(run(tmp_path, rounds=1, validation={"checks": ["local"]}).blocks("hospital-1"))[1]
     assert dict(block.seal.verdicts[0].scores).keys() == {"global", "local", "local-min"}

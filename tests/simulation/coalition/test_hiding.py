@@ -16,6 +16,7 @@ def shown_in(outcome, slot):
     return {row.instance for row in outcome.updates if row.slot == slot and row.fate != "left-out"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("semantics", "holds"), [(3, False), (4, True)])
 @pytest.mark.parametrize("rules", ["{}", "{rules: [bulyan]}", "{rules: [median]}"])
 def test_a_leader_cannot_show_a_robust_rule_only_its_own_update(rules, semantics, holds):
@@ -59,6 +60,7 @@ def test_it_hides_only_in_the_rounds_of_its_fault():
     assert [len(shown_in(outcome, slot)) for slot in (1, 2, 3)] == [7, 1, 7]
 
 
+@pytest.mark.slow
 def test_a_combination_of_too_few_updates_fails_the_audit_although_all_accept_it(tmp_path):
     text = "training: {scheme: fedavg, epochs: 1}\ncombination: {}"
     with pytest.MonkeyPatch.context() as patch:

@@ -7,6 +7,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import has_only_silent_leaders, learn
 from tclearn.studies.execution.replication import full_outcome
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 scenario: silent
 hospitals: 7

@@ -12,6 +12,7 @@ from tests.support.engine import faults, run, status_of
 NODES = tuple(f"hospital-{number}" for number in range(1, 6))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rounds", "verdict"), [((2, 4), "held"), ((2, 3), "violated")])
 def test_one_lost_round_in_a_row_is_tolerated_among_four(rounds, verdict, tmp_path):
     poison = [

@@ -13,6 +13,8 @@ from tclearn.reports.console.run import run_output
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.own_code import allowed, written
 
+pytestmark = pytest.mark.slow
+
 SMALL = {
     "scenario": "own",
     "rounds": 2,

@@ -17,6 +17,8 @@ from tclearn.studies.measures.of_defences import UPDATES
 from tclearn.studies.measures.run_readings import RunReadings
 from tests.support.own_code import EXAMPLES, allowed
 
+pytestmark = pytest.mark.slow
+
 BASE = {
     "scenario": "own",
     "hospitals": 5,

@@ -14,6 +14,8 @@ from tclearn.simulation.coalition.learning.colluders import ObservedRound
 from tests.support.campaign import thinned
 from tests.support.own_code import EXAMPLES, allowed
 
+pytestmark = pytest.mark.slow
+
 CHAINS = [[name, "median"] if rule.mixes else [name] for name, rule in RULES.items()]
 DEFENCES = {
     **{chain[0]: {"combination": {"rules": chain}} for chain in CHAINS},

@@ -2,12 +2,16 @@
 
 from types import SimpleNamespace
 
+import pytest
+
 from tclearn.ledger.format.notice import QualityNotice
 from tclearn.ledger.format.review import ReviewRule
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.reviewing import Reviews
 from tclearn.simulation.coalition.governance.reviewing import merge_reviews
 from tclearn.simulation.coalition.wire.messages import NoticeMessage
+
+pytestmark = pytest.mark.slow
 
 
 def review_by_a(owner):

@@ -29,6 +29,8 @@ from tests.support.coalition_runs import QUICK, run
 from tests.support.engine import status_of
 from tests.support.forge import model_bytes
 
+pytestmark = pytest.mark.slow
+
 QUORUM_SETS = """
 protocol:
   rule: quorum-sets
@@ -61,7 +63,6 @@ def test_an_honest_run_holds_everything_and_its_ledger_is_valid(tmp_path: Path) 
     assert report.counters.cosignatures > 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -336,7 +337,6 @@ FORGERIES: list[tuple[str, Callable[[Any], bool], Callable[[Any], Any], str]] = 
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("matches", "forge", "reason"),
     [each[1:] for each in FORGERIES],

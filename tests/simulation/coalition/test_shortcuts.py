@@ -27,6 +27,7 @@ from tests.support.forge import committed, small_rule, sum_of
 WORDS = st.none() | st.booleans() | st.integers(0, 2) | st.text(max_size=3)
 
 
+@pytest.mark.slow
 @given(
     st.integers(0, 2**63), st.text(), st.lists(st.dictionaries(st.text("xé", max_size=1), WORDS))
 )

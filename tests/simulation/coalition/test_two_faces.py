@@ -9,6 +9,7 @@ from tclearn.simulation.coalition.wire.messages import DraftRequest
 from tests.support.engine import crash, faults, run
 
 
+@pytest.mark.slow
 def test_two_twins_of_seven_stall_nobody(tmp_path: Path) -> None:
     """Slot 2 has one candidate in two records, and each half of the others heard another first."""
     twins = faults("{kind: twin, hospital: hospital-1}", "{kind: twin, hospital: hospital-2}")
@@ -18,6 +19,7 @@ def test_two_twins_of_seven_stall_nobody(tmp_path: Path) -> None:
     assert not found.report.findings
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("count", "protocol", "second"),
     [(5, "scp", "rejected"), (5, "pbft", "rejected"), (4, "majority", "accepted")],

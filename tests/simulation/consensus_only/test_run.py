@@ -37,6 +37,8 @@ from tests.support.trials import (
     violated,
 )
 
+pytestmark = pytest.mark.slow
+
 LOSSY = NetworkSection.model_validate({"loss": "20 %", "retransmit": "never"})
 A, B = derive_slot_values(1).accepted, derive_slot_values(1).rejected
 
@@ -283,13 +285,11 @@ def test_a_hospital_that_nobody_trusts_waits_for_nobody_and_needs_nobody() -> No
     assert heights(outcome) == {1}
 
 
-@pytest.mark.slow
 def test_a_trial_needs_no_torch() -> None:
     script = "import sys, tclearn.simulation.consensus_only.run; sys.exit('torch' in sys.modules)"
     subprocess.run([sys.executable, "-c", script], check=True)
 
 
-@pytest.mark.slow
 def test_memory_does_not_grow_from_trial_to_trial() -> None:
     trial = Trial(coalition(4), "scp")
     run_trial(trial)

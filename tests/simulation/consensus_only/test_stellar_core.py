@@ -47,6 +47,7 @@ def test_no_five_hospitals_halt_the_core_and_six_chosen_ones_do() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("gone", [*choices(5), *choices(6)], ids=" ".join)
 def test_silent_hospitals_halt_a_run_exactly_where_the_computation_says(
     gone: tuple[NodeId, ...],

@@ -59,6 +59,7 @@ def gossip(clock, seed, spread):
     return [*log, clock.now_us]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spread", SPREADS)
 @pytest.mark.parametrize("seed", range(10))
 def test_the_calendar_queue_runs_events_in_the_order_of_simpy(seed, spread):
@@ -67,6 +68,7 @@ def test_the_calendar_queue_runs_events_in_the_order_of_simpy(seed, spread):
     assert log == gossip(SimpyClock(), seed, spread)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", NETWORKS)
 @pytest.mark.parametrize("protocol", ["scp", "pbft", "majority"])
 def test_a_trial_has_the_same_trace_and_outcome_on_both_clocks(protocol, network):

@@ -253,6 +253,7 @@ def released_tick_by_tick(found: list[Partition], now_us: int) -> int | None:
     return None
 
 
+@pytest.mark.slow
 @given(partitions(), st.integers(0, 15))
 def test_a_message_sets_out_when_nothing_separates_its_ends(
     found: list[Partition], now_us: int
@@ -332,6 +333,7 @@ def test_traffic_of_others_does_not_shift_a_pair() -> None:
     assert arrivals(busy=False) == arrivals(busy=True)
 
 
+@pytest.mark.slow
 def test_delays_keep_their_distribution_over_a_route_of_many_draws() -> None:
     latency = {"distribution": "gamma", "mean": "40 ms", "deviation": "20 ms"}
     clock, network, log = network_of(scenario_of({"graph": "path", "latency": latency}))

@@ -164,6 +164,7 @@ def test_the_portfolio_lies_in_each_phase_of_a_users_protocol() -> None:
     assert discover_phases(Trial(coalition(4), "majority")) == ("vote",)
 
 
+@pytest.mark.slow
 def test_in_a_run_on_the_ledger_whom_it_held_is_a_liar_to_the_end(tmp_path: Path) -> None:
     said = [{"kind": ADVERSARY, "hospital": "hospital-1"}]
     done = run(tmp_path, protocol={"name": TENDERMINT}, faults=said)

@@ -128,6 +128,7 @@ def best_path(graph: "nx.Graph[str]", sender: str, receiver: str) -> Sequence[st
     return min(nx.all_simple_paths(graph, sender, receiver), key=key)
 
 
+@pytest.mark.slow
 @given(weighted_graphs())
 def test_a_route_is_the_best_of_all_paths(graph: "nx.Graph[str]") -> None:
     routes = Routes(graph)

@@ -57,6 +57,7 @@ def test_a_recorded_scenario_is_the_one_that_was_run(made: Path) -> None:
     assert scenario_digest(load(run / "scenario.yaml")) == scenario_digest(read_run_scenario(run))
 
 
+@pytest.mark.slow
 def test_a_run_that_was_moved_is_replayed_with_the_data_where_they_are(
     made: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

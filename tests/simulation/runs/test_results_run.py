@@ -28,6 +28,8 @@ from tests.support.places import ROOT
 from tests.support.recorded import END, recorded
 from tests.support.systems import in_posix_words
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def small(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -2,6 +2,8 @@
 
 from dataclasses import fields
 
+import pytest
+
 from tclearn.loading.scenario import parse
 from tclearn.simulation.runs import summary_text
 from tclearn.simulation.runs.summary import PARTS, Summary, read_summary
@@ -33,6 +35,7 @@ def test_zero_and_an_empty_list_are_results_with_a_line():
     ]
 
 
+@pytest.mark.slow
 def test_an_entry_in_the_list_is_measured_stored_and_printed(tmp_path, monkeypatch):
     def describe(count):
         yield "hospitals", str(count)

@@ -40,6 +40,7 @@ def heavy(**keys):
     return parse(json.dumps(HEAVY | keys), "heavy.yaml")
 
 
+@pytest.mark.slow
 def test_a_small_run_stays_in_one_process_however_many_rounds_it_has():
     assert count(load("quickstart", ["rounds=10000"])) == (1, 1)
 

@@ -19,6 +19,8 @@ from tclearn.studies.storage.store import RESULTS_FILE, as_json
 from tests.support.program import tclearn
 from tests.support.studies import RATES, SMALL, Here, planned, run
 
+pytestmark = pytest.mark.slow
+
 
 def lines(first: int, statuses: str) -> tuple[bytes, ...]:
     """Replications whose termination was held (h) or violated (v)."""

@@ -32,6 +32,7 @@ replications: 10
 """
 
 
+@pytest.mark.slow
 def test_the_first_attack_to_break_the_margin_ends_the_search(tmp_path):
     results = StudyResults(tmp_path, run(planned(MARGIN), Here(), tmp_path))
     harmless, flip = results.facts.thresholds
@@ -45,6 +46,7 @@ def test_the_first_attack_to_break_the_margin_ends_the_search(tmp_path):
     assert "drops by" in repr(results)
 
 
+@pytest.mark.slow
 def test_each_attack_has_its_own_seeds_and_two_seeds_decide_nothing(tmp_path):
     seeds = "replications_where=[{where: {attack: flip, faulty: 1}, count: 3}]"
     study = planned(MARGIN, "faulty.count=[1]", "replications=2", seeds)

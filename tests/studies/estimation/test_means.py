@@ -8,6 +8,8 @@ from tclearn.studies.estimation.means import describe_set, estimate_difference, 
 from tclearn.studies.measures.patient_sets import leave_out_groups
 from tests.support.studies import learning_row
 
+pytestmark = pytest.mark.slow
+
 FOLD = {"test": {"fold": "test"}}
 
 

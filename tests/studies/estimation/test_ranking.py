@@ -78,6 +78,7 @@ def test_one_seed_ranks_nothing():
     assert describe_finding(summarise([90] * 3 + [50] * 3, seeds=1)).startswith(CANNOT_TELL)
 
 
+@pytest.mark.slow
 def test_equal_worst_cases_seldom_get_a_winner():
     # The hardest case: only b has several worst attacks, so its lowest mean is too low.
     wins = [bool(summarise([90, 90, 70, 70, 70, 70], seed=seed).outranked) for seed in range(300)]

@@ -32,6 +32,7 @@ def test_the_cell_without_attackers_tests_the_trigger_of_its_family():
     assert rates[0] == rates[1] > rates[2] == rates[3]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fidelity", ["learning", "full"])
 def test_an_unpoisoned_value_of_an_axis_tests_the_study_s_trigger(fidelity):
     axis = {

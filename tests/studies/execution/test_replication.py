@@ -144,6 +144,7 @@ def test_a_candidate_is_adopted_exactly_if_all_say_so(
     assert status(replace(trial, verdicts=Verdicts(good_ppm, 0))) is expected
 
 
+@pytest.mark.slow
 def test_hospitals_that_differ_cannot_be_overruled() -> None:
     base = build_trial(scenario(7, faults=biased("reject", 5, 6, 7)))
     for seed in range(20):
@@ -171,6 +172,7 @@ def test_nobody_judges_in_a_bare_trial() -> None:
 QUICK: dict[str, Any] = {"rounds": 3, "training": {"epochs": 1}, "model": {"kind": "logistic"}}
 
 
+@pytest.mark.slow
 def test_a_row_of_everything_says_its_measures_and_leaves_nothing(temporary: Path) -> None:
     row = full_row(scenario(**QUICK))
     check_row(row, "full")
@@ -181,6 +183,7 @@ def test_a_row_of_everything_says_its_measures_and_leaves_nothing(temporary: Pat
     assert list(temporary.iterdir()) == []
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("temporary")
 def test_poisoned_candidates_are_counted_where_they_end() -> None:
     poison = {"kind": "poison", "hospital": "hospital-2", "attack": "nan"}
@@ -194,6 +197,7 @@ def test_poisoned_candidates_are_counted_where_they_end() -> None:
     assert row["containment"] == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("temporary")
 def test_the_slots_of_reviews_neither_detect_poison_nor_lose_models() -> None:
     reviewed = QUICK | {
@@ -214,6 +218,7 @@ def test_the_slots_of_reviews_neither_detect_poison_nor_lose_models() -> None:
     assert (row["detection_rate"], row["poisoned_models"]) == (1, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("temporary")
 def test_forged_proofs_are_refused_one_by_one() -> None:
     forge = {

@@ -13,6 +13,8 @@ from tclearn.studies.presentation.tables import result_parts
 from tclearn.studies.results_schema import parse_study_facts
 from tests.support.studies import Here, planned, read_case, run
 
+pytestmark = pytest.mark.slow
+
 NESTED = read_case("threshold-of-the-last")
 
 

@@ -98,6 +98,7 @@ expect: [{rates: theory}]
 """
 
 
+@pytest.mark.slow
 def test_a_study_holds_what_it_sees_against_the_exact_rate(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

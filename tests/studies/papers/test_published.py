@@ -17,6 +17,7 @@ def coalition():
     return bootstrap(load("zkfl-pq-plain"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cheat", Cheat, ids=lambda cheat: cheat.name)
 def test_only_the_attacker_of_the_paper_is_stopped(coalition, cheat) -> None:
     run = run_published(coalition, Experiment(rounds=2, from_round=2), cheat)

@@ -60,6 +60,7 @@ def change_first_threshold(**changes):
     return results.model_copy(update={"thresholds": [first.model_copy(update=changes), *others]})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(path.stem for path in KEPT.glob("*.json")))
 def test_a_study_of_the_library_fits_a_screen(name):
     assert len(plain(short_parts(kept(name), Path("out"))).splitlines()) <= 28

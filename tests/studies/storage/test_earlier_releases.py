@@ -16,6 +16,7 @@ from tests.support.studies import Here, planned
 STORED = ROOT / "tests" / "cases" / "studies" / "stored-by-0.6.0"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", sorted(STORED.glob("cells/*")), ids=lambda file: file.stem)
 def test_a_shown_replication_has_the_stored_result(file):
     stored = json.loads(file.read_bytes().splitlines()[1])

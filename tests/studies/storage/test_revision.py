@@ -28,6 +28,7 @@ def resume(path, *overrides):
     return engine.computed
 
 
+@pytest.mark.slow
 def test_a_corrected_study_computes_only_what_is_new_and_loses_nothing(tmp_path):
     run_study(planned(FEW), tmp_path / "s", engine=Here())
     before = files(tmp_path / "s")

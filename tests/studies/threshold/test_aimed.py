@@ -29,6 +29,8 @@ from tests.support.thresholds import (
     scorer_of,
 )
 
+pytestmark = pytest.mark.slow
+
 TRIGGER = {"texture error": 9, "smoothness error": 9, "symmetry error": 9}
 
 
@@ -54,7 +56,6 @@ def plant(trigger):
     return Attempt(plan, Victims("benign", tuple(trigger.items())))
 
 
-@pytest.mark.slow
 def test_the_last_leaders_have_a_rare_class_missed_within_the_margin(rare):
     (missed, _), (backdoor, _) = measure(*rare, seeds=3)
     assert (missed.kind, missed.label, missed.hospitals) == ("class", "ill", ("b", "c"))
@@ -65,7 +66,6 @@ def test_the_last_leaders_have_a_rare_class_missed_within_the_margin(rare):
     assert (backdoor.kind, backdoor.label, backdoor.is_serious) == ("backdoor", "well", True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["validation.report=auroc", "data.columns.drop=[m1, m2, m3]"])
 def test_a_model_that_ranks_or_finds_few_patients_is_counted_at_its_cut_off(rare, setting):
     (missed, _), (backdoor, scenario) = measure(*rare, setting, "rounds=4")
@@ -112,7 +112,6 @@ def test_a_class_that_the_honest_model_never_finds_is_passed_over(tmp_path):
     assert (missed.label, missed.cut_off_rates) == ("ill", None)
 
 
-@pytest.mark.slow
 def test_a_threshold_keeps_a_scenario_that_repeats_each_harm(tmp_path, monkeypatch):
     keep_attacks(monkeypatch, "label-flip")
     only_poison(monkeypatch)

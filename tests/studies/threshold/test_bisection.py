@@ -11,6 +11,8 @@ from tclearn.studies.threshold.scoring import Scorer
 from tests.support.campaign import CAMPAIGN
 from tests.support.thresholds import keep_attacks, limit_attacks, only_poison, row_losing, scorer_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def climb_with(monkeypatch):
@@ -125,7 +127,6 @@ def test_no_amount_of_work_is_reported_before_the_first_attack():
 
 
 @pytest.mark.campaign
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [

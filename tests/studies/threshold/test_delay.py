@@ -11,6 +11,8 @@ from tclearn.studies.threshold.model_threshold import find_model_threshold
 from tclearn.studies.threshold.scoring import Scorer
 from tests.support.thresholds import keep_attacks, row_losing, scorer_of
 
+pytestmark = pytest.mark.slow
+
 
 def climb_with(poison_points, monkeypatch, *, quick):
     """Silence ruins the model from 6 of 25 hospitals on. Return the model, and who was searched."""
@@ -64,7 +66,6 @@ def test_the_advised_rounds_suffice_whichever_hospitals_are_silent(silent, monke
     assert min(sum(turn % 7 not in team for turn in range(rounds)) for team in teams) == 6
 
 
-@pytest.mark.slow
 def test_the_advised_rounds_make_up_for_all_silent_leaders_that_the_ledger_tolerates():
     scorer = scorer_of("hospitals=7", "rounds=1", "training={scheme: fedavg, epochs: 1}")
     silence = AttackPlan.alike(Role("silence"), ["hospital-1"])

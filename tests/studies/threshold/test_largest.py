@@ -23,6 +23,7 @@ def test_names_stay_if_no_seed_draws_weights(settings):
     assert give_to_largest(FLIP, scorer_of(*settings).scenario) == FLIP
 
 
+@pytest.mark.slow
 def test_the_largest_do_more_harm_than_the_winner_and_the_study_repeats_it(tmp_path, monkeypatch):
     keep_attacks(monkeypatch, "label-flip")
     monkeypatch.setattr(search, "_QUICK_ATTACKS", ["label-flip"])

@@ -50,6 +50,8 @@ from tests.support.thresholds import (
     shorten_search,
 )
 
+pytestmark = pytest.mark.slow
+
 
 class Recording(Here):
     """Notes the attackers and the seed of each run."""
@@ -65,7 +67,6 @@ class Recording(Here):
 
 
 @pytest.mark.campaign
-@pytest.mark.slow
 def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others(monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20", "sign-flip", "label-flip")
     engine = Recording()
@@ -234,7 +235,6 @@ def test_no_class_is_called_the_worst_if_it_loses_less_than_the_whole():
 
 
 @pytest.mark.campaign
-@pytest.mark.slow
 @pytest.mark.parametrize(("metric", "constant"), [("accuracy", 0.97), ("balanced-accuracy", 0.5)])
 def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(
     metric, constant, tmp_path, monkeypatch
@@ -327,7 +327,6 @@ def test_an_open_final_gets_more_seeds():
 
 
 @pytest.mark.campaign
-@pytest.mark.slow
 def test_larger_sets_grow_from_the_most_harmful_hospital(monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20", "label-flip")
     # Only hospital-1 ever trains, and it stands in the middle of the list.
@@ -363,7 +362,6 @@ def sort_by_harm(tasks, seed):
 
 
 @pytest.mark.campaign
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", sorted({7, *range(tries(2, 16))}))  # both schemes in CI
 def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):
     scorer = scorer_of(*draw_settings(random.Random(seed)))
@@ -412,7 +410,6 @@ def test_the_table_names_every_attack_of_the_plan_that_breaks_the_model():
     assert "disguised label flips, scaled updates" in tolerance_table(rows, 7, scores).rows[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bound", [0.00032, 3, 32_000])
 def test_every_defence_fits_some_scenario(bound):
     clear = "hospitals=7", "training.scheme=fedavg", f"proof.norm_bound={bound}"
@@ -465,7 +462,6 @@ def test_every_first_choice_is_among_the_defences_that_are_tried():
     assert set(FIRST_CHOICES) <= list_defences(scenario).keys()
 
 
-@pytest.mark.slow
 def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_know_it():
     base = "training={scheme: fedavg, epochs: 1}", "rounds=2"
     attack = AttackPlan.alike(Role("sign-flip x20"), ("hospital-1",))

@@ -8,6 +8,8 @@ from tclearn.studies.threshold.search import WorstAttackSearch
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.thresholds import keep_attacks, only_poison, scorer_for, shorten_search
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def search_example(monkeypatch):

@@ -13,6 +13,8 @@ from tclearn.studies.threshold.search import AttackChoice
 from tests.support.campaign import tries
 from tests.support.thresholds import row_losing, scorer_of
 
+pytestmark = pytest.mark.slow
+
 TRIALS = tries(200, 2000)
 
 

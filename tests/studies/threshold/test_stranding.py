@@ -64,6 +64,7 @@ def test_a_hospital_that_needs_one_other_is_cut_off_by_its_silence(tmp_path):
     assert "the silence of d cuts off e; it takes 2 silent hospitals" in halt.note
 
 
+@pytest.mark.slow
 def test_no_smaller_set_strands_a_hospital():
     for seed in range(30):
         sets = sets_of(draw_scenario(seed))
