@@ -352,9 +352,8 @@ def test_nobody_goes_back_from_a_good_model(tmp_path: Path) -> None:
 def test_experts_rate_the_same_model_and_patients_keep_their_word(tmp_path: Path) -> None:
     notices = [notice("opinion", each, 2) for each in (H1, H2, H4)]
     notices += [notice("opinion", H3, 2, rating="1 %"), notice("withdraw", H2, 1, fraction="50 %")]
-    found = run(
-        tmp_path, UNDER_PBFT, rounds=4, training={"epochs": 1, "scheme": "fedavg"}, notices=notices
-    )
+    training = {"epochs": 1, "scheme": "fedavg", "baselines": "none"}
+    found = run(tmp_path, UNDER_PBFT, rounds=4, training=training, notices=notices)
     check_harmless(found)
     bodies = [block.core.body for block in found.blocks(H1)]
     opinions = [each for each in bodies if isinstance(each, OpinionNotice)]
