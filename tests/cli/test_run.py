@@ -123,6 +123,7 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(library_run, 
 def test_a_scenario_comes_out_as_expected_abridged_or_whole(library_run, tmp_path, name) -> None:
     done = library_run(name) if CAMPAIGN else run_once(name, tmp_path, CHEAPER + ABRIDGED[name])
     check_as_expected(name, done)
+    assert all(fault["acted"] for fault in summary(done.path)["accounts"]["faults"])
 
 
 @pytest.mark.slow
