@@ -43,7 +43,11 @@ def blocks(forge: Forge) -> tuple[Block, ...]:
 
 def masks(offset: int) -> list[int]:
     """The bits of a byte that are changed, one after another."""
-    return [1 << bit for bit in range(8)] if CAMPAIGN else [1 << (5 * offset + 3) % 8]
+    if CAMPAIGN:
+        return [1 << bit for bit in range(8)]
+    # The sampled offsets are all equal modulo 8, so they take turns by their rank.
+    turn = offset if offset % ALIKE_STEP else offset // ALIKE_STEP
+    return [1 << (5 * turn + 3) % 8]
 
 
 def changed(data: bytes, offset: int, mask: int) -> bytes:
