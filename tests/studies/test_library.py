@@ -11,7 +11,6 @@ from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import library, load, parse, resolved
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.storage.identity import compute_identity
-from tests.support.campaign import thinned
 from tests.support.studies import Here, run
 
 pytestmark = pytest.mark.slow
@@ -56,15 +55,6 @@ REDUCED: dict[str, tuple[str, ...]] = {
 """Overrides that make a study a matter of seconds."""
 
 NAMES = [entry.name for entry in library()]
-LARGE_GRIDS = (
-    "two-thirds",
-    "round-latency",
-    "rules-against-attacks",
-    "checks-against-attacks",
-    "voting-coalitions",
-    "validation-ablation",
-)
-"""The studies of many cells, which only the campaign plans a second time."""
 
 
 @cache
@@ -84,8 +74,7 @@ def test_a_study_is_checked_as_a_whole(entry) -> None:
     assert whole.notes == ()
 
 
-@pytest.mark.campaign
-@pytest.mark.parametrize("name", thinned(NAMES, set(NAMES) - set(LARGE_GRIDS)))
+@pytest.mark.parametrize("name", NAMES)
 def test_a_study_that_is_written_out_loads_back_to_an_equal_one(name) -> None:
     original = plan_whole(name)
     tree = resolved(original.file)
