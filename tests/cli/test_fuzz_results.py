@@ -18,11 +18,7 @@ from tests.support.fuzzing import edited, fuzzed, patched
 from tests.support.limits import limited
 from tests.support.program import called
 from tests.support.recorded import recorded
-from tests.support.reporting import (
-    make_study,
-    quantile_results,
-    threshold_results,
-)
+from tests.support.reporting import make_study, quantile_results, threshold_results
 
 pytestmark = pytest.mark.slow
 

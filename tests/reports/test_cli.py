@@ -11,12 +11,7 @@ from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading.results import load_run
 from tests.support.memoising import draw_anew
 from tests.support.program import one_object, tclearn
-from tests.support.reporting import (
-    make_run,
-    make_study,
-    quantile_results,
-    threshold_results,
-)
+from tests.support.reporting import make_run, make_study, quantile_results, threshold_results
 
 pytestmark = pytest.mark.slow
 

@@ -33,11 +33,7 @@ from tests.support.image_files import class_folders
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
-from tests.support.reporting import (
-    make_study,
-    quantile_results,
-    threshold_results,
-)
+from tests.support.reporting import make_study, quantile_results, threshold_results
 
 pytestmark = pytest.mark.slow
 
