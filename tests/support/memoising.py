@@ -1,6 +1,6 @@
 """Computes pure functions once, where runs, their audits and their replays would repeat them.
 
-Each is remembered by all of its arguments, so no result changes. Workers and started programs
+Each is remembered by all of its arguments, so no result changes. Other processes
 compute for themselves, and so do the tests of the core packages, which test these very functions.
 """
 
@@ -18,7 +18,6 @@ from tclearn.crypto.keys import signature
 from tclearn.fl.data import samples_digest
 from tclearn.fl.tasks import TASKS
 from tclearn.fl.training import baselines, linear_fit
-from tclearn.simulation.coalition.learning import norms
 
 _SIGNATURES_MAX = 8192
 _TEXT_LENGTH_MAX = 10_000
@@ -29,7 +28,6 @@ _load_verifier = signature._verifier
 _verify_proof = norm_proof.verify
 _draw = vl_convert.vegalite_to_svg
 _valid_proofs = set()
-_proofs = {}
 _drawings = {}
 _fitted_models = {}
 
@@ -49,15 +47,6 @@ def _verify_proof_once(params, commitment, proof, context, *, around=None, withi
     if claim not in _valid_proofs:
         _verify_proof(params, commitment, proof, context, within=within)
         _valid_proofs.add(claim)
-
-
-def _prove_once(opening, context, randomness, *, within):
-    half_spaces = tuple(half_space.digest for half_space in within)
-    opened = sha256(opening.commitment), sha256(opening.payload.tobytes())
-    key = opening.params, opened, context, randomness, half_spaces
-    if key not in _proofs:
-        _proofs[key] = norm_proof.prove(opening, context, randomness, within=within)
-    return _proofs[key]
 
 
 def _draw_once(specification, **options):
@@ -105,7 +94,6 @@ def memoise(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(norm_proof, "verify", _verify_proof_once)
     patch.setattr(baselines, "fit_linear", _fit_once)
     patch.setattr(yaml_loader, "YAML", _YamlParsingOnce)
-    patch.setattr(norms, "prove", _prove_once)
     patch.setattr(vl_convert, "vegalite_to_svg", _draw_once)
 
 

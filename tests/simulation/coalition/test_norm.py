@@ -8,7 +8,6 @@ import pytest
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.norm_proof import prove
 from tclearn.fl.models.model import from_bytes, to_bytes
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.evidence.verify import FalseProof, check_evidence, decode_evidence
@@ -141,8 +140,7 @@ def test_a_leader_whose_model_is_not_the_sum_of_what_was_proven_is_refused(
     assert report.judgement is Judgement.VALID
 
 
-def test_two_runs_give_the_same_proofs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(norms, "prove", prove)  # other tests remember their proofs
+def test_two_runs_give_the_same_proofs(tmp_path: Path) -> None:
     for name in ("one", "two"):
         run(tmp_path / name, scenario(more=MAJORITY))
     first, second = blobs(tmp_path / "one"), blobs(tmp_path / "two")

@@ -10,12 +10,10 @@ from dataclasses import replace
 import pytest
 
 from tclearn.config.library import SCENARIOS
-from tclearn.crypto.norm_proof import prove
 from tclearn.loading.scenario import load, parse, read_plugin_sources
 from tclearn.osutil.engines.engine import EngineError, await_result
 from tclearn.osutil.engines.local import LocalEngine
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning import norms
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.workers import NO_WORKERS, Interrupted, Workers
 from tclearn.simulation.engine.directory import MemoryRun
@@ -68,12 +66,6 @@ class Counting(LocalEngine):
 def workers():
     with closing(Counting(2)) as engine, ThreadPoolExecutor(2) as threads:
         yield Workers(count=2, engine=engine, threads=threads)
-
-
-@pytest.fixture(autouse=True)
-def _prove_anew(monkeypatch):
-    """Other tests remember proofs, so the runs with and without threads would share theirs."""
-    monkeypatch.setattr(norms, "prove", prove)
 
 
 def small(**keys):
