@@ -24,7 +24,8 @@ FIRST_SEED = 9000
 """Each release takes new seeds: 9000 is for 0.9.0."""
 BATCH_SIZE = 20
 CAMPAIGN_ONLY = {9004, 9005, 9007, 9010, 9014, 9017}
-"""The seeds of the first batch that reach no line beyond those of the others."""
+"""The seeds of the first batch that reach no line beyond those of the others. Choose them anew
+with `FIRST_SEED`."""
 FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml").read_text())
 
 
