@@ -111,7 +111,6 @@ FAULTY_TABLES: dict[str, tuple[Table, str]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_scenario_of_the_library_comes_out_as_its_author_expects(library_run, name: str) -> None:
     check_as_expected(name, library_run(name))

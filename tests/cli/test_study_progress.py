@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tclearn.cli import bar
+from tclearn.cli import bar, study_progress
 from tclearn.cli.study_progress import StudyProgress
 from tclearn.studies.running import run_study
 from tests.support.studies import SMALL, Here, planned
@@ -29,3 +29,20 @@ def test_an_early_pass_counts_its_replications(first_pass):
 
 def test_an_early_pass_ends_at_a_hundred_percent(first_pass):
     assert first_pass[-1][1] == "100"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("verbose", "table_count"), [(False, 1), (True, 2)])
+def test_a_long_study_counts_aloud_and_shows_provisional_tables(
+    tmp_path, monkeypatch, verbose, table_count
+):
+    told = []
+    monkeypatch.setattr(study_progress, "PROVISIONAL_AFTER_S", 0)
+    monkeypatch.setattr(study_progress, "EARLY_LINE_EVERY_S", 0)
+    monkeypatch.setattr(bar, "write", lambda _console, part: told.append(str(part)))
+    plan = planned(SMALL, "sweep.hospitals=[4]")
+    with bar.progress_bar() as shown:
+        progress = StudyProgress(plan, shown, verbose=verbose)
+        run_study(plan, tmp_path / "out", engine=Here(), progress=progress)
+    assert told[0].startswith("pass 1 of 3")
+    assert sum(line.startswith("provisional, with") for line in told) == table_count

@@ -10,7 +10,6 @@ from pathlib import Path
 import grimp
 import pytest
 
-from tests.conftest import APART
 from tests.support.places import ROOT
 
 pytestmark = pytest.mark.slow
@@ -45,9 +44,3 @@ def test_the_docstring_of_each_package_names_files_that_exist() -> None:
         names = re.findall(r"`([\w/]+(?:\.py|/))`", docstring)
         missing += [name for name in names if not any((home / name).exists() for home in homes)]
     assert missing == []
-
-
-def test_what_runs_apart_from_its_file_is_there() -> None:
-    for each in APART:
-        file, _, name = each.partition("::")
-        assert f"\ndef {name}(" in (ROOT / file).read_text("utf-8"), each

@@ -14,7 +14,10 @@ import pytest
 from tests.releases.record import RECORD_BYTES_MAX
 from tests.support.places import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(not shutil.which("git"), reason="git is not installed"),
+]
 
 PROBE = """
 import json, random, sys
@@ -89,9 +92,6 @@ class Repository:
         assert (done.returncode, self.state()) == (1, before)
         assert "Traceback" not in done.stderr
         return done.stderr
-
-
-pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
 
 
 def test_a_release_commits_its_record_and_tags_that_commit(tmp_path):

@@ -193,7 +193,6 @@ def search(run, without=None):
     return findings
 
 
-@pytest.mark.slow
 @each_run
 def test_no_hospital_reaches_the_secrets_or_patients_of_another(run):
     assert search(run).leaks == {}

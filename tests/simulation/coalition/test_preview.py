@@ -58,10 +58,7 @@ def draw_scenario(defence, seed):
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize(
-    ("defence", "seed"),
-    [pytest.param(name, seed, marks=pytest.mark.slow if seed else ()) for name, seed in CASES],
-)
+@pytest.mark.parametrize(("defence", "seed"), CASES)
 def test_with_unequal_hospitals_sampling_and_fedadam_attackers_predict_the_model(
     defence, seed, monkeypatch
 ):
