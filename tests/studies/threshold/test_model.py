@@ -353,6 +353,10 @@ def draw_settings(rng):
 
 
 ACCIDENTS = ("scanner", "bit-flip", "wrong-preprocessing")
+HARMFUL_SEEDS = (0, 6)
+"""One draw of each scheme in which an attack clearly harms, so that the search must find it."""
+NOTICE_SEED = 7
+"""A draw in which the attacks lead to a notice against a hospital."""
 
 
 def sort_by_harm(tasks, seed):
@@ -362,7 +366,7 @@ def sort_by_harm(tasks, seed):
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize("seed", sorted({7, *range(tries(2, 16))}))  # both schemes in CI
+@pytest.mark.parametrize("seed", sorted({*HARMFUL_SEEDS, NOTICE_SEED, *range(tries(0, 16))}))
 def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):
     scorer = scorer_of(*draw_settings(random.Random(seed)))
     task = scorer.control.task
@@ -382,6 +386,7 @@ def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerate
     by_task = zip(*by_seed, strict=True)
     drops = [compare_scores(honest, [run.read_row() for run in runs]) for runs in by_task]
     clear_drop = max(each.low for each in drops if each.low is not None)
+    assert clear_drop > 0 or seed not in HARMFUL_SEEDS
     # The sharpest test is a margin just below the largest drop that the brute force shows clearly.
     margin = max(0, clear_drop - 0.005)
     question = replace(scorer.control.question, margin_ppm=round(margin * 1e6))
