@@ -337,7 +337,7 @@ def main(directory: Path, numbers: list[int]) -> None:
     """Judge mutants; see the module."""
     _load_libraries()
     cases = [
-        (path.resolve(), json.loads((path / "expect.json").read_bytes()))
+        (path, json.loads((path / "expect.json").read_bytes()))
         for path in sorted(directory.iterdir())
         if path.is_dir()
     ]

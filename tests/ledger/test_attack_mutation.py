@@ -124,9 +124,8 @@ def outcomes(cases: Path, numbers: Sequence[int]) -> Iterator[tuple[int, str]]:
                 yield int(number), case
 
 
-@pytest.fixture(scope="module")
-def killers(cases: Path) -> dict[str, str]:
-    """The outcome of each mutant that is taken, by its name."""
+@pytest.mark.campaign
+def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> None:
     everything, tested = mutants(), {each.against for each in CHECKS}
     numbers = [
         number
@@ -136,12 +135,7 @@ def killers(cases: Path) -> dict[str, str]:
     ]
     found = dict(outcomes(cases, numbers))
     assert sorted(found) == numbers
-    return {everything[number].name: case for number, case in found.items()}
-
-
-@pytest.mark.campaign
-def test_every_check_that_is_taken_out_is_missed_by_some_case(killers: dict[str, str]) -> None:
-    survivors = {name for name, case in killers.items() if case == SURVIVED}
+    survivors = {everything[number].name for number in numbers if found[number] == SURVIVED}
     unguarded = sorted(survivors - EQUIVALENT.keys())
     assert not unguarded, "\n".join(unguarded)
     if CAMPAIGN:
@@ -152,16 +146,8 @@ def test_every_check_that_is_said_to_be_equivalent_is_there() -> None:
     assert sorted(EQUIVALENT.keys() - {mutant.name for mutant in mutants()}) == []
 
 
-@pytest.mark.campaign
-@pytest.mark.skipif(CAMPAIGN, reason="the equivalent mutants have to survive all cases")
-def test_a_verifier_without_any_change_is_noticed_by_no_case_that_killed_a_mutant(
-    cases: Path, killers: dict[str, str], tmp_path: Path
-) -> None:
-    """The harness itself judges as the audit does, so each mutant died of its change."""
-    killing = [case for case in cases.iterdir() if case.name in killers.values()]
-    assert killing
-    for case in killing:
-        (tmp_path / case.name).symlink_to(case)
+def test_a_verifier_without_any_change_is_noticed_by_no_case(cases: Path) -> None:
+    """The harness itself judges as the audit does: a survivor is possible."""
     names = [mutant.name for mutant in mutants()]
     number = next(number for number, name in enumerate(names) if name in EQUIVALENT)
-    assert dict(outcomes(tmp_path, [number])) == {number: SURVIVED}
+    assert dict(outcomes(cases, [number])) == {number: SURVIVED}
