@@ -39,13 +39,6 @@ def test_every_study_has_its_answer_and_a_short_table() -> None:
         assert 1 <= table.count("\n|") - 2 <= 8, table
 
 
-def read_axes(file):
-    """A plan checks every cell, but the only axis that it adds is that of the faulty hospitals."""
-    if re.search("faulty|adversaries", repr(file.document.tree)):
-        return dict(plan(file).axes)
-    return {axis.name: axis.labels for axis in file.axes}
-
-
 @pytest.mark.parametrize(
     "path",
     [each for each in KEPT if not each.with_suffix(".yaml").exists()],
@@ -54,12 +47,11 @@ def read_axes(file):
 def test_what_is_kept_is_of_the_study_as_it_is(path: Path) -> None:
     assert path.stat().st_size < SIZE_MAX
     kept: dict[str, Any] = json.loads(path.read_text("utf-8"))
-    file = load(path.stem)
-    study = file.study
+    study = load(path.stem).study
     assert kept["study"] == path.stem
     assert (kept["seed"], kept["description"]) == (study.seed, study.description)
     axes = {axis["name"]: axis["values"] for axis in kept["axes"]}
-    known = read_axes(file)
+    known = dict(plan(load(path.stem)).axes)
     assert list(axes) == list(known)
     for name, values in axes.items():
         assert set(values) <= set(known[name]), "what is shown may be a part of the study"

@@ -10,7 +10,7 @@ from tclearn.osutil.library_call import library_call
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.studies.execution.replication import measure_trial
-from tests.support.campaign import CAMPAIGN, tries
+from tests.support.campaign import CAMPAIGN, thinned, tries
 from tests.support.faults import EXPERIMENTS, TESTED
 
 from .cases import Case
@@ -23,9 +23,8 @@ pytestmark = pytest.mark.slow
 FIRST_SEED = 9000
 """Each release takes new seeds: 9000 is for 0.9.0."""
 BATCH_SIZE = 20
-CAMPAIGN_ONLY = {9004, 9005, 9007, 9010, 9014, 9017}
-"""The seeds of the first batch that reach no line beyond those of the others. Choose them anew
-with `FIRST_SEED`."""
+OFFSETS = thinned(range(BATCH_SIZE), [0, 1, 2, 3, 6, 8, 9, 11, 12, 13, 15, 16, 18, 19])
+"""The seeds of a batch, counted from its first. Choose the kept ones anew with `FIRST_SEED`."""
 FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml").read_text())
 
 
@@ -33,9 +32,8 @@ FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml"
 @pytest.mark.parametrize("batch", range(tries(1, 15)))
 def test_the_relations_hold_on_drawn_cases_and_each_applies_to_some(tmp_path, batch):
     applied, failures = Counter(), []
-    for seed in range(FIRST_SEED + batch * BATCH_SIZE, FIRST_SEED + (batch + 1) * BATCH_SIZE):
-        if seed in CAMPAIGN_ONLY and not CAMPAIGN:
-            continue
+    for offset in OFFSETS:
+        seed = FIRST_SEED + batch * BATCH_SIZE + offset
         relations, found = check_seed(seed, tmp_path, shrinks=True)
         applied.update(relations)
         failures += found

@@ -54,40 +54,34 @@ REDUCED: dict[str, tuple[str, ...]] = {
 }
 """Overrides that make a study a matter of seconds."""
 
-NAMES = [entry.name for entry in library()]
-
 
 @cache
-def plan_whole(name):
-    return plan(load(name))
+def plan_written_out(name):
+    """A study as it is written out, and the plan of that text."""
+    file = load(name)
+    tree = resolved(file)
+    return tree, plan(parse(as_yaml(tree), "again.yaml", file.folder))
 
 
 @pytest.mark.parametrize("entry", library(), ids=lambda entry: entry.name)
-def test_a_study_is_checked_as_a_whole(entry) -> None:
-    whole = plan_whole(entry.name)
-    assert (whole.study.name, whole.study.description) == (entry.name, entry.description)
-    assert whole.study.expect or whole.study.fidelity != "protocol"
-    assert whole.families
-    for family in whole.families:
+def test_a_study_is_checked_as_a_whole_and_loads_back_to_an_equal_one(entry) -> None:
+    tree, again = plan_written_out(entry.name)
+    assert resolved(again.file) == tree
+    assert (again.study.name, again.study.description) == (entry.name, entry.description)
+    assert again.study.expect or again.study.fidelity != "protocol"
+    assert again.families
+    for family in again.families:
         if family.question.breaks_once and family.question.of == "termination":
             assert family.replications >= (299 if family.size <= 16 else 59)
-    assert whole.notes == ()
-
-
-@pytest.mark.parametrize("name", NAMES)
-def test_a_study_that_is_written_out_loads_back_to_an_equal_one(name) -> None:
-    original = plan_whole(name)
-    tree = resolved(original.file)
-    again = plan(parse(as_yaml(tree), "again.yaml", original.file.folder))
-    assert resolved(again.file) == tree
-    assert (again.study.name, again.study.description) == (name, original.study.description)
-    assert again.study.expect == original.study.expect
+    original = plan(load(entry.name))
     assert compute_identity(again) == compute_identity(original)
-    assert again.notes == ()
+    assert original.notes == again.notes == ()
 
 
 def test_every_slow_network_of_the_library_changes_its_runs() -> None:
-    families = [family for name in NAMES for family in plan_whole(name).families]
+    families = [
+        family for entry in library() for family in plan_written_out(entry.name)[1].families
+    ]
     # The first family of each kind is its smallest.
     tasks = {}
     for family in families:
@@ -118,7 +112,7 @@ def test_a_study_of_the_library_comes_out_as_expected(name: str, tmp_path: Path)
 
 
 def test_two_thirds_covers_sizes_protocols_and_adversaries() -> None:
-    study = plan_whole("two-thirds")
+    _, study = plan_written_out("two-thirds")
     assert dict(study.axes[:-1]) == {
         "protocol.name": ("majority", "pbft", "scp"),
         "hospitals": (*range(4, 14), 16, 31, 64),

@@ -39,13 +39,10 @@ def _is_signed(provider, public_key, signed, message, context):
 
 @wraps(_verify_proof)  # tests inspect this public function
 def _verify_proof_once(params, commitment, proof, context, *, around=None, within=()):
-    if around is not None:
-        _verify_proof(params, commitment, proof, context, around=around, within=within)
-        return
     half_spaces = tuple(half_space.digest for half_space in within)
-    claim = params, sha256(commitment), sha256(proof), context, half_spaces
+    claim = params, sha256(commitment), sha256(proof), context, around, half_spaces
     if claim not in _valid_proofs:
-        _verify_proof(params, commitment, proof, context, within=within)
+        _verify_proof(params, commitment, proof, context, around=around, within=within)
         _valid_proofs.add(claim)
 
 

@@ -28,7 +28,7 @@ faults: [{kind: poison, hospital: 2, attack: backdoor, trigger: {mean radius: 3}
 """
 
 
-def found(more=""):
+def set_up(more=""):
     scenario = parse(SCENARIO + more, "cached.yaml")
     return scenario, bootstrap(scenario)
 
@@ -41,11 +41,11 @@ def trains(scenario, coalition):
 
 
 def test_measured_baselines_are_not_trained_again_but_meet_the_new_trigger(monkeypatch):
-    attacked = found(BACKDOOR)
+    attacked = set_up(BACKDOOR)
     forget_baselines(monkeypatch)
     (fresh,) = score_run_baselines(*attacked, NO_WORKERS)["pooled"]
     forget_baselines(monkeypatch)
-    measure_baselines(*found(), NO_WORKERS)
+    measure_baselines(*set_up(), NO_WORKERS)
     assert not trains(*attacked)
     (cached,) = score_run_baselines(*attacked, NO_WORKERS)["pooled"]
     assert cached.triggers
@@ -54,13 +54,13 @@ def test_measured_baselines_are_not_trained_again_but_meet_the_new_trigger(monke
 
 def test_the_class_weights_of_a_private_run_give_other_baselines(monkeypatch):
     forget_baselines(monkeypatch)
-    assert trains(*found())
-    assert trains(*found("privacy: {epsilon: 2, delta: 0.001, level: hospital, clip: 1}"))
+    assert trains(*set_up())
+    assert trains(*set_up("privacy: {epsilon: 2, delta: 0.001, level: hospital, clip: 1}"))
 
 
 def test_equal_rows_of_other_patients_give_other_baselines(monkeypatch):
     forget_baselines(monkeypatch)
-    scenario, coalition = found()
+    scenario, coalition = set_up()
     assert trains(scenario, coalition)
     shared = coalition.cohort.global_set
     paired = replace(shared, patients=np.arange(len(shared)) // 2)
