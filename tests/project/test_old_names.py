@@ -49,16 +49,23 @@ print(len(names))
 """
 
 
+def run_python(code, *arguments, folder):
+    """Only the first import of an old name in a process warns, and other tests import them too."""
+    command = [sys.executable, "-c", code, *arguments]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+
+
 def test_every_module_of_the_release_imports_with_one_warning_and_replaces_no_name(tmp_path):
-    command = [sys.executable, "-c", IMPORT_ALL, MODULES]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    done = run_python(IMPORT_ALL, MODULES, folder=tmp_path)
     assert done.stdout == "813\n", done.stderr
 
 
-def test_a_moved_module_can_be_imported_from_its_moved_package():
-    with pytest.warns(DeprecationWarning, match="is now tclearn.config"):
-        from tclearn.scenarios.scenario import shipped
-    assert shipped.__name__ == "tclearn.config.library"
+def test_a_moved_module_can_be_imported_from_its_moved_package(tmp_path):
+    done = run_python(
+        "from tclearn.scenarios.scenario import shipped; print(shipped.__name__)", folder=tmp_path
+    )
+    assert done.stdout == "tclearn.config.library\n", done.stderr
+    assert "DeprecationWarning: tclearn.scenarios.scenario is now tclearn.config" in done.stderr
 
 
 @pytest.mark.parametrize(
