@@ -55,7 +55,7 @@ SOURCES = {
     ),
     "Karimireddy et al., 2022": (
         "Byzantine-robust learning on heterogeneous datasets via bucketing",
-        BYZFL,
+        f"{_code('epfml/byzantine-robust-noniid-optimizer')}, and {BYZFL}",
     ),
     "Pillutla et al., 2022": ("Robust aggregation for federated learning", _code("krishnap25/RFA")),
     "Shejwalkar and Houmansadr, 2021": (
@@ -121,6 +121,11 @@ RULE_METHODS = {
     ),
     "clip": Method("norm clipping", departure=f"{_MEDIAN_RADIUS} norm; ByzFL fixes it."),
     "nearest-neighbour-mixing": Method("nearest neighbor mixing, NNM", "Allouah et al., 2023"),
+    "bucketing": Method(
+        "bucketing",
+        "Karimireddy et al., 2022",
+        "Validators must repeat the draw, so it is public, and adaptive attackers foresee it.",
+    ),
 }
 
 ATTACK_METHODS = {
@@ -180,8 +185,9 @@ A round has n updates, and a rule expects f of them to be malicious.
 Four things differ from many papers:
 
 - An update is the change of the model after local training, and not a single gradient.
+  With one step in a round, multiply a paper's clipping radius by the learning rate.
 - Hospitals vote on each result, and may reject it. `validation: {checks: []}` turns that off.
-- If a filter leaves a rule fewer updates than it needs, the rule runs with a smaller f.
+- If a filter or an earlier rule leaves a rule fewer rows than it needs, it runs with a smaller f.
 - Colluders send identical updates, except under `opposite-noise`. That flatters a rule which
   punishes likeness.
 """

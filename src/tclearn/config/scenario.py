@@ -10,6 +10,7 @@ from pydantic_core import InitErrorDetails, core_schema
 from tclearn.crypto.keys.identity import NodeId
 
 from .constraints.checks import (
+    problems_in_combination,
     problems_in_data,
     problems_in_names,
     problems_in_planning,
@@ -345,6 +346,7 @@ class Scenario(SectionWithTimeouts):
             *problems_in_thefts(self.faults, self.notices),
             *problems_in_notices(self.notices, self.hospitals, self.rounds, self.protocol),
             *problems_in_data(self.data),
+            *problems_in_combination(self.combination),
             *problems_in_targets(self.task, self.data),
             *problems_in_cox_batches(self.task, self.training, self.data),
             *problems_in_score(self.task, self.validation),

@@ -43,6 +43,7 @@ def weigh(names, updates, faulty):
         ["bulyan"],
         ["nearest-neighbour-mixing", "trimmed-mean"],
         ["nearest-neighbour-mixing", "multi-krum"],
+        ["bucketing", "median"],
     ],
     ids=" ".join,
 )

@@ -19,8 +19,8 @@ from tclearn.fl.readers.suffixes import (
 from ..errors import sanitise_input
 from ..parsing.site_names import hospital_name
 from ..schema.data_section import DATA_SETS, PLANNING, DataSection
-from ..schema.fields import NAME_PATTERN
-from ..schema.learning_sections import ValidationSection
+from ..schema.fields import NAME_PATTERN, describe_value
+from ..schema.learning_sections import CombinationSection, ValidationSection
 from ..schema.models import MlpModel, Model
 from ..schema.sections import (
     QUORUM,
@@ -114,6 +114,16 @@ def problems_in_data(data: DataSection) -> Iterator[Problem]:
             path,
             "fit 'federated' cannot compute a median from per-hospital sums; impute the mean",
         )
+
+
+def problems_in_combination(section: CombinationSection | None) -> Iterator[Problem]:
+    """Check that buckets hold a whole number of updates."""
+    if section is None or "bucketing" not in section.rules or "size" not in section.arguments:
+        return
+    size = section.arguments["size"]
+    if isinstance(size, str | bool) or size < 1 or size % 1:
+        problem = f"expected a whole number of updates, 1 or more, found {describe_value(size)}"
+        yield ("combination", "arguments", "size"), problem
 
 
 def problems_in_planning(data: DataSection, score: str) -> Iterator[Problem]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from tclearn.fl.aggregation.tolerance import list_tolerances
 from tclearn.formatting.humanize import join_names
 
 from ..parsing.document import Document
@@ -17,7 +18,21 @@ def note_settings(document: Document, scenario: Scenario, grammar: Grammar) -> t
     losses = list_dropped(document, grammar)
     # Below semantics 6 this is a warning of the run, which a replay compares with the stored one.
     outdated = note_weak_baselines(scenario) if scenario.data.behaviour.has_fair_baselines else ()
-    return (*document.notes, *describe_dropped(losses), *describe_idle(idle), *outdated)
+    weakened = note_few_buckets(scenario)
+    return (*document.notes, *describe_dropped(losses), *describe_idle(idle), *weakened, *outdated)
+
+
+def note_few_buckets(scenario: Scenario) -> Iterator[str]:
+    """Yield a sentence if `bucketing` leaves a rule too few rows for the declared attackers."""
+    section = scenario.combination
+    if section is None:
+        return
+    drawn_count = scenario.training.sample_size(len(scenario.hospitals))
+    declared = section.declared_faulty
+    for tolerance in list_tolerances(section.rules, drawn_count, declared, section.arguments):
+        if tolerance.row_count < drawn_count and tolerance.faulty < declared:
+            remedy = "use more hospitals, or a smaller combination.arguments.size"
+            yield f"after bucketing, {tolerance.describe(declared)}; {remedy}"
 
 
 def note_weak_baselines(scenario: Scenario) -> Iterator[str]:

@@ -102,11 +102,9 @@ def _relax_defence(scenario: Scenario, absent_count: int) -> Iterator[str]:
         yield f"selection.leave_out={outnumbered_max}"
     if (combination := scenario.combination) is None:
         return
-    from tclearn.fl.aggregation.chain import RULES  # loads torch
-
-    rules = [RULES[name] for name in combination.rules if name in RULES]
+    total = len(scenario.hospitals)
     faulty_count = min(combination.declared_faulty, outnumbered_max)
-    while faulty_count and any(rule.least(faulty_count) > present_count for rule in rules):
+    while faulty_count and combination.count_updates_min(total, faulty_count) > present_count:
         faulty_count -= 1
     if faulty_count < combination.declared_faulty:
         yield f"combination.declared_faulty={faulty_count}"

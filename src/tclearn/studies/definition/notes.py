@@ -20,6 +20,7 @@ from tclearn.config.notes.setting_notes import (
     describe_idle,
     find_idle,
     is_within,
+    note_few_buckets,
     note_weak_baselines,
 )
 from tclearn.config.parsing.document import Assignment, Document, find
@@ -69,6 +70,7 @@ class SettingNotes:
             self._notes |= dict.fromkeys(self._note_overruled(document))
         if self._trains:
             self._notes |= dict.fromkeys(note_weak_baselines(scenario))
+            self._notes |= dict.fromkeys(note_few_buckets(scenario))
             self._reports.add(scenario.validation.report)
         if len(self._reports) > 1:
             self._notes[_MIXED_REPORTS] = None

@@ -107,7 +107,7 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
                 inputs.report(weights.abs())
         return result
 
-    return Rule(run, lambda _: 1, mixes=not last, parameters=parameters)
+    return Rule(run, mixes=not last, parameters=parameters)
 
 
 def check_round_is_third(function: Plugin) -> None:

@@ -1,0 +1,71 @@
+"""How many rows each built-in rule needs to tolerate f Byzantine ones. It needs no torch.
+
+One Byzantine update spoils a whole bucket, so the rules after `bucketing` face the same f with
+fewer rows. A user's rule counts as needing one row, and as keeping their number.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+_ROWS_MIN: Final[Mapping[object, tuple[int, int]]] = {
+    "median": (2, 1),
+    "trimmed-mean": (2, 1),
+    "geometric-median": (2, 1),
+    "centred-clipping": (2, 1),
+    "nearest-neighbour-mixing": (2, 1),
+    "krum": (2, 3),
+    "multi-krum": (2, 3),
+    "bulyan": (4, 3),
+}
+"""The a and b of each rule that needs a·f + b rows."""
+
+
+class Tolerance(NamedTuple):
+    """What one rule of a chain tolerates if all updates arrive."""
+
+    rule: str
+    row_count: int
+    """The number of rows that it gets."""
+    faulty: int
+    """The f with which it runs."""
+    updates_min: int
+    """The fewest updates with which it still runs with that f."""
+
+    def describe(self, declared: int) -> str:
+        """Say how the rule falls short of the declared f."""
+        return (
+            f"{self.rule} gets {self.row_count} of the {count_rows_min(self.rule, declared)} rows "
+            f"that declared_faulty {declared} needs, and tolerates {self.faulty}"
+        )
+
+
+def count_rows_min(rule: object, faulty: int) -> int:
+    """The fewest rows with which a rule tolerates so many Byzantine ones."""
+    factor, offset = _ROWS_MIN.get(rule, (0, 1))
+    return factor * faulty + offset
+
+
+def fit_faulty(rule: object, row_count: int, faulty: int) -> int:
+    """The largest f, up to `faulty`, that a rule tolerates among so many rows."""
+    while faulty and row_count < count_rows_min(rule, faulty):
+        faulty -= 1
+    return faulty
+
+
+def read_bucket_size(arguments: Mapping[str, Any]) -> int:
+    """The number of rows in a bucket; the default is that of Karimireddy et al. (2022)."""
+    return int(arguments.get("size", 2))
+
+
+def list_tolerances(
+    chain: Sequence[str], update_count: int, faulty: int, arguments: Mapping[str, Any]
+) -> Iterator[Tolerance]:
+    """Yield what each rule of a chain tolerates, if it is told to expect `faulty` attackers."""
+    updates_per_row = 1
+    for rule in chain:
+        row_count = -(-update_count // updates_per_row)  # the last bucket may be smaller
+        tolerated = fit_faulty(rule, row_count, faulty)
+        rows_min = min(row_count, count_rows_min(rule, tolerated))
+        yield Tolerance(rule, row_count, tolerated, (rows_min - 1) * updates_per_row + 1)
+        if rule == "bucketing":
+            updates_per_row *= read_bucket_size(arguments)
