@@ -47,7 +47,8 @@ EXEMPT = {
     "It changes keys and hashes, and must change no model.": "Scenario.secrets "
     "DataSection.random_salts",
     "It acts after the simulation.": "Scenario.screening ScreeningSection.patients",
-    "It changes the last digits at most.": "TrainingSection.device ValidationSection.batch_size",
+    "It changes the last digits at most.": "TrainingSection.device TrainingSection.precision "
+    "ValidationSection.batch_size",
     "It decides whether an input is accepted, so no control runs without it.": """
         DataSection.sha256 DataSection.signer DataSection.decimal DataSection.encoding
         DataSection.censoring_time FindingsSection.present DataSection.censored

@@ -64,7 +64,13 @@ def test_every_module_counts_and_nothing_else(
 
 def test_agreement_alone_does_not_depend_on_what_learns() -> None:
     alone, learning = environment(learning=False), environment()
-    assert learning.keys() - alone.keys() == {"torch", "processor", "MKL_CBWR", "arithmetic"}
+    assert learning.keys() - alone.keys() == {
+        "torch",
+        "processor",
+        "MKL_CBWR",
+        "arithmetic",
+        "float64",
+    }
 
 
 def test_importing_computes_nothing_with_torch() -> None:

@@ -25,7 +25,7 @@ from tclearn.fl.attacks.attack import Attack, CollusionAttack, DataPoisoning, Mo
 from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
-from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, from_bytes, scores
+from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, from_bytes, scores_in_float32
 from tclearn.fl.tasks.segmentation import Segmentation
 
 _MEANINGLESS: Final = "without meaning", 1.0
@@ -94,7 +94,9 @@ _ATTACKS: Final[
     {
         "poison_data": lambda function: DataPoisoning(_DataPlugin(function), *_MEANINGLESS),
         "poison_update": lambda function: ModelPoisoning(_UpdatePlugin(function), *_MEANINGLESS),
-        "collude": lambda function: CollusionAttack(_CollusionPlugin(function), *_MEANINGLESS),
+        "collude": lambda function: CollusionAttack(
+            _CollusionPlugin(function), *_MEANINGLESS, keeps_float32=True
+        ),
     }
 )
 """The attacks by their agreed names."""
@@ -162,7 +164,7 @@ def load_check(name: str) -> Check:
 
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights
-        models = [lambda x, w=each: scores(spec, w, x) for each in (weights, held)]
+        models = [lambda x, w=each: scores_in_float32(spec, w, x) for each in (weights, held)]
         verdict = call_without_rng(function, *models, as_tensors(spec, patients))
         try:
             return bool(verdict)

@@ -1,0 +1,56 @@
+"""Decides whether a model computes in float64, so that its results agree between processors.
+
+The limits are fixed, and never measured: an auditor must come to the same decision. A change to
+them needs a switch in `fl.semantics`. Source: docs/spec/recomputation.md.
+"""
+
+from typing import Final
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.fl.models.model import ModelSpec, parameter_count
+from tclearn.fl.models.operations import count_built_in
+
+_AUTO_PARAMETERS_MAX: Final = 10_000
+"""Beyond this, matrix products outweigh the overhead of a step, and float64 doubles their time."""
+_AUTO_OPERATIONS_MAX: Final = 200_000
+"""The operations of one prediction. torch has no fast convolutions for float64."""
+
+
+def is_portable(scenario: Scenario, model: ModelSpec) -> bool:
+    """Whether `training.precision` means float64 for this model.
+
+    Raises:
+        MisfitError: The scenario demands float64 of something that needs float32.
+    """
+    obstacle = _find_obstacle(scenario)
+    match scenario.training.precision:
+        case "float32":
+            return False
+        case "float64":
+            if obstacle:
+                what = f"{obstacle} computes in float32; use 'auto' or 'float32'"
+                raise MisfitError(("training", "precision"), what)
+            return True
+        case "auto":
+            return scenario.data.behaviour.computes_in_float64 and not obstacle and _is_small(model)
+
+
+def _find_obstacle(scenario: Scenario) -> str | None:
+    """Name the part of a scenario that needs float32; None if there is none."""
+    is_used = {
+        "your own module": isinstance(scenario.model, ModuleModel),
+        "your own loop": scenario.training.loop is not None,
+        "your own task": is_plugin(scenario.task),
+        "a GPU": scenario.training.device != "cpu",
+    }
+    return next((name for name in is_used if is_used[name]), None)
+
+
+def _is_small(model: ModelSpec) -> bool:
+    return (
+        parameter_count(model) <= _AUTO_PARAMETERS_MAX
+        and count_built_in(model).forward <= _AUTO_OPERATIONS_MAX
+    )
