@@ -70,6 +70,7 @@ CHOICES = {
             "training: {momentum: 0.3, prox: 0.01, weight_decay: 0.001}",
             ("momentum", "prox", "weight decay"),
         ),
+        "client-momentum": Setting("training: {client_momentum: 0.3}", ("client momentum",)),
         "adamw": Setting(
             "training: {optimizer: adamw, learning_rate: 0.1, steps: 6}", ("adam", "steps")
         ),
@@ -82,6 +83,10 @@ CHOICES = {
     "votes": {
         "fixed-votes": Setting("validation: {epsilon_global: 3 %, epsilon_local: 20 %}"),
         "auto": Setting("validation: {epsilon_global: auto, epsilon_local: auto}", ("auto",)),
+        "no-local-sets": Setting(
+            "{validation: {epsilon_global: 3 %, epsilon_local: 20 %}, data: {local_fraction: 0 %}}",
+            ("no local sets",),
+        ),
         "learned-votes": Setting(
             """
             validation:

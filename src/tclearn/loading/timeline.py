@@ -156,4 +156,5 @@ def _needed_sets(scenario: Scenario, division: Division) -> Iterator[tuple[str, 
     yield "G", division.global_rows
     for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):
         yield f"the training set of {hospital}", train
-        yield f"the L of {hospital}", local
+        if scenario.data.local_fraction_ppm:
+            yield f"the L of {hospital}", local

@@ -21,6 +21,7 @@
     training.learning_rate: 0.5
     training.weight_decay: 0.1
     training.momentum: 0.5
+    training.client_momentum: 0.5
     training.prox: 1.0
     training.class_weights: balanced
     training.loop: loop.py
@@ -60,6 +61,8 @@
   acts: {model.channels: [[3]], model.norm: group}
 - given: {training.weight_decay: 0.1}
   acts: {training.decay_biases: false}
+- given: {training.epochs: 1, training.batch_size: all}
+  idle: {training.momentum: 0.5, training.prox: 1.0}
 - given: {training.steps: 1}
   idle: {training.epochs: 3, training.momentum: 0.5, training.prox: 1.0}
 - given: {combination.rules: [mean], training.server: {}}
@@ -76,7 +79,7 @@
     data.global_fraction: 30 %
     data.test_fraction: 30 %
     data.root_fraction: 10 %
-    data.local_fraction: 40 %
+    data.local_fraction: [40 %, 0 %]
     data.expert_fraction: 30 %
     data.prepare.scale: false
 - given: {data: centred-lesions, rounds: 1}
@@ -136,6 +139,10 @@
   acts: {validation.checks: [[]], data.semantics: 4, protocol.quarantine_after: 1}
 - given: {<<: *attacked, validation.checks: [global]}
   acts: {validation.epsilon_global: 100 %}
+  idle: {validation.epsilon_local: 100 %}
+- given: {<<: *attacked, validation.checks: [], data.local_fraction: 0 %}
+  idle: {validation.checks: [[local]]}
+- given: {<<: *attacked, data.local_fraction: 0 %}
   idle: {validation.epsilon_local: 100 %}
 - given: {<<: *attacked, validation.checks: [local]}
   acts: {validation.epsilon_local: 100 %}

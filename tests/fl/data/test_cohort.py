@@ -219,7 +219,7 @@ def test_a_g_without_one_of_the_classes_is_refused() -> None:
     [
         (0, Iid(), 200_000, 250_000, "hospital_count is 1 to 10000, not 0"),
         (5, Iid(), 0, 250_000, "global_ppm is 1 to 900000 millionths, not 0"),
-        (5, Iid(), 200_000, 900_001, "local_ppm is 1 to 900000 millionths, not 900001"),
+        (5, Iid(), 200_000, 900_001, "local_ppm is 0 to 900000 millionths, not 900001"),
         (5, Dirichlet(0.0), 200_000, 250_000, r"alpha is 0\.001 to 1000000\.0, not 0\.0"),
         (5, Dirichlet(float("nan")), 200_000, 250_000, "alpha is .* not nan"),
     ],

@@ -32,6 +32,7 @@ Need: TypeAlias = Literal[
     "visible data",
     "fixed records",
     "foreseeable rounds",
+    "local sets",
 ]
 
 
@@ -108,6 +109,7 @@ NEEDS: Final[Mapping[Need, Wording]] = {
     "fixed records": Wording("fixed records", "the sets must stay as they were at the start"),
     "foreseeable rounds": Wording(
         "a round that is known in advance",
-        "the next bound and the next records are known only after the decision",
+        "the next bound, records and momentum are known only after the decision",
     ),
+    "local sets": Wording("a local validation set"),
 }

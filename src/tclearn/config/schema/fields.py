@@ -149,6 +149,13 @@ def _check_part(fraction_ppm: int) -> int:
     return fraction_ppm
 
 
+def _check_optional_part(fraction_ppm: int) -> int:
+    if fraction_ppm > PART_MAX_PPM:
+        most, actual = units.format_fraction(PART_MAX_PPM), units.format_fraction(fraction_ppm)
+        raise refusal(f"expected a fraction of at most {most}, found {actual}")
+    return fraction_ppm
+
+
 def _or_word(word: str) -> BeforeValidator:
     """Read one keyword as None; put it after (outside) the type that reads other values."""
     return BeforeValidator(lambda value: None if value == word else value)
@@ -210,6 +217,8 @@ FractionPpm: TypeAlias = Annotated[
 ]
 OpenFractionPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_open_fraction)]
 PartPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_part)]
+
+OptionalPartPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_optional_part)]
 
 TolerancePpm: TypeAlias = Annotated[
     FractionPpm | None,

@@ -94,7 +94,8 @@ def _describe_training(scenario: Scenario) -> str:
     batches = (
         "full batches" if training.batch_size == "all" else f"batches of {training.batch_size}"
     )
+    momentum = f", client momentum {training.client_momentum:g}" if training.client_momentum else ""
     return (
         f"in each round, {who} trains for {length} with {_OPTIMISERS[training.optimizer]}, "
-        f"learning rate {training.learning_rate:g}, {batches}"
+        f"learning rate {training.learning_rate:g}, {batches}{momentum}"
     )

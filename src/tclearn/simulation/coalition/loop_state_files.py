@@ -1,4 +1,4 @@
-"""Saves the states of a user's training loop in the hospitals' private folders, for resuming."""
+"""Saves client momentum, or the state of a user's loop, in private folders, for resuming."""
 
 from collections.abc import Iterable, Iterator, Mapping
 

@@ -1,4 +1,4 @@
-"""The `round.state` of every hospital's own training loop, as a function of the chain.
+"""Each hospital's client momentum, or the `round.state` of its loop, as a function of the chain.
 
 A training only proposes a state. It counts once a block lists the update, so a hospital, a run
 without consensus and an auditor all arrive at the same states. They stand for files on the

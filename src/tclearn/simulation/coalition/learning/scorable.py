@@ -109,14 +109,14 @@ def score_global_set(
 def find_unscored(
     spec: ModelSpec, thresholds: Thresholds, cohort: Cohort, hospitals: Sequence[str]
 ) -> list[str]:
-    """The hospitals whose L has no score, so that they vote by G alone."""
+    """The hospitals whose L has rows but no score, so that they vote by G alone."""
     if _always_scores(spec, thresholds):
         return []
     weights = initial_weights(spec, 0)
     return [
         hospital
         for hospital, share in zip(hospitals, cohort.shares, strict=True)
-        if score_on_local(spec, weights, thresholds, share.local) is None
+        if len(share.local) and score_on_local(spec, weights, thresholds, share.local) is None
     ]
 
 

@@ -1,0 +1,113 @@
+"""Client momentum: its models against a plain PyTorch loop, and its state in whole runs."""
+
+import json
+from itertools import pairwise
+
+import pytest
+import torch
+from torch.nn.functional import cross_entropy
+from torch.nn.utils import parameters_to_vector, vector_to_parameters
+
+from tclearn.config.rng import stream_seed
+from tclearn.fl.models.model import (
+    as_module,
+    describe_net,
+    from_bytes,
+    parameter_count,
+    statistics_mask,
+)
+from tclearn.fl.models.net import build_net
+from tclearn.fl.training.client_momentum import add_momentum
+from tclearn.fl.training.kernel import shuffle_epochs
+from tclearn.loading.scenario import parse
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import models_by_round
+from tests.support.own_code import allowed
+from tests.support.settings import merge
+
+pytestmark = pytest.mark.slow
+
+RATE, MOMENTUM, BATCH = 0.5, 0.9, 8
+BASE = {
+    "scenario": "momentum",
+    "hospitals": 5,
+    "rounds": 6,
+    "signature": "Ed25519",
+    "protocol": {"name": "pbft"},
+    "model": {"kind": "mlp", "hidden": [4]},
+    "data": {"local_fraction": "0 %"},
+    "validation": {"checks": []},
+    "training": {
+        "scheme": "fedavg",
+        "steps": 1,
+        "batch_size": BATCH,
+        "learning_rate": RATE,
+        "client_momentum": MOMENTUM,
+        "baselines": "none",
+    },
+}
+NET = """
+from torch import nn
+
+def Net():
+    return nn.Sequential(nn.Linear(30, 4), nn.Tanh(), nn.Linear(4, 2))
+"""
+
+
+@pytest.fixture
+def scenario(tmp_path):
+    (tmp_path / "net.py").write_text(NET)
+    with allowed():
+        yield lambda **keys: parse(json.dumps(merge(BASE, keys)), "momentum.yaml", tmp_path)
+
+
+def train_plainly(scenario, coalition, attacked_rounds):
+    """Yield the models of the papers' loop: momentum on gradients, IPM and a trimmed mean."""
+    spec = coalition.plan.model
+    module = as_module(spec, from_bytes(spec, coalition.first_model.file)).requires_grad_()
+    parameters = [*module.parameters()]
+    momenta = torch.zeros(len(scenario.hospitals), parameter_count(spec))
+    for number in range(1, scenario.rounds + 1):
+        clients = zip(scenario.hospitals, coalition.cohort.shares, momenta, strict=True)
+        for hospital, share, momentum in clients:
+            key = stream_seed(scenario.seed, hospital, "train", number)
+            rows = next(shuffle_epochs(key, len(share.train), 1))[:BATCH]
+            outputs = module(torch.tensor(share.train.features)[rows])
+            loss = cross_entropy(outputs, torch.tensor(share.train.labels)[rows])
+            gradient = parameters_to_vector(torch.autograd.grad(loss, parameters))
+            momentum.copy_(MOMENTUM * momentum + (1 - MOMENTUM) * gradient)
+        sent = momenta.clone()
+        if number in attacked_rounds:
+            sent[-1] = -sent[:-1].mean(0)
+        model = parameters_to_vector(parameters) - RATE * sent.sort(0).values[1:-1].mean(0)
+        vector_to_parameters(model, parameters)
+        yield model
+
+
+@pytest.mark.parametrize("model", [{}, {"kind": "net.py:Net"}], ids=["kernel", "autograd"])
+@pytest.mark.parametrize(
+    ("window", "attacked_rounds"),
+    [({"from_round": 3}, range(3, 7)), ({"until_round": 3}, range(4))],
+)
+def test_the_models_are_those_of_a_plain_pytorch_loop(scenario, model, window, attacked_rounds):
+    chosen = scenario(
+        model=model,
+        combination={"rules": ["trimmed-mean"], "declared_faulty": 1},
+        faults=[{"kind": "poison", "hospital": 5, "attack": "inner-product", **window}],
+    )
+    coalition = bootstrap(chosen)
+    spec = coalition.plan.model
+    files = dict(models_by_round(chosen, coalition)).values()
+    expected = [*train_plainly(chosen, coalition, attacked_rounds)]
+    assert all((after - before).abs().max() > 1e-3 for before, after in pairwise(expected))
+    for file, plain in zip(files, expected, strict=True):
+        found = parameters_to_vector(as_module(spec, from_bytes(spec, file)).parameters())
+        torch.testing.assert_close(found, plain, rtol=0, atol=1e-6)
+
+
+def test_running_statistics_have_no_momentum():
+    spec = describe_net(build_net("norm", lambda: torch.nn.BatchNorm1d(2), (2,), (2,)))
+    _, state = add_momentum(spec, torch.full((8,), 16.0), {}, 0.75)
+    sent, _ = add_momentum(spec, torch.full((8,), 8.0), state, 0.75)
+    assert sent[statistics_mask(spec)].tolist() == [8.0] * 4
+    assert sent[~statistics_mask(spec)].tolist() == [5.0] * 4
