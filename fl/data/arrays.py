@@ -1,10 +1,10 @@
 """Reading `.npz` files of arrays, images above all: sizes from headers first, and never a pickle.
 
-Two forms are known: `features` and `labels`, and that of MedMNIST, `train_images`, `train_labels`
-and the same of `val` and `test`, which keeps its sets: `val` is G, and `test` is seen by no
-hospital. Yang et al., "MedMNIST v2", Scientific Data 2023. Beside the labels there may be `sites`
-and `patients`; or each site has a file of its own. `targets`, such as masks, may replace the
-labels. Pixels keep their type, and large arrays are unpacked into temporary files.
+Three forms are known. One has `features` and `labels`. That of MedMNIST (Yang et al., Scientific
+Data 2023) has `train_images` and `train_labels`, and that of Keras `x_train` and `y_train`. These
+two keep their sets: `val` is G, and `test` is seen by no hospital. Beside the labels there may be
+`sites` and `patients`; or each site has a file of its own. `targets`, such as masks, may replace
+the labels. Pixels keep their type, and large arrays are unpacked into temporary files.
 """
 
 import math
@@ -43,13 +43,29 @@ _HEADERS = {
     (1, 0): np.lib.format.read_array_header_1_0,
     (2, 0): np.lib.format.read_array_header_2_0,
 }
-_SETS: Final[Mapping[str, tuple[str, int]]] = {
-    "features": ("", FREE),
-    "train_images": ("train_", FREE),
-    "val_images": ("val_", FOR_G),
-    "test_images": ("test_", FOR_T),
-}
-"""The arrays that hold rows, each with the prefix of its companion arrays and its set."""
+
+
+class _SetNames(NamedTuple):
+    """The names of the arrays of one set."""
+
+    rows: str
+    labels: str
+    prefix: str
+    """What stands before `targets`, `sites` and `patients`."""
+    reserved: int
+    """The set for which the file reserves the rows."""
+
+    def are_in(self, arrays: Mapping[str, _Array]) -> bool:
+        return self.rows in arrays and (self.labels in arrays or f"{self.prefix}targets" in arrays)
+
+
+_SETS: Final = (("train", FREE), ("val", FOR_G), ("test", FOR_T))
+_FORMS: Final = (
+    [_SetNames("features", "labels", "", FREE)],
+    [_SetNames(f"{word}_images", f"{word}_labels", f"{word}_", use) for word, use in _SETS],
+    [_SetNames(f"x_{word}", f"y_{word}", f"{word}_", use) for word, use in _SETS],
+)
+"""The known forms, each with its training set first. A file has the first form that fits."""
 
 
 class _MemberError(Exception):
@@ -208,33 +224,27 @@ def _read_blocks(file: IO[bytes], left: int) -> Iterator[_Array]:
 
 def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> list[_Part]:
     """Take the sets of a file out of its arrays; unused arrays remain."""
-    with_labels = {
-        rows: about
-        for rows, about in _SETS.items()
-        if rows in arrays and arrays.keys() & {f"{about[0]}labels", f"{about[0]}targets"}
-    }
-    if "features" in with_labels:
-        with_labels = {"features": with_labels["features"]}
-    if not with_labels or next(iter(with_labels.values()))[1] != FREE:
-        raise DataError(
-            f"{path}: expected features and labels, or train_images and train_labels; found "
-            f"{', '.join(sorted(arrays)) or 'nothing'}"
-        )
+    form = next((form for form in _FORMS if form[0].are_in(arrays)), None)
+    if form is None:
+        expected = ", or ".join(f"{first.rows} and {first.labels}" for first, *_ in _FORMS)
+        found = ", ".join(sorted(arrays)) or "nothing"
+        raise DataError(f"{path}: expected {expected}; found {found}")
     parts = []
-    for name, (start, reserved) in with_labels.items():
+    for name, labels, prefix, reserved in [names for names in form if names.are_in(arrays)]:
         targets = None
-        if f"{start}labels" not in arrays:
-            targets = arrays.pop(f"{start}targets")
-        elif _are_targets(arrays[f"{start}labels"]):
-            targets = arrays.pop(f"{start}labels")
+        if labels not in arrays:
+            targets = arrays.pop(f"{prefix}targets")
+        elif _are_targets(arrays[labels]):
+            targets = arrays.pop(labels)
         if time_series:
             values, shape = _series(path, name, arrays.pop(name))
         else:
             values, shape = _rows(path, name, arrays.pop(name), targets)
+        columns = {"labels": labels, "sites": f"{prefix}sites", "patients": f"{prefix}patients"}
         beside = {
-            each: _column(path, f"{start}{each}", arrays.pop(f"{start}{each}"), len(values))
-            for each in ("labels", "sites", "patients")
-            if f"{start}{each}" in arrays
+            role: _column(path, member, arrays.pop(member), len(values))
+            for role, member in columns.items()
+            if member in arrays
         }
         parts.append(
             _Part(

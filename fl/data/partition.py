@@ -49,7 +49,12 @@ class BySite:
     """The number of IID hospitals into which each site is split."""
 
 
-Partition = Iid | Dirichlet | Quantity | BySite
+@dataclass(frozen=True, slots=True)
+class ByLabel:
+    """The patients are sorted by class, and cut into equal parts (Karimireddy et al., 2022)."""
+
+
+Partition = Iid | Dirichlet | Quantity | BySite | ByLabel
 
 
 def partition_patients(
@@ -78,6 +83,10 @@ def partition_patients(
             return rebalance_parts(drawn, rng)
         case Quantity(alpha):
             return rebalance_parts(_cut(units, hospital_count, alpha, rng), rng)
+        case ByLabel():
+            shuffled = rng.permutation(units)
+            by_class = shuffled[np.argsort(labels[shuffled], kind="stable")]
+            return np.array_split(by_class, hospital_count)
         case BySite(wards):
             of_sites = (units[sites[units] == site] for site in np.unique(sites[units]))
             return [

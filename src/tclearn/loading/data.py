@@ -15,6 +15,7 @@ from tclearn.config.rng import stream, stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection
 from tclearn.fl.data import (
+    ByLabel,
     BySite,
     Cohort,
     Dataset,
@@ -380,6 +381,8 @@ def _partition(data: DataSection) -> Partition:
             return Dirichlet(alpha)
         case "quantity", float(alpha):
             return Quantity(alpha)
+        case "by-label", _:
+            return ByLabel()
         case "by-site", _:
             return BySite(data.wards)
         case _:

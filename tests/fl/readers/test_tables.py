@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 
 from tclearn.fl.data import Dataset, Fractions, Iid, check_disjoint, divide
+from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.sources import from_csv, read_files
 from tclearn.fl.data.spec import TableSpec
@@ -229,3 +230,18 @@ def test_few_equal_rows_are_repeats_and_many_are_other_patients() -> None:
     labels = np.tile([0, 1, 0, 1], 10)
     assert repeat_count(Dataset("few", values, labels, ("a", "b"), ("0", "1"))) == 2
     assert repeat_count(Dataset("many", values % 3, labels, ("a", "b"), ("0", "1"))) == 0
+
+
+@pytest.mark.parametrize("sets", [("train",), ("train", "test"), ("train", "val", "test")])
+def test_the_names_of_keras_are_read_as_those_of_medmnist(tmp_path, sets):
+    rng = np.random.default_rng(0)
+    keras, medmnist = {}, {}
+    for name in sets:
+        keras[f"x_{name}"] = medmnist[f"{name}_images"] = rng.integers(0, 256, (30, 6, 6), np.uint8)
+        keras[f"y_{name}"] = medmnist[f"{name}_labels"] = rng.integers(0, 3, 30, np.uint8)
+    found, expected = (
+        read_npz({"": archive(tmp_path, arrays)}, "digits") for arrays in (keras, medmnist)
+    )
+    assert (len(found), found.pixel_max, found.remarks) == (30 * len(sets), 255, ())
+    for field in ("measurements", "labels", "reserved", "image_shape"):
+        assert np.array_equal(getattr(found, field), getattr(expected, field)), field

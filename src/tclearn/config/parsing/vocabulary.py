@@ -51,6 +51,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "pbft": "bft",
     "fedavg": "federated-averaging parallel",
     "dirichlet": "non-iid noniid",
+    "by-label": "sorted shards pathological",
     "logistic": "linear logreg logistic-regression",
     "mlp": "nn neural-network dense",
     "poison": "malicious attack attacker adversary data-poisoning model-poisoning",

@@ -20,6 +20,7 @@ _PARTITIONS = {
     "dirichlet": "with non-IID outcomes",
     "quantity": "in unequal shares",
     "by-site": "by site",
+    "by-label": "in the order of their labels",
 }
 _OPTIMISERS = {"sgd": "SGD", "adam": "Adam", "adamw": "AdamW"}
 _NAMES_MAX = 6
