@@ -63,6 +63,8 @@ class RoundRow:
     """The height of the model in force after it, also after a rollback; 0 for the first model."""
     weights: Mapping[NodeId, float] = field(default_factory=dict)
     """The weight that the rules gave each author's update; empty if they reported none."""
+    model_file: Digest | None = field(default=None, compare=False, repr=False)
+    """The name under which a full run stores the model in force after it."""
 
     @property
     def is_empty(self) -> bool:

@@ -223,6 +223,7 @@ class AxisCombination:
             by=None if faulty is None else faulty.by,
             corruption=None if faulty is None else faulty.corruption,
             incentives=None if faulty is None else faulty.incentives,
+            scores_rounds=question.of == "test_best",
         )
         task = replace(task, placement=self._choose_placement(task, faulty, question))
         is_targeted = task.placement == "targeted"

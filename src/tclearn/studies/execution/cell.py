@@ -230,7 +230,10 @@ def _trained_rows(
     for index in range(first, first + count):
         seed = replication_seed(task.seed, index)
         scenario = build_scenario(task, seed)
-        yield seed, run_replication(scenario, task.fidelity, task.tested_backdoors).row
+        replication = run_replication(
+            scenario, task.fidelity, task.tested_backdoors, scores_rounds=task.scores_rounds
+        )
+        yield seed, replication.row
 
 
 _ROWS: Final = {"protocol": _protocol_rows, "learning": _trained_rows, "full": _trained_rows}

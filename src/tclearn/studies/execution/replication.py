@@ -4,8 +4,8 @@ A row contains no wall time, path or signature. With equal versions it is byte-i
 process.
 """
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from tclearn.config.faults import Backdoor
 from tclearn.config.scenario import Scenario
@@ -23,6 +23,9 @@ from .task import FULL_RUN_FAULTS
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.bootstrap import Coalition
     from tclearn.simulation.coalition.outcome import Outcome
+
+OnModel: TypeAlias = Callable[[int, bytes], None]
+"""Takes the count of rounds and the model in force, for each slot in order."""
 
 
 class Replication(NamedTuple):
@@ -53,27 +56,35 @@ def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
 
 
 def run_replication(
-    scenario: Scenario, fidelity: Fidelity, tested_backdoors: Sequence[Backdoor] = ()
+    scenario: Scenario,
+    fidelity: Fidelity,
+    tested_backdoors: Sequence[Backdoor] = (),
+    *,
+    scores_rounds: bool = False,
 ) -> Replication:
     """Run a scenario with training, in memory and in one thread.
 
     Where time or messages may change the models, the fidelity `learning` takes a full run too. The
     row then names the cause. A run without a backdoor tests the triggers of `tested_backdoors`.
+    With `scores_rounds`, earlier models are scored on T too.
 
     Raises:
         DataError: The data cannot be read or divided.
         ScenarioError: The cost profile cannot be read.
         SimulationError: A split cannot be computed.
     """
+    from ..measures.held_out_curve import HeldOutCurve
     from ..measures.outcomes import measure_control, measure_run
 
     coalition = found_coalition(scenario)
+    curve = HeldOutCurve(coalition, scenario.rounds)
+    on_model = curve.observe if scores_rounds else None
     if fidelity == "learning":
-        outcome, setting = learn_or_simulate(scenario, coalition)
+        outcome, setting = learn_or_simulate(scenario, coalition, on_model)
     else:
-        outcome, setting = simulate_in_memory(scenario, coalition), None
+        outcome, setting = simulate_in_memory(scenario, coalition, on_model), None
 
-    row = dict(measure_run(scenario, outcome, coalition, fidelity))
+    row = dict(measure_run(scenario, outcome, coalition, fidelity, curve.scores.values()))
     if tested_backdoors and row["trigger_rate"] is None:
         row["trigger_rate"] = measure_control(outcome, coalition, tested_backdoors)
     if setting is not None:
@@ -81,7 +92,9 @@ def run_replication(
     return Replication(coalition, outcome, row)
 
 
-def learn_or_simulate(scenario: Scenario, coalition: "Coalition") -> tuple["Outcome", str | None]:
+def learn_or_simulate(
+    scenario: Scenario, coalition: "Coalition", on_model: OnModel | None = None
+) -> tuple["Outcome", str | None]:
     """Run only the learning, unless time or messages may change the models.
 
     Returns:
@@ -98,11 +111,11 @@ def learn_or_simulate(scenario: Scenario, coalition: "Coalition") -> tuple["Outc
     kind = None if has_only_silent_leaders(scenario) else next(kinds, None)
     setting = kind or find_untimely_setting(scenario, coalition)
     if setting is None:
-        outcome = learn(scenario, coalition)
+        outcome = learn(scenario, coalition, on_model=on_model)
         if not spends_budget_in_time(scenario, outcome):
             return outcome, None
         setting = "privacy"
-    return simulate_in_memory(scenario, coalition), setting
+    return simulate_in_memory(scenario, coalition, on_model), setting
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":
@@ -117,12 +130,20 @@ def full_outcome(scenario: Scenario) -> "Outcome":
     return simulate_in_memory(scenario, found_coalition(scenario))
 
 
-def simulate_in_memory(scenario: Scenario, coalition: "Coalition") -> "Outcome":
+def simulate_in_memory(
+    scenario: Scenario, coalition: "Coalition", on_model: OnModel | None = None
+) -> "Outcome":
     """Run a coalition with all its messages, and write no file."""
     # torch takes seconds to load: replications of agreement alone do without.
     from tclearn.simulation.coalition.run import simulate
 
-    return simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+    store = MemoryRun()
+    outcome = simulate(scenario, coalition, store, lambda _: None, lambda: None)
+    if on_model is not None:  # only now is it known which side of a fork is scored
+        for row in outcome.rounds:
+            if row.model_file is not None:
+                on_model(row.round_count, store.models.get(row.model_file))
+    return outcome
 
 
 def found_coalition(scenario: Scenario) -> "Coalition":

@@ -1,6 +1,6 @@
 """From the outcome of a run with training, cryptography and ledger to a row of measures."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from tclearn.config.faults import Backdoor
@@ -34,10 +34,14 @@ from .run_readings import RunReadings
 
 
 def measure_run(
-    scenario: Scenario, outcome: Outcome, coalition: Coalition, fidelity: Fidelity
+    scenario: Scenario,
+    outcome: Outcome,
+    coalition: Coalition,
+    fidelity: Fidelity,
+    test_scores: Collection[int] = (),
 ) -> Row:
     """The measures of a run in the order of `MEASURES`, and then its details."""
-    readings = RunReadings(outcome)
+    readings = RunReadings(outcome, test_scores)
     row = {
         name: compute(readings)
         for name, measure in MEASURES.items()

@@ -1,6 +1,6 @@
 """What several measures read from a run with training."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from math import isfinite
@@ -68,8 +68,11 @@ class RunReadings:
     """The updates with a forged norm proof."""
     scores: Sequence[tuple[int, int]]
     """For each round, its height and the score on G of the model in force after it."""
+    test_scores: Collection[int]
+    """The scores on T after some of the rounds; empty unless a study asked for them."""
 
-    def __init__(self, outcome: Outcome) -> None:
+    def __init__(self, outcome: Outcome, test_scores: Collection[int] = ()) -> None:
+        self.test_scores = test_scores
         self.outcome = outcome
         self.on_test = outcome.on_test
         self.statuses = {name.value: each.status.value for name, each in outcome.findings.items()}

@@ -14,7 +14,7 @@ from .definition import NUMBER, Fidelity, Measure
 from .of_agreement import AGREEMENT
 from .of_costs import COSTS
 from .of_defences import UPDATES, VOTES
-from .of_model import MODEL, SITES
+from .of_model import DURING_TRAINING, MODEL, SITES
 
 BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
     {"test_score": {f"test_{key}": name for key, name in BASELINE_NAMES.items()}}
@@ -32,6 +32,7 @@ TOPICS: Final[Mapping[str, Mapping[str, Measure]]] = {
     "Costs": COSTS,
     "Votes": VOTES,
     "Sites": SITES,
+    "During training": DURING_TRAINING,
 }
 """The measures under the headings of their reference page."""
 

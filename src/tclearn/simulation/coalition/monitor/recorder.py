@@ -237,6 +237,7 @@ def _round_row(followed: FollowedBlock, loss: float | None, account: SlotAccount
         late=account.late,
         needed_scores=_find_needed_scores(block),
         model_height=followed.model_height,
+        model_file=followed.after.model.file,
     )
 
 
