@@ -160,6 +160,10 @@ class EvidencePool:
         """A notice that this hospital would propose now."""
         if culprits := self._motions.keys() - state.excluded:
             return self._motions[min(culprits)]
+        # A split vote leaves a quarantine open and its slot empty, which counts as a round. Once
+        # every leader has had a turn after the last round, the end of the ledger goes first.
+        if state.round_count >= state.genesis.round_count + len(state.members.nodes):
+            return None
         for author in sorted(state.rejections.keys() | state.left_out.keys()):
             if self._would_quarantine(author, state):
                 reason = self._quarantine_reason(author, state)

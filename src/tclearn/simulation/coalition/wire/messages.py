@@ -345,8 +345,8 @@ class MissedAnswer(WireMessage):
     height: int
     """The height of its replica."""
     blocks: tuple[tuple[bytes, tuple[bytes, ...]], ...]
-    """The payloads of consecutive blocks, each with its files. Non-members get no files if models
-    are for members only."""
+    """The payloads of consecutive blocks, each with its files. If models are for members only,
+    a non-member gets only the files from the time when it was one."""
     statements: tuple["StatementMessage", ...]
     """The answering hospital's own statements in its open slot, and its leader's proposals."""
     model: bytes = b""
