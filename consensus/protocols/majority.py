@@ -42,10 +42,6 @@ from ..messages import (
 from ..quorums.bitsets import CompiledQuorumSets
 from ..statements import Vote
 
-VALUES_MAX = 1000
-"""Beyond this many values, a second vote counts only for a value that another node voted for."""
-
-
 Snapshot = tuple[int, frozenset[tuple[NodeId, Vote]], frozenset[tuple[Digest, int]], Digest | None]
 """Slot, first votes, voters of each value, decision."""
 
@@ -127,9 +123,6 @@ class MajorityNode:
         if first is None:
             return self._count(slot, sender, vote)
         accusation = Accuse(sender, first, vote)
-        # An equivocator must not be able to fill the memory with values of its own.
-        if len(slot.voters) >= VALUES_MAX and not voters:
-            return (accusation,)
         # The second vote counts too, as it does in a certificate: see the module docstring.
         decision = self._count(slot, sender, vote)
         return (accusation, *decision)

@@ -2,12 +2,13 @@
 
 `SignState` guards a node's signatures in a slot. It allows consensus statements that do not
 contradict each other (`consensus.proofs.forensics`), and one of each other kind. A repeated request
-returns the earlier signature, and statements and their proposal survive a crash. `WitnessState`
-guards checkpoint cosignatures: a log may only grow. Each is a file of framed records
-(`ledger.format.record`), written before a signature is released and read before the next.
+returns the earlier signature. It is also the node's write-ahead log: statements survive a crash
+with their proposal and their justifications. `WitnessState` guards checkpoint cosignatures: a log
+may only grow. Each is a file of framed records (`ledger.format.record`), written before a signature
+is released and read before the next.
 
     of a SignState   {floor} | {slot, kind, preimage, signature} | {statement, preimage, signature}
-                     | {slot, proposal}
+                     | {slot, proposal} | {slot, name, justification}
     of a witness     {origin, size, root}
 
 A damaged guard must not sign, so opening it fails (`ledger.storage.journal`). A guard cannot detect
@@ -83,6 +84,16 @@ class _Proposed:
 
 
 @dataclass(frozen=True, slots=True)
+class _Justification:
+    """Statements of other nodes, on which the next statement in the file rests."""
+
+    slot: int
+    name: str
+    justification: Annotated[bytes, range(1, CONTENT_SIZE_MAX + 1)]
+    """Their encoding by the signer; opaque here."""
+
+
+@dataclass(frozen=True, slots=True)
 class _CosignedHead:
     """The checkpoint of a log that was cosigned last."""
 
@@ -96,6 +107,7 @@ _SIGNATURE = codec(_Signature)
 _SIGNED_STATEMENT = codec(_SignedStatement)
 _COSIGNED_HEAD = codec(_CosignedHead)
 _PROPOSED = codec(_Proposed)
+_JUSTIFICATION = codec(_Justification)
 
 
 class ConflictError(LedgerError):
@@ -150,10 +162,15 @@ class SignState(Guard):
         self._signed: dict[tuple[int, str], _Signature] = {}
         self._statements: dict[int, dict[Digest, _SignedStatement]] = {}
         self._proposed: dict[_Proposed, bool] = {}  # and whether the disk has it
+        self._justifications: dict[tuple[int, str], _Justification] = {}
+        """By slot and name, the newest justification that is on the disk with its statement."""
+        self._staged: dict[tuple[int, str], _Justification] = {}
+        """The justifications that wait for their statement, and replace none until then."""
         self._floor = 0
         super().__init__(path, _SIGN_FORMAT, durable=durable)
         with self._journal.changing():
             self._journal.replay(self._restore)
+            self._staged.clear()  # a torn write has lost their statement
             self._journal.rewrite(self._records())
 
     @property
@@ -237,9 +254,16 @@ class SignState(Guard):
         )
         with self._journal.changing():
             missing = [proposed for proposed, written in self._proposed.items() if not written]
-            self._journal.append(*map(_PROPOSED.write, missing), _SIGNED_STATEMENT.write(entry))
+            justifications = map(_JUSTIFICATION.write, self._staged.values())
+            self._journal.append(
+                *map(_PROPOSED.write, missing), *justifications, _SIGNED_STATEMENT.write(entry)
+            )
             self._proposed.update(dict.fromkeys(missing, True))
             statements[name] = entry
+            if self._staged:
+                self._commit_staged()
+                # A slot of many views would otherwise fill the file with replaced certificates.
+                self._journal.shrink(self._count() + 1, self._records)
         return entry.signature
 
     def keep_proposal(self, slot: int, proposal: bytes) -> None:
@@ -257,6 +281,31 @@ class SignState(Guard):
     def proposals(self, slot: int) -> Sequence[bytes]:
         """The stored proposals of a slot, in order."""
         return [proposed.proposal for proposed in self._proposed if proposed.slot == slot]
+
+    def keep_justification(self, slot: int, name: str, justification: bytes) -> None:
+        """Write a justification with the next new statement, in place of the last of its name.
+
+        Raises:
+            ConflictError: The node has forgotten the slot.
+            Violation: ``BAD_SCHEMA`` when an argument breaks a limit.
+        """
+        self._check_floor(slot, "justification")
+        record: Value = {"slot": slot, "name": name, "justification": justification}
+        self._staged[slot, name] = _JUSTIFICATION.read(record)
+
+    def justifications(self, slot: int) -> Sequence[bytes]:
+        """The justifications of a slot that are on the disk."""
+        return [kept.justification for kept in self._justifications.values() if kept.slot == slot]
+
+    def forget_justifications(self, last_slot: int) -> None:
+        """Drop the justifications up to a slot whose block is recorded."""
+        for table in (self._justifications, self._staged):
+            for key in [key for key, kept in table.items() if kept.slot <= last_slot]:
+                del table[key]
+
+    def _commit_staged(self) -> None:
+        self._justifications |= self._staged
+        self._staged.clear()
 
     def said(self, slot: int) -> Sequence[tuple[Statement, bytes]]:
         """This node's statements in a slot, in order, with their signatures."""
@@ -276,7 +325,8 @@ class SignState(Guard):
         _check_room(self._count())
 
     def _count(self) -> int:
-        return len(self._signed) + len(self._proposed) + sum(map(len, self._statements.values()))
+        statement_count = sum(map(len, self._statements.values()))
+        return statement_count + len(self._signed) + len(self._proposed) + len(self._justifications)
 
     def forget_before(self, slot: int) -> None:
         """Never sign again in slots below this one, and drop their signatures.
@@ -304,6 +354,7 @@ class SignState(Guard):
 
     def _raise_floor(self, slot: int) -> None:
         self._floor = slot
+        self.forget_justifications(slot - 1)
         self._signed = {key: signed for key, signed in self._signed.items() if key[0] >= slot}
         self._statements = {
             when: statements for when, statements in self._statements.items() if when >= slot
@@ -318,6 +369,7 @@ class SignState(Guard):
         yield _FLOOR.write(_Floor(self._floor))
         yield from map(_SIGNATURE.write, self._signed.values())
         yield from map(_PROPOSED.write, self._proposed)
+        yield from map(_JUSTIFICATION.write, self._justifications.values())
         for statements in self._statements.values():
             yield from map(_SIGNED_STATEMENT.write, statements.values())
 
@@ -330,6 +382,11 @@ class SignState(Guard):
             self._raise_floor(floor)
         elif "statement" in keys:
             self._restore_statement(_SIGNED_STATEMENT.read(value))
+            self._commit_staged()
+        elif "justification" in keys:
+            kept = _JUSTIFICATION.read(value)
+            self._check_order(kept.slot)
+            self._staged[kept.slot, kept.name] = kept
         elif "proposal" in keys:
             proposed = _PROPOSED.read(value)
             self._check_order(proposed.slot)

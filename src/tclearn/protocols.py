@@ -5,9 +5,9 @@
         def step(self, event): ...      # takes an input in, returns what is to be done
 
 Inputs are `Begin`, `Justified`, `Receive`, `TimerExpired` and, after a crash, `Recall`. Outputs are
-``say(Message(…))``, `Externalize`, `SetTimer`, `CancelTimer` and `Reject`. `always` and `sometimes`
-declare properties. docs/reference/protocols.md is the guide, and examples/ has Tendermint and
-HotStuff.
+``say(Message(…))``, `Persist`, `Externalize`, `SetTimer`, `CancelTimer` and `Reject`. `always` and
+`sometimes` declare properties. docs/reference/protocols.md is the guide, and examples/ has
+Tendermint and HotStuff.
 """
 
 import sys
@@ -20,6 +20,7 @@ from tclearn.consensus.messages import (
     CancelTimer,
     Justified,
     Output,
+    Persist,
     Recall,
     Receive,
     Reject,
@@ -38,6 +39,7 @@ __all__ = [
     "Justified",
     "Me",
     "Message",
+    "Persist",
     "Recall",
     "Receive",
     "Reject",

@@ -27,7 +27,7 @@ from tclearn.consensus.proofs.certificate import (
     check_quorum,
     check_voters,
 )
-from tclearn.consensus.protocols.majority import VALUES_MAX, MajorityNode
+from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, majority_of, two_thirds_of
 from tclearn.consensus.statements import Statement, Verdict, Vote
@@ -110,12 +110,10 @@ def test_a_second_vote_that_completes_a_quorum_decides_unless_the_slot_is_decide
     assert late == [Accuse(other, second, first) for other in (A, C, D)]
 
 
-def test_a_flood_of_values_is_bounded_and_does_not_block_a_decision() -> None:
+def test_a_flood_of_values_does_not_block_a_decision() -> None:
     machine = node()
-    flood = [Vote(1, Digest(number.to_bytes(32))) for number in range(VALUES_MAX + 10)]
+    flood = [Vote(1, Digest(number.to_bytes(32))) for number in range(20)]
     drive(machine, *(says(E, vote) for vote in flood))
-    _, _, voters_by_value, _ = machine.snapshot()
-    assert len(voters_by_value) == VALUES_MAX
     vote = Vote(1, ACCEPTED)
     outputs = drive(machine, *(says(other, vote) for other in (A, C, D, E)))
     assert outputs == [Accuse(E, flood[0], vote), Externalize(1, ACCEPTED)]

@@ -19,6 +19,7 @@ from tclearn.consensus.messages import (
     Learn,
     Node,
     Output,
+    Persist,
     Propose,
     Recall,
     Receive,
@@ -264,8 +265,9 @@ def test_after_the_wait_a_node_shows_what_justifies_its_values() -> None:
 def test_what_is_justified_after_the_wait_is_shown_at_once_and_once() -> None:
     machine, _ = hospital(B, says(A, PROPOSAL), JUDGED, TimerExpired(1, VERDICT_TIMER))
     assert drive(machine, *(says(other, verdict(True)) for other in (A, C))) == []
-    (shown,) = drive(machine, says(D, verdict(True)))
+    shown, persisted = drive(machine, says(D, verdict(True)))
     assert isinstance(shown, Broadcast)
+    assert persisted == Persist(ACCEPTED.hex(), shown.supporting)
     assert drive(machine, says(E, verdict(True))) == []
 
 

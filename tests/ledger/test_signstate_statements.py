@@ -101,6 +101,35 @@ def test_what_a_slot_is_about_is_on_the_disk_with_the_first_statement(path: Path
         assert guard.proposals(3) == []
 
 
+def test_a_justification_replaces_the_last_of_its_name_only_with_its_statement(path: Path) -> None:
+    with SignState(path) as guard:
+        guard.keep_justification(3, "verdicts", b"verdicts")
+        guard.keep_justification(3, "prepared", b"view 0")
+        release(guard, ViewCommit(3, 0, A))
+        guard.keep_justification(3, "prepared", b"view 1")
+        release(guard, ViewCommit(3, 1, A))
+        guard.keep_justification(3, "prepared", b"view 2")
+    whole = path.read_bytes()
+    for content, newest in ((whole, b"view 1"), (whole[:-1], b"view 0")):
+        path.write_bytes(content)
+        with SignState(path) as guard:
+            release(guard, Verdict(3, A, True, "ok", ()))
+        with SignState(path) as guard:
+            assert guard.justifications(3) == [b"verdicts", newest]
+            guard.forget_justifications(3)
+            guard.compact()
+        assert newest not in path.read_bytes()
+
+
+def test_the_certificates_of_one_slot_do_not_pile_up(path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(tclearn.ledger.storage.journal, "STALE_SIZE_MAX", 10_000)
+    with SignState(path) as guard:
+        for view in range(20):
+            guard.keep_justification(3, "prepared", bytes([view]) * 4000)
+            release(guard, ViewCommit(3, view, A))
+            assert path.stat().st_size < 15_000
+
+
 def test_large_proposals_do_not_pile_up(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tclearn.ledger.storage.journal, "STALE_SIZE_MAX", 10_000)
     sizes = []

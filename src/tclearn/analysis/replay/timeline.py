@@ -19,6 +19,7 @@ from tclearn.consensus.messages import (
     Justified,
     Learn,
     Output,
+    Persist,
     Propose,
     Recall,
     Receive,
@@ -213,5 +214,5 @@ def _describe_outputs(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[
                 yield "stops timer", {"timer": timer}
             case AskValidation(candidate=candidate):
                 yield "asked to judge", {"candidate": short(candidate)}
-            case Record() | Broadcast() | Externalize() | Accuse() | Reject():
+            case Persist() | Record() | Broadcast() | Externalize() | Accuse() | Reject():
                 pass  # the trace shows it when it is carried out

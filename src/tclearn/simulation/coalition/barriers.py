@@ -1,10 +1,10 @@
 """Barriers: the points from which a killed run resumes with the same result.
 
-At a fixed interval of blocks, a hospital stops. Soon after the first has, all discard their memory
-and restart over a freshly seeded network; whoever lags behind catches up afterwards. Everything
-after a barrier thus depends only on files and a time, whether or not the program was killed. Only
-the state of each chain stays in memory: it follows from the files, and reading them again would
-cost more at every barrier. Open requests and evidence are written to files first
+At a fixed interval of blocks, a hospital stops. Soon after the first correct one has, all discard
+their memory and restart over a freshly seeded network; whoever lags behind catches up afterwards.
+Everything after a barrier thus depends only on files and a time, whether or not the program was
+killed. Only the state of each chain stays in memory: it follows from the files, and reading them
+again would cost more at every barrier. Open requests and evidence are written to files first
 (`state.kept_requests`).
 """
 

@@ -11,12 +11,9 @@ from tclearn.crypto.keys.identity import NodeId
 from ..adversaries import Interposer
 from .adversary_plugin import AdversaryPlugin
 from .context import RunContext
-from .payload import NO_COST, HostMessage, Payload
+from .payload import NO_COST, Attachments, HostMessage, Payload, Supporting
 from .processor import Processor
 from .trace import TraceField
-
-Supporting = Sequence[tuple[NodeId, Statement]]
-"""Statements of other nodes that the receivers process first."""
 
 
 class Broadcaster:
@@ -56,6 +53,11 @@ class Broadcaster:
         self.adversary: AdversaryPlugin | None = None
         """The adversary that sends instead of the node, if it has corrupted the hospital."""
 
+    @property
+    def attachments(self) -> Attachments:
+        """What a peer that catches up gets with the node's statements."""
+        return self._supporting if self._context.proves_votes else {}
+
     def forget(self) -> None:
         """Forget the supporting statements and receivers when another slot opens."""
         self._supporting.clear()
@@ -81,8 +83,11 @@ class Broadcaster:
             self._receivers[statement] = to.union(self._receivers.get(statement, ()))
         elif self._receivers:
             self._receivers.pop(statement, None)
-        if supporting:
-            self._supporting[statement] = supporting
+        if supporting and not again:
+            # A verdict is sent once more for each justified value, and any of these may be lost.
+            earlier = self.attachments.get(statement)
+            merged = tuple(dict.fromkeys((*earlier, *supporting))) if earlier else supporting
+            self._supporting[statement] = merged
 
         # The node always follows the protocol, so Byzantine behaviour is added here.
         if self.adversary is not None:

@@ -15,7 +15,8 @@ enforces them on outgoing messages:
 A breach is reported as an error in the file, with its line, and never counts against a hospital.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, Final, Never
 
@@ -30,6 +31,7 @@ from tclearn.consensus.messages import (
     Justified,
     Learn,
     Output,
+    Persist,
     Recall,
     Receive,
     Record,
@@ -53,6 +55,8 @@ _TIMER: Final = "own/"
 """The prefix for a user's timer whose name judging or the host also uses."""
 _RESERVED: Final = (PROPOSAL_TIMER, VERDICT_TIMER, "host/", _TIMER)
 
+_LOG_NAME: Final = re.compile("[ -~]{1,63}")
+"""The name of a user's `Persist`. Those of the verdicts are longer, so it replaces none of them."""
 _CHECKED_MAX: Final = 1024
 """The size of the cache of well-formed messages; many hospitals send equal ones."""
 
@@ -220,10 +224,31 @@ class ProtocolPlugin:
                         f"decides what neither it nor a quorum in one round has said: {_PROOF_RULE}"
                     )
                 yield Externalize(self.slot, value)
+            case Persist(name=name, statements=statements):
+                if defect := self._find_persist_defect(name, statements):
+                    refuse(defect)
+                yield Persist(name, tuple(statements))
             case Reject():
                 yield output
             case _:
                 refuse(f"expected what 'tclearn.protocols' has for 'step', found {output!r:.100}")
+
+    def _find_persist_defect(self, name: object, statements: object) -> str | None:
+        """Why the write-ahead log cannot hold what a protocol asks for; None if it can."""
+        if not isinstance(name, str) or not _LOG_NAME.fullmatch(name):
+            return f"expected a name of 1 to 63 ASCII characters to persist, found {name!r:.100}"
+        if not isinstance(statements, Collection) or not all(map(self._knows, statements)):
+            return f"expected received (sender, message) pairs, found {statements!r:.100}"
+        return None
+
+    def _knows(self, pair: object) -> bool:
+        """Whether a value is a sender with a message that was received from it, or an own one."""
+        match pair:
+            case (str(sender), Message() | Growing() as message):
+                heard = self._heard.get((NodeId(sender), message.phase, message.round), ())
+                return sender == self._me.name or message in heard
+            case _:
+                return False
 
     def _is_provable(self, value: Digest) -> bool:
         """Whether the received messages prove to others that a value was decided."""

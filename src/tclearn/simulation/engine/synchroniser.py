@@ -163,6 +163,6 @@ class Synchroniser:
         """Answer a request, unless this host is silent in its open slot."""
         if request.node != hospital_of(asker):  # the channel authenticates the asker
             request = replace(request, node=NodeId(hospital_of(asker)))
-        cost, answer = self._payload.serve(request)
+        cost, answer = self._payload.serve(request, self._broadcaster.attachments)
         if answer is not None and not self._broadcaster.mute(own_slot):
             self._processor.after(cost, self._broadcaster.post, (asker,), answer)

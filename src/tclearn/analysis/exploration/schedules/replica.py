@@ -14,6 +14,7 @@ from tclearn.consensus.messages import (
     Input,
     Node,
     Output,
+    Persist,
     Receive,
     Record,
     Reject,
@@ -90,8 +91,8 @@ class Replica:
                 number = sum(each.features.round == features.round for each in self.sent)
                 signed = (*output.supporting, (self.hospital, features.statement))
                 self.sent += (Sent(features, number, receipts(signed), output.to),)
-            case Reject():
-                pass
+            case Reject() | Persist():
+                pass  # after a restart only safety is checked, which needs no justification
             case Accuse():
                 self.accused |= {output.node}
             case SetTimer() | CancelTimer():

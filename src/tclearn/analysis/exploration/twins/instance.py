@@ -31,6 +31,7 @@ from tclearn.simulation.engine.network import Traffic
 from tclearn.simulation.engine.nodes import as_bare_node
 from tclearn.simulation.engine.payload import (
     NO_COST,
+    Attachments,
     Cost,
     Effects,
     Finished,
@@ -135,6 +136,9 @@ class AssignedValues(MemoryPayload):
         """Do nothing: this payload sets no timers."""
         return ()
 
+    def persist(self, name: str, statements: Sequence[Signed]) -> None:
+        """Keep nothing: instances never crash."""
+
     def record(self, statement: Statement) -> None:
         """Record a statement, and check it against the earlier ones."""
         for earlier in self.signed:
@@ -172,7 +176,7 @@ class AssignedValues(MemoryPayload):
         """Do nothing: there is no ledger to append the decision to."""
         return ()
 
-    def serve(self, request: SyncRequest) -> tuple[Cost, None]:
+    def serve(self, request: SyncRequest, attachments: Attachments) -> tuple[Cost, None]:
         """Return no answer: a case has no state sync."""
         return NO_COST, None
 

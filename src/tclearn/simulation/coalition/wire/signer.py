@@ -1,11 +1,13 @@
 """Signs for one hospital, with protection against double signing."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import cast
 
 from tclearn.config.errors import SimulationError
 from tclearn.consensus.statements import Statement, signing_fields
 from tclearn.crypto.digest import Digest, label_bytes, sha256
-from tclearn.crypto.encoding import Value
+from tclearn.crypto.encoding import Encoded, Value, decode, encode
+from tclearn.crypto.identity_cache import SEAL_ENTRIES_MAX, cache_by_identity
 from tclearn.crypto.keys.envelope import Signed, preimage, sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign
@@ -16,6 +18,7 @@ from tclearn.ledger.format.genesis import Member
 from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, QualityNotice
 from tclearn.ledger.format.restart import derive_signing_id
 from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.format.statement import SIGNED
 from tclearn.ledger.membership import Membership
 from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, KeyCard, card_fields
 from tclearn.ledger.storage.sign_state import ConflictError, SignState
@@ -33,6 +36,11 @@ from .sum_messages import (
 from .verifier import NO_PARENT
 
 _NO_QUORUM_SET = Digest(b"")
+
+
+@cache_by_identity(SEAL_ENTRIES_MAX)  # all receivers store the same object
+def _encode_signed(signed: Signed[Statement]) -> Encoded:
+    return Encoded(encode(SIGNED.write(signed)))
 
 
 class Signer:
@@ -133,6 +141,18 @@ class Signer:
         """The stored proposals of a slot, in order."""
         return self._state.proposals(slot)
 
+    def keep_justification(
+        self, slot: int, name: str, statements: Iterable[Signed[Statement]]
+    ) -> None:
+        """Store statements of others with the next own one, in place of the last of this name."""
+        self._state.keep_justification(slot, name, encode(list(map(_encode_signed, statements))))
+
+    def justifications(self, slot: int) -> Sequence[Signed[Statement]]:
+        """The statements of all stored justifications of a slot."""
+        stored = self._state.justifications(slot)
+        lists = (cast("list[Value]", decode(content)) for content in stored)
+        return [SIGNED.read(entry) for entries in lists for entry in entries]
+
     def sign_update(self, slot: int, parent: Digest, base: Digest, entry: UpdateEntry) -> bytes:
         """Sign a contribution to a round.
 
@@ -203,7 +223,8 @@ class Signer:
             return None
 
     def forget_before(self, slot: int, *, ended: bool = False) -> None:
-        """Never sign again in earlier slots. If the ledger has `ended`, also shrink the file."""
+        """Never sign again before a recorded slot. If the ledger has `ended`, shrink the file."""
+        self._state.forget_justifications(slot)
         self._state.forget_before(slot)
         if ended:
             self._state.compact()
