@@ -141,7 +141,7 @@ ATTACK_METHODS = {
     ),
     "scanner": Method(_ACCIDENT),
     "sign-flip": Method(
-        "sign flipping", departure="It flips its own update; ByzFL flips the honest mean."
+        "sign flipping", departure="It flips its own update; ByzFL's is `inner-product`."
     ),
     "scaling": Method(
         "scaling, boosting", "Bagdasaryan et al., 2020", "It scales an update without a backdoor."
@@ -160,8 +160,9 @@ ATTACK_METHODS = {
     "a-little": Method(
         "A Little Is Enough, ALIE",
         "Baruch et al., 2019",
-        "`deviations` does not follow from n and f. The shift is subtracted. Its standard "
-        "deviation lacks Bessel's correction, so with five honest updates it is 89 % of ByzFL's.",
+        "`deviations` does not follow from n and f. The shift is subtracted; for ByzFL's side, "
+        "make it negative. Its standard deviation lacks Bessel's correction, so with five honest "
+        "updates it is 89 % of ByzFL's.",
     ),
     "inner-product": Method("inner product manipulation, IPM", "Xie et al., 2019"),
     "min-max": Method(
@@ -196,7 +197,10 @@ ATTACKER_KNOWLEDGE = """\
 Hospitals that know the honest updates of the round act together if they have the same attack. The
 two adaptive attacks try their updates on the real aggregation, with its weights, rules and server
 step. They assume that the update of every drawn hospital arrives.
-[Defences](../defences.md#robust-aggregation) shows how to run ALIE and FLTrust.
+
+So do `a-little` and `inner-product` with the strength `auto`. In each round they try up to 15
+strengths from 0.1 to 100, and take the one whose step is farthest from that of the honest mean,
+whatever the votes. ByzFL's optimal attacks have the same aim, but another search.
 
 With a `fraction`, `label-flip` and `missed-class` relabel the same rows in every round. If records
 arrive or leave, the share stays the same, so a few rows may join or drop out. `backdoor` draws its

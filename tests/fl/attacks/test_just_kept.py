@@ -25,6 +25,7 @@ def test_the_attacker_retreats_along_the_slope_of_the_defenders_cost(decays_bias
         bound=None,
         model_of_mean=model.add,
         try_update=model.add,
+        step_of=lambda update: update,
     )
 
     def cost(weights):

@@ -4,10 +4,12 @@
 from collections.abc import Mapping
 from typing import Annotated, ClassVar, Literal, TypeAlias
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, Tag
 
 from ..constraints.needs import Need
 from ..schema.fields import (
+    FACTOR_MAX,
+    NUMBER_OR_WORD,
     Factor,
     FaultyHospital,
     FractionPpm,
@@ -17,6 +19,9 @@ from ..schema.fields import (
 )
 from ..user_code.plugin_refs import reference_validator
 from .base import BaseFault
+
+_Auto: TypeAlias = Annotated[Literal["auto"], Tag("(word)")]
+_Shift: TypeAlias = Annotated[float, Field(ge=-FACTOR_MAX, le=FACTOR_MAX), Tag("(number)")]
 
 
 class Poison(BaseFault):
@@ -211,8 +216,9 @@ class ALIE(Poison):
     attack: Literal["a-little"]
     """ALIE: the attackers submit the honest mean, shifted in every weight."""
 
-    deviations: Factor = 1.5
-    """The shift, in standard deviations of the honest updates."""
+    deviations: Annotated[_Shift | _Auto, NUMBER_OR_WORD] = 1.5
+    """The shift that is subtracted, in standard deviations of the honest updates. `auto` tunes it
+    against the rules in each round."""
 
 
 class InnerProduct(Poison):
@@ -223,8 +229,8 @@ class InnerProduct(Poison):
     attack: Literal["inner-product"]
     """IPM: the attackers submit the honest mean times minus `factor`."""
 
-    factor: Factor = 1.0
-    """The factor applied to the update."""
+    factor: Annotated[Annotated[Factor, Tag("(number)")] | _Auto, NUMBER_OR_WORD] = 1.0
+    """The factor applied to the mean. `auto` tunes it against the rules in each round."""
 
 
 class MinMax(Poison):

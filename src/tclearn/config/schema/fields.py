@@ -13,6 +13,7 @@ from pydantic import (
     BaseModel,
     BeforeValidator,
     ConfigDict,
+    Discriminator,
     Field,
     GetJsonSchemaHandler,
     PlainSerializer,
@@ -271,6 +272,11 @@ FaultyHospital: TypeAlias = Annotated[
 
 Factor: TypeAlias = Annotated[float, Field(gt=0, le=FACTOR_MAX)]
 Round: TypeAlias = Annotated[int, Field(ge=1)]
+
+NUMBER_OR_WORD: Final = Discriminator(
+    lambda value: "(word)" if str(value).isalpha() else "(number)"
+)
+"""Tells which side of a union was meant, so that a mistake gets one message."""
 
 # A list in YAML, a tuple in Python: the one conversion that is made.
 Listed: Final = Strict(False)

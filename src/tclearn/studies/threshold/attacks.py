@@ -7,6 +7,7 @@ from typing import Any, Final, Literal, Self
 from pydantic import ValidationError
 
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.fields import AUTO
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.config.user_code.plugins import read_sources
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
@@ -100,7 +101,7 @@ class Role:
 
     name: str
     """One of `POISONINGS` or `WITHHOLDINGS`, or an attack or file of the scenario."""
-    strength: float | None = None
+    strength: float | Literal["auto"] | None = None
     """The value of the attack's key in `STRENGTH_KEYS`; None for the default."""
     first_round: int = 1
     """The first round in which the attacker poisons its update."""
@@ -116,7 +117,12 @@ class Role:
     @property
     def adapts(self) -> bool:
         """Whether the attacker knows the defence."""
-        return self.name in ADAPTIVE
+        return self.name in ADAPTIVE or self.strength == AUTO
+
+    @property
+    def is_scalable(self) -> bool:
+        """Whether the attack has one strength for all rounds, which a search can vary."""
+        return self.name in STRENGTH_KEYS and self.strength != AUTO
 
     @property
     def faults(self) -> list[dict[str, Any]]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations, product
+from math import copysign
 from random import Random
 from typing import Any, Final
 
@@ -124,7 +125,7 @@ class PlanSpace:
         exponents = [(level + shift) / level_count for level in range(level_count)]
         ratio = STRENGTH_MAX / STRENGTH_MIN
         grid = [_round(STRENGTH_MIN * ratio**exponent) for exponent in exponents]
-        scalable_roles = [role for role in self.roles if role.name in STRENGTH_KEYS]
+        scalable_roles = [role for role in self.roles if role.is_scalable]
         roles = [replace(role, strength=strength) for role in scalable_roles for strength in grid]
         roles += [role for role in self.roles if role not in scalable_roles]
         return list(dict.fromkeys(roles))
@@ -142,9 +143,9 @@ class PlanSpace:
         rng = self.rng
         verdicts = ["accept", "honest", *(["reject"] if self.may_reject else [])]
         variants = [rng.choice(self._list_roles(2, rng.random())), rng.choice(plan.roles)]
-        if role.name in STRENGTH_KEYS:
+        if role.is_scalable:
             factors = (10 ** rng.gauss(0, decades) for decades in (0.2, 0.6))
-            strength = role.strength or 1
+            strength = float(role.strength or 1)
             variants += [replace(role, strength=_round(strength * factor)) for factor in factors]
         options: list[dict[str, Any]] = [
             *(
@@ -160,5 +161,6 @@ class PlanSpace:
 
 
 def _round(strength: float) -> float:
-    """A strength within its limits, with two digits."""
-    return float(f"{min(max(strength, STRENGTH_MIN), STRENGTH_MAX):.2g}")
+    """A strength within its limits, with two digits; that of ALIE may be negative."""
+    size = float(f"{min(max(abs(strength), STRENGTH_MIN), STRENGTH_MAX):.2g}")
+    return copysign(size, strength)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from tclearn.config.constraints.checks import Path, suggest_known
 from tclearn.config.errors import MisfitError
@@ -33,7 +34,7 @@ from tclearn.config.faults import (
 )
 from tclearn.config.schema.recalls import RecallSection, ReportedBackdoor
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.attacks.attack import Attack, Target
+from tclearn.fl.attacks.attack import Attack, AttackKind, Target
 from tclearn.fl.attacks.partial import Part, list_layers
 from tclearn.fl.data import Cohort
 from tclearn.fl.models.model import ModelSpec
@@ -155,9 +156,9 @@ def _attacks(fault: Poison, cohort: Cohort, model: ModelSpec, path: Path) -> Seq
         case Mimic():
             return (Attack("mimic"),)
         case ALIE():
-            return (Attack("a-little", fault.deviations),)
+            return (_make_tunable("a-little", fault.deviations),)
         case InnerProduct():
-            return (Attack("inner-product", fault.factor),)
+            return (_make_tunable("inner-product", fault.factor),)
         case MinMax():
             return (Attack("min-max"),)
         case OppositeNoise():
@@ -175,6 +176,10 @@ def _attacks(fault: Poison, cohort: Cohort, model: ModelSpec, path: Path) -> Seq
             return (Attack("just-kept"),)
         case _:
             raise AssertionError(fault)
+
+
+def _make_tunable(kind: AttackKind, strength: float | Literal["auto"]) -> Attack:
+    return Attack(kind, is_tuned=True) if isinstance(strength, str) else Attack(kind, strength)
 
 
 def reported_targets(section: RecallSection | None, cohort: Cohort) -> list[Target]:

@@ -1,0 +1,64 @@
+"""Tunes the strength of ALIE or IPM in each round, against the real aggregation.
+
+The aim is that of ByzFL's `Optimal_ALittleIsEnough` and `Optimal_InnerProductManipulation`: the
+step that is farthest from the honest mean. It is greedy, so a fixed strength may do more harm over
+a whole run.
+"""
+
+from collections.abc import Callable
+from typing import Final
+
+import torch
+
+from ..errors import SpecError
+from ..update import l2_norm, subtract_base
+from .collusion import AttackerKnowledge
+
+STRENGTHS: Final = (0.1, 0.25, 0.5, 1.0, 1.5, 2.0, 3.0, 5.0, 8.0, 20.0, 100.0)
+"""The strengths that are tried first; they include the defaults of both attacks."""
+_BISECTIONS: Final = 4
+
+
+def tune_attack(
+    attack: Callable[[AttackerKnowledge, float], torch.Tensor], scene: AttackerKnowledge
+) -> torch.Tensor:
+    """Return the update of an attack at its best strength, in which the attack must be affine.
+
+    Raises:
+        SpecError: The colluders know only the updates.
+    """
+    landscape = scene.landscape
+    if landscape is None:
+        raise SpecError("a tuned attack needs the rules of the round")
+    origin = attack(scene, 0.0)
+    direction = attack(scene, 1.0) - origin
+    # Under FedAdam or a guide, the step of the honest mean is not that mean itself.
+    honest_model = landscape.model_of_mean(scene.honest.mean(0))
+    honest_step = subtract_base(landscape.spec, honest_model, landscape.base)
+
+    def measure_distance(strength: float) -> float:
+        return l2_norm(landscape.step_of(origin + strength * direction) - honest_step)
+
+    return origin + search_strength(measure_distance) * direction
+
+
+def search_strength(distance_at: Callable[[float], float]) -> float:
+    """Return the strength with the largest distance that was found; of equal ones, the weakest."""
+    distances = [distance_at(strength) for strength in STRENGTHS]
+    largest = max(distances)
+    place = distances.index(largest)
+    best = STRENGTHS[place]
+    if best == STRENGTHS[-1]:
+        return best
+
+    # The distance usually grows until a rule drops the update, so the best lies at that edge.
+    too_strong = STRENGTHS[place + 1]
+    for _ in range(_BISECTIONS):
+        middle = (best + too_strong) / 2
+        distance = distance_at(middle)
+        if distance > largest:
+            best = middle
+            largest = distance
+        else:
+            too_strong = middle
+    return best
