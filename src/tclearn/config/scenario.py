@@ -39,9 +39,9 @@ from .networks.network import NetworkSection
 from .networks.network_checks import problems_in_network
 from .schema.data_section import PLANNING, DataSection
 from .schema.fields import (
-    LINE_MAX,
     NAME_PATTERN,
     PATH_MAX,
+    Description,
     HospitalName,
     HospitalRef,
     Line,
@@ -149,7 +149,7 @@ class Scenario(SectionWithTimeouts):
     name: Annotated[str, Field(pattern=NAME_PATTERN, alias="scenario")]
     """The id of the scenario: lower-case letters, digits and hyphens."""
 
-    description: Annotated[Line, Field(max_length=LINE_MAX)] = ""
+    description: Description = ""
     """A summary in one line of at most 200 characters."""
 
     seed: Annotated[int, Field(ge=0, le=SEED_MAX)] = 42

@@ -41,6 +41,7 @@ from tclearn.config.schema.digest_defaults import drop_unused
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.schema.learning_sections import CLASSIFICATION
 from tclearn.config.schema.notices import ANSWER_SUFFIXES
+from tclearn.config.schema.removal import drop_removed
 from tclearn.config.schema.short_forms import expand_short_forms
 from tclearn.config.schema.timeouts import list_held_defaults
 from tclearn.config.schema.withdrawals import LIST_SUFFIXES
@@ -189,7 +190,7 @@ def _name_hospitals(document: Document) -> None:
     if isinstance(section, dict):
         section = {"partition": BY_SITE, **section}  # before the checks, as `wards` needs it
     try:
-        data = DataSection.model_validate(section)
+        data = DataSection.model_validate(drop_removed(section, "data."))
     except ValidationError:
         return  # reported later with all other errors
     task = str(document.tree.get("task", CLASSIFICATION))

@@ -1,11 +1,10 @@
 """The faults of a scenario. A new one is a subclass of `base.BaseFault`, listed in `Fault`."""
 
-from collections.abc import Mapping
 from typing import Annotated, TypeAlias
 
 from pydantic import BeforeValidator, Field
 
-from ..user_code.plugin_refs import is_plugin
+from ..schema.short_forms import expand_fault
 from .base import Delivery, hospital_of, twin_of
 from .byzantine import (
     EQUIVOCATION_TARGETS,
@@ -112,14 +111,6 @@ __all__ = [
 ]
 
 
-def _accept_plugin(value: object) -> object:
-    """Accept the path of a user's file instead of the name of an attack or a fault."""
-    for key in ("attack", "kind"):
-        if isinstance(value, Mapping) and is_plugin(str(value.get(key, ""))):
-            return {**value, key: "own", "file": value[key]}
-    return value
-
-
 Fault: TypeAlias = Annotated[
     Attack
     | Twin
@@ -142,5 +133,5 @@ Fault: TypeAlias = Annotated[
     | PluginLie
     | Split,
     Field(discriminator="kind"),
-    BeforeValidator(_accept_plugin),
+    BeforeValidator(expand_fault),
 ]

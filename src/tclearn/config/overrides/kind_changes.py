@@ -4,13 +4,32 @@ from collections.abc import Mapping
 from typing import Final
 
 from ..constraints.checks import Path as YamlPath
-from ..parsing.grammar import Grammar, list_schemas
+from ..parsing.grammar import Grammar, default_at, list_schemas
 from ..parsing.yaml_loader import Tree
 
 KIND_KEYS: Final = ("kind", "attack", "distribution")
 """The keys whose value decides which other keys a mapping may have."""
 _PLUGIN_KINDS: Final = ("module", "own")
 """The kinds for which the path of a Python file is short."""
+
+_DEPENDENT_KEYS: Final[Mapping[YamlPath, Mapping[str, tuple[str, ...]]]] = {
+    ("data", "partition"): {"alpha": ("dirichlet", "quantity"), "wards": ("by-site",)},
+    ("protocol", "name"): {"authority": ("authority",)},
+    ("protocol", "rule"): {"quorum": ("quorum",), "quorum_sets": ("quorum-sets",)},
+    ("protection", "aggregation"): {"openers": ("he-threshold",), "holder": ("he-single-key",)},
+}
+"""For other choices than a kind, the keys beside them, each with the choices that allow it."""
+
+
+def find_unfit_keys(section: Mapping[str, Tree], choice: YamlPath, grammar: Grammar) -> list[str]:
+    """The keys of a section that the choice at a path, such as `data.partition`, does not allow."""
+    *path, chosen = choice
+    return [
+        key
+        for key, allowing in _DEPENDENT_KEYS.get(choice[-2:], {}).items()
+        if section[str(chosen)] not in allowing
+        and section.get(key) not in (None, default_at((*path, key), grammar))
+    ]
 
 
 def find_stale_keys(

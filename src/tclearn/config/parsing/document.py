@@ -20,12 +20,12 @@ from tclearn.fl.readers.text import normalise_text
 
 from ..constraints.checks import Path as YamlPath
 from ..errors import DroppedSettingWarning, MisfitError, ScenarioError, sanitise_input
-from ..overrides.kind_changes import KIND_KEYS, find_stale_keys
+from ..overrides.kind_changes import KIND_KEYS, find_stale_keys, find_unfit_keys
 from ..schema.data_section import DATA_SETS, find_source_keys
 from ..schema.fields import describe_value
 from ..schema.removal import NONE
 from ..schema.sections import QUORUM
-from ..schema.short_forms import expand_path
+from ..schema.short_forms import expand_for_changes, expand_path, fit_steps
 from ..schema.withdrawals import without_ids
 from ..user_code.plugin_refs import file_part
 from .error_messages import describe_errors
@@ -230,6 +230,8 @@ class _Setter:
         rest = key.split(".", DEPTH_MAX)
         while True:
             step, rest = self._first(container, path, rest)
+            if isinstance(container, dict):
+                rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
                 break
             path, container = self._step(container, (*path, step))
@@ -240,6 +242,7 @@ class _Setter:
             old: Tree | None = container[index]
             path, container[index] = (*path, index), value
         elif isinstance(container, dict):
+            self._expand(container, path, {step: value})
             old = container.get(step)
             if (*path, step) in (("data",), ("scenario", "data")):
                 kept = find_source_keys(old, value)
@@ -250,8 +253,7 @@ class _Setter:
             if (*path[-1:], step) == ("protocol", "quorum"):
                 self._drop_rule(container, path, value)
             before, container[step] = dict(container), value
-            if step in KIND_KEYS:
-                self._drop_stale_keys(before, container, path)
+            self._drop_stale_keys(before, container, path, step)
             path = (*path, step)
         else:
             raise self._no_container(container, path)
@@ -265,6 +267,19 @@ class _Setter:
             del self._document.lines[below]
         self._document.overrides[path] = self._place
         self._document.overrides.update(places)
+
+    def _expand(self, section: dict[str, Tree], path: YamlPath, change: dict[str, Tree]) -> None:
+        """Write out a short form of which a part is about to change."""
+        long = dict(expand_for_changes(dotted(path), section, change))
+        if long.get("file") != section.get("file"):
+            # Where the file was named decides which folder its path is relative to.
+            short_key = "attack" if "attack" in section else "kind"
+            tables: list[dict[YamlPath, Any]] = [self._document.lines, self._document.overrides]
+            for places in tables:
+                if (*path, short_key) in places:
+                    places[*path, "file"] = places[*path, short_key]
+        section.clear()
+        section.update(long)
 
     def _drop_kept_keys(self, section: dict[str, Tree], path: YamlPath) -> None:
         """Treat a section that gets its source afterwards as if it had come with it."""
@@ -284,19 +299,17 @@ class _Setter:
             protocol.pop("rule", None)
 
     def _drop_stale_keys(
-        self, before: dict[str, Tree], after: dict[str, Tree], path: YamlPath
+        self, before: dict[str, Tree], after: dict[str, Tree], path: YamlPath, step: str
     ) -> None:
-        """Drop the keys of a former kind, unless the user has just set them."""
-        stale = [
-            key
-            for key in find_stale_keys(before, after, path, self._grammar)
-            if (*path, key) not in self._document.overrides
-        ]
+        """Drop the keys of the former choice at `step`, unless the user has just set them."""
+        if step in KIND_KEYS:
+            stale = find_stale_keys(before, after, path, self._grammar)
+        else:
+            stale = find_unfit_keys(after, (*path, step), self._grammar)
+        stale = [key for key in stale if (*path, key) not in self._document.overrides]
         for key in stale:
             del after[key]
-        if stale:
-            names = ", ".join(dotted((*path, key)) for key in stale)
-            warn(f"{self._place} drops {names}", DroppedSettingWarning, stacklevel=2)
+        warn_of_dropped(self._place, path, stale)
 
     def _first(self, container: Tree, path: YamlPath, rest: list[str]) -> tuple[str, list[str]]:
         """Return the next step and the rest; among dotted keys the longest existing one wins."""
@@ -336,6 +349,13 @@ class _Setter:
             f"{self._place}: {dotted(path)}: expected a mapping or a list, found "
             f"{describe_value(actual)}"
         )
+
+
+def warn_of_dropped(place: str, section: YamlPath, keys: Sequence[str]) -> None:
+    """Say which keys of a section, if any, the setting at `place` has dropped."""
+    if keys:
+        names = ", ".join(dotted((*section, key)) for key in keys)
+        warn(f"{place} drops {names}", DroppedSettingWarning, stacklevel=2)
 
 
 def anchor_paths(

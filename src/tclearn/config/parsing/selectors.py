@@ -24,6 +24,8 @@ _SIGN: Final = "="
 
 _NUMBER: Final = re.compile(r"[1-9][0-9]{0,3}")
 _FROM_END: Final = re.compile(r"last(?:-([1-9][0-9]{0,2}))?")
+_WHOLE_SITE: Final = re.compile(r"^(site-[0-9]+)-0\b")
+"""The site `1.0` is the hospital `site-1`, which older scenarios with a merge call `site-1-0`."""
 
 _QUORUM_SETS: Final = ("protocol.quorum_sets", "notices.*.quorum_sets")
 
@@ -77,7 +79,10 @@ def resolve_selectors(document: Document) -> None:
     def name(selector: Any) -> Any:
         if isinstance(selector, str):
             selector = document.sites.get(selector, selector)
-        return select_hospital(select_hospital(selector, hospitals), of_file)
+        selected = select_hospital(selector, hospitals)
+        former = select_hospital(selected, of_file)
+        is_removed = str(former).partition("/")[0] not in hospitals
+        return former if is_removed else selected
 
     for path, selector in _find(document, (*_SINGLE, *(f"{each}.*" for each in _LISTS))):
         at(document.tree, path[:-1])[path[-1]] = name(selector)
@@ -101,7 +106,11 @@ def select_hospital(selector: Any, hospitals: Sequence[str]) -> Any:
     elif (match := _FROM_END.fullmatch(position)) and not any(map(_FROM_END.fullmatch, hospitals)):
         number = len(hospitals) - int(match[1] or 0)
     elif _SIGN not in position and not position.lstrip("-").isdigit():
-        spellings = (hospital_name(position), slash + twin), (hospital_name(str(selector)), "")
+        spellings = (
+            (hospital_name(position), slash + twin),
+            (hospital_name(str(selector)), ""),
+            (_WHOLE_SITE.sub(r"\1", hospital_name(position)), slash + twin),
+        )
         return next((name + end for name, end in spellings if name in hospitals), selector)
     return hospitals[number - 1] + slash + twin if 1 <= number <= len(hospitals) else str(selector)
 

@@ -180,7 +180,7 @@ class _Reader:
     def read(self) -> "Tree | None":
         """Return the value of the text, or None if it is empty."""
         try:
-            self._events = YAML(typ="safe", pure=True).parse(self._text)
+            self._events = self._parse()
             return self._read_stream()
         except MarkedYAMLError as error:
             line = _line_of(error)
@@ -191,6 +191,19 @@ class _Reader:
             raise self._fault(line, f"expected printable text, found {code_point}") from None
         except YAMLError as error:
             raise self._fault(1, f"not YAML: {str(error).splitlines()[0]}") from None
+
+    def _parse(self) -> Iterator[Event]:
+        """Yield the events of the text. For two mistakes, ruamel.yaml has no error of its own."""
+        line = 1
+        try:
+            for event in YAML(typ="safe", pure=True).parse(self._text):
+                line = _line(event)
+                yield event
+        except AssertionError:
+            raise self._fault(line, "expected YAML 1.2; remove the line with %YAML") from None
+        except (ValueError, OverflowError):
+            problem = "an escape with \\U names no character; put the text in single quotes"
+            raise self._fault(line, problem) from None
 
     def _typing_fault(self, line: int) -> ScenarioError | None:
         """Look for a known cause of a syntax error, in its line and the one before."""

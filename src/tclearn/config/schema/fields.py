@@ -254,6 +254,12 @@ Bandwidth: TypeAlias = Annotated[
 ]
 
 Line: TypeAlias = Annotated[str, AfterValidator(_one_line)]
+Description: TypeAlias = Annotated[
+    Line,
+    Field(max_length=LINE_MAX),
+    # A folded text, which begins with `>`, ends in a line break.
+    BeforeValidator(lambda text: text.strip("\n") if isinstance(text, str) else text),
+]
 Sha256: TypeAlias = Annotated[
     str, AfterValidator(_hexadecimal), WithJsonSchema({"type": "string", "pattern": SHA256_PATTERN})
 ]

@@ -7,8 +7,9 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 from pydantic import AfterValidator, BeforeValidator, Field, WithJsonSchema
 
 from ..errors import sanitise_input
-from ..user_code.plugin_refs import SUFFIX, or_plugin, parse_reference
+from ..user_code.plugin_refs import SUFFIX, or_plugin
 from .fields import LINE_MAX, PATH_MAX, Line, Listed, Section, describe_value, refusal
+from .short_forms import expand_model
 
 PARAMETERS_MAX: Final = 100_000_000
 """The most parameters of a model, as in `fl.models.model`."""
@@ -119,20 +120,11 @@ class ModuleModel(Section):
     """Keyword arguments of the class."""
 
 
-def _accept_plugin(value: object) -> object:
-    """Accept a user's file instead of the kind of a model."""
-    plugin_ref = parse_reference(str(value.get("kind", ""))) if isinstance(value, Mapping) else None
-    if plugin_ref is None or not isinstance(value, Mapping):
-        return value
-    named = {"name": plugin_ref.name} if plugin_ref.name else {}
-    return {**value, "kind": "module", "file": plugin_ref.file, **named}
-
-
 ModelName: TypeAlias = or_plugin(("mlp", "logistic", "cnn", "unet"), "a model")  # type: ignore[valid-type]  # built at run time
 """The kinds that need no other key."""
 
 Model: TypeAlias = Annotated[
     MlpModel | LogisticModel | CnnModel | UnetModel | ModuleModel,
     Field(discriminator="kind"),
-    BeforeValidator(_accept_plugin),
+    BeforeValidator(expand_model),
 ]

@@ -24,7 +24,7 @@ from .fields import (
     yaml_default,
 )
 from .models import Argument
-from .short_forms import OrName
+from .short_forms import SHARE_PATTERN, OrName, expand_quorum
 from .timeouts import SectionWithTimeouts, TimeoutUs, timeout_field
 
 
@@ -50,9 +50,6 @@ BuiltIn: TypeAlias = Literal["scp", "majority", "pbft", "authority"]
 Protocol: TypeAlias = or_plugin(get_args(BuiltIn), "a protocol")  # type: ignore[valid-type]
 """A built-in protocol, or a user's file."""
 
-
-SHARE_PATTERN: Final = r"^[1-9][0-9]{0,3}/[1-9][0-9]{0,3}$"
-"""The pattern of a share of all hospitals, such as 3/4."""
 
 _Share: TypeAlias = Annotated[str, Field(pattern=SHARE_PATTERN)]
 
@@ -138,13 +135,9 @@ class ProtocolSection(SectionWithTimeouts):
     @classmethod
     def _imply_rule(cls, value: Any) -> Any:
         """A quorum size or quorum sets imply their rule, so that the rule can be omitted."""
+        value = expand_quorum(value)
         if not isinstance(value, Mapping) or "rule" in value:
             return value
-        quorum = value.get("quorum")
-        if quorum in ("majority", "two-thirds") or re.fullmatch(SHARE_PATTERN, str(quorum)):
-            # Masks and changes of members ask for these rules by name.
-            rule = {"1/2": "majority", "2/3": "two-thirds"}.get(str(quorum), quorum)
-            return {**value, "quorum": None, "rule": rule}
         if "quorum" in value:
             return {**value, "rule": QUORUM}
         return {**value, "rule": "quorum-sets"} if value.get("quorum_sets") else value

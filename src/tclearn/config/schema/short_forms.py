@@ -1,9 +1,11 @@
-"""A name in place of a section: `data: breast-cancer` is short for `data.source: breast-cancer`.
+"""The short forms of a scenario, and what each stands for.
 
-A short form is written out before overrides apply and paths are resolved. As an override it
-therefore sets that one key, and leaves the rest of the section as it is.
+`data: breast-cancer` is short for `data.source: breast-cancer`, so as an override it sets that one
+key. `kind: nets.py:Small` stands for three keys of its section. A short form is written out before
+an override changes a part of it, so that it cannot overrule the override afterwards.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -12,8 +14,22 @@ from pydantic import GetJsonSchemaHandler, TypeAdapter
 from pydantic.json_schema import JsonSchemaValue
 from pydantic_core import CoreSchema
 
+from ..user_code.plugin_refs import is_plugin, parse_reference
+
 MAIN_KEYS: Final[Mapping[str, str]] = {"data": "source", "model": "kind", "protocol": "name"}
 """The sections that have a short form, each with the key that it sets."""
+
+SHARE_PATTERN: Final = r"^[1-9][0-9]{0,3}/[1-9][0-9]{0,3}$"
+"""The pattern of a share of all hospitals, such as 3/4."""
+_NAMED_SHARES: Final = {"1/2": "majority", "2/3": "two-thirds"}
+"""Masks and changes of members ask for these rules by name."""
+
+_FAULT: Final = re.compile(r"faults\.\d+|faulty\.fault(\.roles\.\d+\.\d+)?")
+_ONE_OR_MORE: Final = re.compile(
+    r"withdraw|faults\.\d+\.hospital"
+    r"|data\.(targets|event|censored|(findings|test|global|missing\.where)\.[^.]+)"
+)
+"""The lists for which their only entry may stand."""
 
 
 def expand_short_forms(scenario: object) -> None:
@@ -31,6 +47,64 @@ def expand_path(path: str, value: object) -> str:
         return path.replace("quorum", "protocol.quorum")
     key = MAIN_KEYS.get(path.removeprefix("scenario."))
     return f"{path}.{key}" if key and isinstance(value, str) else path
+
+
+def expand_model(model: Any) -> Any:
+    """Write out a user's file that stands for the kind of a model."""
+    plugin_ref = parse_reference(str(model.get("kind"))) if isinstance(model, Mapping) else None
+    if plugin_ref is None:
+        return model
+    named = {"name": plugin_ref.name} if plugin_ref.name else {}
+    return {**model, "kind": "module", "file": plugin_ref.file, **named}
+
+
+def expand_fault(fault: Any) -> Any:
+    """Write out a user's file that stands for the name of an attack or a fault."""
+    for key in ("attack", "kind"):
+        if isinstance(fault, Mapping) and is_plugin(str(fault.get(key))):
+            return {**fault, key: "own", "file": fault[key]}
+    return fault
+
+
+def expand_quorum(protocol: Any) -> Any:
+    """Write out a share under `quorum`, which stands for the rule."""
+    if not isinstance(protocol, Mapping) or "rule" in protocol:
+        return protocol
+    others = dict(protocol)
+    quorum = str(others.pop("quorum", ""))
+    if quorum in _NAMED_SHARES.values() or re.fullmatch(SHARE_PATTERN, quorum):
+        return {**others, "rule": _NAMED_SHARES.get(quorum, quorum)}
+    return protocol
+
+
+def expand_section(path: str, section: Any) -> Any:
+    """Return the long form of the section at a dotted path of a scenario or study."""
+    match path.removeprefix("scenario."):
+        case "model":
+            return expand_model(section)
+        case "protocol":
+            return expand_quorum(section)
+        case other:
+            return expand_fault(section) if _FAULT.fullmatch(other) else section
+
+
+def expand_for_changes(path: str, section: dict[str, Any], changes: Mapping[str, Any]) -> Any:
+    """Return a section in its long form if `changes` refer to that, and otherwise as it is."""
+    long = expand_section(path, section)
+    implied = {key for key in long if long[key] != section.get(key)}
+    # Another kind replaces the short form as a whole, with the name after its colon.
+    keeps_file = any(changes.get(key) in ("module", "own") for key in ("kind", "attack"))
+    return long if keeps_file or changes.keys() & (implied - {"kind", "attack"}) else section
+
+
+def fit_steps(path: str, value: object, steps: list[str]) -> list[str]:
+    """Return the steps below a value, so that a list of one and its entry take the same paths."""
+    if not steps or value is None or not _ONE_OR_MORE.fullmatch(path.removeprefix("scenario.")):
+        return steps
+    if isinstance(value, list):
+        return ["0", *steps] if len(value) == 1 and steps[0].isidentifier() else steps
+    is_entry = not (isinstance(value, dict) and all(map(str.isdigit, value)))  # not a study's edits
+    return steps[1:] if is_entry and steps[0] == "0" else steps
 
 
 @dataclass(frozen=True, slots=True)

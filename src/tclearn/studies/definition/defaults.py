@@ -20,7 +20,7 @@ from tclearn.config.parsing.document import Document, put
 from tclearn.config.parsing.grammar import default_at
 from tclearn.config.scenario import BY_SITE
 from tclearn.config.schema.models import ModuleModel
-from tclearn.config.schema.short_forms import expand_path
+from tclearn.config.schema.short_forms import expand_path, expand_section
 from tclearn.loading.scenario import grammar, resolve_scenario
 
 from .axes import Axis, Setting, combinations
@@ -49,8 +49,10 @@ def spell_defaults(written: Mapping[str, Any], axes: Sequence[Axis]) -> dict[str
         # The keys of a section depend on its kind, so only one of a fixed kind is filled in.
         swept_keys = {path[1] for path in swept if path[0] == name and path[1:]}
         sections: list[Any] = [cell.get(name) for cell in cells]
-        section = tree.get(name, default_at((name,), grammar()) or {})
+        section = expand_section(name, tree.get(name, default_at((name,), grammar()) or {}))
         are_mappings = all(isinstance(value, dict) for value in (section, *sections))
+        if name == "protocol" and "quorum" in swept_keys:
+            section = tree.get(name, {})  # `quorum: none` on an axis removes a share, but no rule
         if are_mappings and swept_keys.isdisjoint(KIND_KEYS) and [name] not in swept:
             tree[name] = {**section, **dict(_find_shared(sections, swept_keys))}
     return {name: tree[name] for name in (*cells[0], *tree) if name in tree}

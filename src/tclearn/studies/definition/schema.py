@@ -22,9 +22,9 @@ from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.constraints.checks import Problem
 from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
 from tclearn.config.schema.fields import (
-    LINE_MAX,
     NAME_PATTERN,
     PATH_MAX,
+    Description,
     FractionPpm,
     HospitalRef,
     Line,
@@ -333,7 +333,7 @@ class Study(Section):
     name: Annotated[str, Field(pattern=NAME_PATTERN, alias="study")]
     """The id of the study: lower-case letters, digits and hyphens."""
 
-    description: Annotated[Line, Field(max_length=LINE_MAX)] = ""
+    description: Description = ""
     """The research question, in one line."""
 
     fidelity: Fidelity = "protocol"

@@ -23,7 +23,7 @@ from tclearn.config.library import (
     is_shipped,
     read_schema,
 )
-from tclearn.config.overrides.kind_changes import KIND_KEYS
+from tclearn.config.overrides.kind_changes import KIND_KEYS, find_unfit_keys
 from tclearn.config.overrides.optional_proofs import has_optional_proofs
 from tclearn.config.parsing.document import (
     Assignment,
@@ -34,14 +34,16 @@ from tclearn.config.parsing.document import (
     override,
     read_document,
     report,
+    warn_of_dropped,
     without_none,
 )
 from tclearn.config.parsing.source import open_document
 from tclearn.config.parsing.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
 from tclearn.config.schema.fields import describe_value
-from tclearn.config.schema.short_forms import expand_path, expand_short_forms
+from tclearn.config.schema.short_forms import expand_for_changes, expand_path, expand_short_forms
 from tclearn.config.user_code.plugin_refs import SUFFIX
 from tclearn.loading.scenario import FILES, complete_document, read_base
+from tclearn.loading.scenario import grammar as scenario_grammar
 
 from ..execution.cell import ROLES
 from ..measures import measures_of
@@ -325,17 +327,24 @@ def _is_other_kind(below: object, above: object) -> bool:
     return any(key in above and above[key] != below.get(key) for key in KIND_KEYS)
 
 
-def _merge(below: Tree, above: Tree) -> Tree:
+def _merge(below: Tree, above: Tree, path: YamlPath = ()) -> Tree:
     """Merge two trees, with `above` winning; a section of another kind is replaced as a whole."""
     if isinstance(below, list) and isinstance(above, dict):  # as from `faults.0.factor`
         entries = {str(index): entry for index, entry in enumerate(below)}
         if above and above.keys() <= entries.keys():
-            return [_merge(entry, above.get(key, entry)) for key, entry in entries.items()]
+            return [
+                _merge(entry, above.get(key, entry), (*path, key)) for key, entry in entries.items()
+            ]
     if not isinstance(below, dict) or not isinstance(above, dict):
         return above
-    if _is_other_kind(below, above):
+    merged = dict(expand_for_changes(dotted(path), below, above))
+    if _is_other_kind(merged, above):
         return above
-    merged = dict(below)
     for key, value in above.items():
-        merged[key] = _merge(below[key], value) if key in below else value
+        merged[key] = _merge(merged[key], value, (*path, key)) if key in merged else value
+        unfit = find_unfit_keys(merged, (*path, key), scenario_grammar())
+        dropped = [name for name in unfit if name not in above]
+        for name in dropped:
+            del merged[name]
+        warn_of_dropped(dotted(("scenario", *path, key)), path, dropped)
     return merged
