@@ -1,31 +1,37 @@
-"""The global random generators of torch, numpy and Python, from which a user's code may draw."""
+"""The global random generators of torch, numpy and Python, from which a user's code may draw.
+
+The libraries are imported late, because a user's protocol needs no torch.
+"""
 
 import pickle
 import random
+import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
-
-import numpy as np
-import torch
+from contextlib import ExitStack, contextmanager
 
 
 @contextmanager
-def seeded(key: int) -> Iterator[None]:
-    """Seed the global generators of torch, numpy and Python, and restore them afterwards."""
-    numpy_state, python_state = np.random.get_state(), random.getstate()
-    try:
-        with torch.random.fork_rng(devices=[]):
+def seeded(key: int, *, restores: bool = True, with_torch: bool = True) -> Iterator[None]:
+    """Seed the global generators of numpy, Python and a loaded torch, and then restore them."""
+    import numpy as np
+
+    with ExitStack() as undo:
+        undo.callback(np.random.set_state, np.random.get_state())
+        undo.callback(random.setstate, random.getstate())
+        np.random.seed(key % 2**32)
+        random.seed(key)
+        if with_torch and (torch := sys.modules.get("torch")):
+            undo.callback(torch.set_rng_state, torch.get_rng_state())
             seed_torch(key % 2**63)
-            np.random.seed(key % 2**32)
-            random.seed(key)
-            yield
-    finally:
-        np.random.set_state(numpy_state)
-        random.setstate(python_state)
+        if not restores:
+            undo.pop_all()
+        yield
 
 
 def seed_torch(seed: int) -> None:
     """Seed the global generators of torch, for the CPU and any GPUs."""
+    import torch
+
     if torch.accelerator.device_count():
         torch.manual_seed(seed)
     else:
@@ -35,4 +41,7 @@ def seed_torch(seed: int) -> None:
 
 def read_generators() -> bytes:
     """Return the state of the global generators; every draw changes it."""
+    import numpy as np
+    import torch
+
     return pickle.dumps((torch.get_rng_state().numpy(), np.random.get_state(), random.getstate()))

@@ -1,7 +1,7 @@
 """Audits, comparisons and analyses of quorums that print themselves."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import fields
+from dataclasses import fields, replace
 from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -162,7 +162,8 @@ def report_directory(
 def share_directory(run: "RunResult | str | Path", out: Path, **options: bool) -> PrintedCopy:
     """Copy the public files of a run."""
     with Unpacked() as unpacked:
-        return convert(PrintedCopy, share_run(unpacked.open(_path_of(run)), out, **options))
+        copy = share_run(unpacked.open(_path_of(run)), out, **options)
+    return convert(PrintedCopy, replace(copy, report=convert(PrintedAudit, copy.report)))
 
 
 def pack_directory(run: "RunResult | str | Path", out: Path | None) -> PrintedArchive:
@@ -188,7 +189,7 @@ def analyse_quorums(
     source: Source,
     merge_by: str | None,
     without: Sequence[str],
-    limit: str,
+    limit: str | float,
 ) -> PrintedQuorums:
     """Analyse the trust graph of a file or a scenario."""
     if not is_named(source):
@@ -196,10 +197,9 @@ def analyse_quorums(
     else:
         graph = load_trust_graph(str(source))
     groups = None if merge_by is None else graph.groups(merge_by)
-    return convert(
-        PrintedQuorums,
-        analyse(graph, share_time_limit(parse_time_limit_us(limit)), graph.find(without), groups),
-    )
+    failed = graph.find([without] if isinstance(without, str) else without)
+    limit_us = parse_time_limit_us(limit if isinstance(limit, str) else f"{limit} s")
+    return convert(PrintedQuorums, analyse(graph, share_time_limit(limit_us), failed, groups))
 
 
 def convert(kind: type[_Kind], result: Any) -> _Kind:

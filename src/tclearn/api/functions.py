@@ -473,7 +473,7 @@ def quorums(
     *,
     merge_by: str | None = None,
     without: Sequence[str] = (),
-    limit: str = "30 s",
+    limit: str | float = "30 s",
 ) -> "QuorumAnalysis":
     """Find the nodes that can halt a network by crashing, or fork it if they are Byzantine.
 
@@ -481,7 +481,7 @@ def quorums(
         source: A scenario as `run` takes it, or a file of stellarbeat, MobileCoin or stellar-core.
         merge_by: An attribute of the nodes: those with the same value are faulty together.
         without: Nodes or groups that have failed, such as `country=belgium`.
-        limit: The time for all questions together.
+        limit: The time for all questions together; a number is in seconds.
 
     Raises:
         ScenarioError: The file is invalid, or a name matches no node.

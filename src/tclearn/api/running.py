@@ -3,8 +3,8 @@
 import os
 import re
 import signal
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
@@ -18,7 +18,7 @@ from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.loading.data import scenario_warnings
 from tclearn.loading.scenario import announce_notes, scenario_from
-from tclearn.osutil.directories import iter_numbered_paths
+from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import Stop, stop_on_signal, write_stderr
@@ -49,33 +49,34 @@ def run_from_source(
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     engine = EngineChoice(workers=workers)
-    suffixes = ("",) if data is None else ("", ".csv")
-    document, place = _open_source(
-        source, "scenario", lambda name: _free(out or default_path(RUNS_FOLDER, name), suffixes)
-    )
-    if out is not None and place != out:
-        write_stderr(
-            f"{quote_word(str(out))} already exists; this run is in {quote_word(str(place))}"
-        )
-    chosen = with_seed(to_cli_settings(settings, place), seed)
-    with _discarding_unused_frame(place, data):
-        scenario, notes, remarks = _load_scenario(document, chosen, data, roles, place)
-        with document.locating():
-            for warning in dict.fromkeys((*scenario_warnings(scenario), *remarks)):
-                write_stderr(warning)
-        repeat = None
-        if data is None and is_named(source):
-            repeat = command_line(strip_directories(repeat_command(str(source), scenario, chosen)))
-        with document.locating():
-            result = run(
-                scenario,
-                place,
-                stopping=_catch_signals,
-                repeat=repeat,
-                notes=notes,
-                warn=write_stderr,
-                engine=engine,
+    name = _read_name(source, "scenario")
+    with _claim(out, default_path(RUNS_FOLDER, name), has_frame=data is not None) as place:
+        document = read_python_source(source, "scenario", place)
+        if out is not None and place != out:
+            write_stderr(
+                f"{quote_word(str(out))} already exists; this run is in {quote_word(str(place))}"
             )
+        chosen = with_seed(to_cli_settings(settings, place), seed)
+        with _discarding_unused_frame(place, data):
+            scenario, notes, remarks = _load_scenario(document, chosen, data, roles, place)
+            with document.locating():
+                for warning in dict.fromkeys((*scenario_warnings(scenario), *remarks)):
+                    write_stderr(warning)
+            repeat = None
+            if data is None and is_named(source):
+                repeat = command_line(
+                    strip_directories(repeat_command(str(source), scenario, chosen))
+                )
+            with document.locating():
+                result = run(
+                    scenario,
+                    place,
+                    stopping=_catch_signals,
+                    repeat=repeat,
+                    notes=notes,
+                    warn=write_stderr,
+                    engine=engine,
+                )
     if result.stopped_by is not None:
         write_stderr(f"the partial run is in {quote_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)
@@ -106,39 +107,39 @@ def run_study_from_source(
 
     from .study import present_study
 
-    document, place = _open_source(
-        source, "study", lambda name: out or _free(default_path(STUDIES_FOLDER, name), ("",))
-    )
-    overrides = to_cli_settings(settings, place)
-    if data is None:
-        _warn_of_unused_roles(roles)
-        planned = plan(study_from(document, with_seed(overrides, seed)))
-    else:
-        from .study_frame import plan_on_frame
+    default = default_path(STUDIES_FOLDER, _read_name(source, "study"))
+    with nullcontext(out) if out else _claim(None, default) as place:
+        document = read_python_source(source, "study", place)
+        overrides = to_cli_settings(settings, place)
+        if data is None:
+            _warn_of_unused_roles(roles)
+            planned = plan(study_from(document, with_seed(overrides, seed)))
+        else:
+            from .study_frame import plan_on_frame
 
-        with _discarding_unused_frame(place, data):
-            planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, place)
-    if data is None and is_named(source):
-        repeat = study_command(str(source), overrides, seed, workers=workers)
-    else:
-        repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
-    for note in planned.notes:
-        write_stderr(note)
-    try:
-        with stop_on_signal("stopping; finished work is saved") as stop:
-            results = run_study(
-                planned,
-                place,
-                resume=_is_taken(place),
-                quick=quick,
-                workers=workers,
-                stopped=stop.asked,
-                repeat=repeat,
-            )
-    except StudyInterruptedError:
-        write_stderr(f"to resume, call study() again with out={str(place)!r}")
-        signal.raise_signal(stop.signal() or signal.SIGINT)
-        raise
+            with _discarding_unused_frame(place, data):
+                planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, place)
+        if data is None and is_named(source):
+            repeat = study_command(str(source), overrides, seed, workers=workers)
+        else:
+            repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
+        for note in planned.notes:
+            write_stderr(note)
+        try:
+            with stop_on_signal("stopping; finished work is saved") as stop:
+                results = run_study(
+                    planned,
+                    place,
+                    resume=_is_taken(place),
+                    quick=quick,
+                    workers=workers,
+                    stopped=stop.asked,
+                    repeat=repeat,
+                )
+        except StudyInterruptedError:
+            write_stderr(f"to resume, call study() again with out={str(place)!r}")
+            signal.raise_signal(stop.signal() or signal.SIGINT)
+            raise
     return present_study(results)
 
 
@@ -161,32 +162,32 @@ def measure_tolerance_of_source(
 
     from .tolerance import present_tolerance
 
-    document, place = _open_source(
-        source, "scenario", lambda name: _free(out or STUDIES_FOLDER / f"{name}-threshold", ("",))
-    )
-    overrides = with_seed(to_cli_settings(settings, place), seed)
-    with _discarding_unused_frame(place, data):
-        scenario, notes, remarks = _load_scenario(document, overrides, data, roles, place)
-    for remark in remarks:
-        write_stderr(remark)
-    try:
-        with (
-            _catch_signals() as stop,
-            measure_tolerance(
-                scenario,
-                place,
-                margin=margin,
-                seeds=seeds,
-                quick=quick,
-                notes=notes,
-                workers=workers,
-                stopped=stop.asked,
-            ) as unwritten,
-        ):
-            result = present_tolerance(unwritten)
-    except StudyInterruptedError:
-        signal.raise_signal(stop.signal() or signal.SIGINT)
-        raise
+    name = _read_name(source, "scenario")
+    with _claim(out, STUDIES_FOLDER / f"{name}-threshold") as place:
+        document = read_python_source(source, "scenario", place)
+        overrides = with_seed(to_cli_settings(settings, place), seed)
+        with _discarding_unused_frame(place, data):
+            scenario, notes, remarks = _load_scenario(document, overrides, data, roles, place)
+        for remark in remarks:
+            write_stderr(remark)
+        try:
+            with (
+                _catch_signals() as stop,
+                measure_tolerance(
+                    scenario,
+                    place,
+                    margin=margin,
+                    seeds=seeds,
+                    quick=quick,
+                    notes=notes,
+                    workers=workers,
+                    stopped=stop.asked,
+                ) as unwritten,
+            ):
+                result = present_tolerance(unwritten)
+        except StudyInterruptedError:
+            signal.raise_signal(stop.signal() or signal.SIGINT)
+            raise
     if stop.asked():
         write_stderr(repr(result))
         signal.raise_signal(stop.signal() or signal.SIGINT)
@@ -241,32 +242,36 @@ def _warn_of_unused_roles(roles: Mapping[str, str | None]) -> None:
             write_stderr(f"'{role}' is ignored without a frame; give 'data', or set data.{role}")
 
 
-def _open_source(
-    source: Source, kind: Kind, place_of: Callable[[str], Path]
-) -> tuple[Document, Path]:
-    """Read a source, and choose the directory for its results by its name."""
-
-    def place(tree: Mapping[str, object]) -> Path:
-        name = str(tree.get(kind))
-        return place_of(name if re.match(NAME_PATTERN, name) else UNNAMED)
-
-    if isinstance(source, Mapping):  # code in it is saved next to the directory
-        return read_python_source(source, kind, place(source)), place(source)
-    document = read_python_source(source, kind)
-    return document, place(document.tree)
+def _read_name(source: Source, kind: Kind) -> str:
+    """The name of the folder for a source's results, beside which code in a mapping is saved."""
+    tree = source if isinstance(source, Mapping) else read_python_source(source, kind).tree
+    name = str(tree.get(kind))
+    return name if re.match(NAME_PATTERN, name) else UNNAMED
 
 
 def _catch_signals() -> AbstractContextManager[Stop]:
     return stop_on_signal("stopping after the current event")
 
 
-def _free(place: Path, suffixes: Sequence[str]) -> Path:
-    """The first numbered folder that is free, together with the files next to it."""
-    return next(
-        path
-        for path in iter_numbered_paths(place)
-        if not any(_is_taken(Path(f"{path}{suffix}")) for suffix in suffixes)
-    )
+@contextmanager
+def _claim(out: Path | None, default: Path, *, has_frame: bool = False) -> Iterator[Path]:
+    """Create a folder, so that no other call takes it. One that stays empty is removed again."""
+
+    def has_other_frame(path: Path) -> bool:
+        return has_frame and os.path.lexists(f"{path}.csv")
+
+    if out is not None and out.is_dir() and not (_is_taken(out) or has_other_frame(out)):
+        yield out  # the caller has made it
+        return
+    wanted = out or default
+    new_parents = [parent for parent in wanted.parents if not os.path.lexists(parent)]
+    place = ResultDirectory.next_free(wanted, has_other_frame).path
+    try:
+        yield place
+    finally:
+        with suppress(OSError):  # it is not empty
+            for folder in (place, *new_parents):
+                folder.rmdir()
 
 
 def _is_taken(path: Path) -> bool:

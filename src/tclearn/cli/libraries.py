@@ -99,7 +99,8 @@ def _try_imports(modules: Sequence[str]) -> dict[str, str]:
     errors: dict[str, str] = {}
     left = list(modules)
     while left:
-        words = [sys.executable, "-m", __name__, *left]
+        # Without -P, a file of the working directory could stand in for a library.
+        words = [sys.executable, "-P", "-m", __name__, *left]
         done = subprocess.run(  # noqa: S603 (this module)
             words, capture_output=True, encoding="utf-8", errors="replace", check=False
         )

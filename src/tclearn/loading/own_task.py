@@ -7,6 +7,7 @@ It needs `output_shape(targets)` and `loss(outputs, targets)`. Every other metho
 
 import re
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 from numbers import Integral
 from typing import Any, Final, Never
@@ -17,6 +18,7 @@ from numpy.typing import NDArray
 
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.user_code.plugins import LEARNING_SECONDS_MAX, load_plugin
+from tclearn.fl.models.generators import seeded
 from tclearn.fl.tasks import DOSING, MILLION, Tallies, Targets, Task
 
 STRATA_MAX: Final = 100
@@ -38,7 +40,8 @@ class OwnTask(Task):
         self._plugin = plugin = load_plugin(reference, "Task")
         if not isinstance(plugin.made, type):
             plugin.refuse("a class", f"{plugin.made!r:.60}")
-        self._own = plugin()
+        with seeded(0):
+            self._own = plugin()
         self._preparations: list[_Preparation] = []
         scores = getattr(self._own, "scores", ())
         if not isinstance(scores, tuple | list) or not all(
@@ -137,7 +140,9 @@ class OwnTask(Task):
 
     def _call(self, method: str, *arguments: object) -> Any:
         call = partial(getattr(self._own, method), *arguments)
-        return self._plugin.calling(call, f"in {method}", LEARNING_SECONDS_MAX)
+        # A training has seeded the generators for its loss, and each step must draw anew.
+        with nullcontext() if method == "loss" and torch.is_grad_enabled() else seeded(0):
+            return self._plugin.calling(call, f"in {method}", LEARNING_SECONDS_MAX)
 
     def _call_for_array(self, method: str, *arguments: object) -> NDArray[np.float64]:
         result = self._call(method, *arguments)

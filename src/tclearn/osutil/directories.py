@@ -1,8 +1,9 @@
 """The directory of a result: created once, never on top of other files, and with one writer."""
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from itertools import filterfalse
 from pathlib import Path
 from typing import ClassVar, Final, Self
 
@@ -81,9 +82,9 @@ class ResultDirectory:
             _try_remove(file)
 
     @classmethod
-    def next_free(cls, path: Path) -> Self:
+    def next_free(cls, path: Path, is_reserved: Callable[[Path], bool] = lambda _: False) -> Self:
         """Create this directory, or the first numbered one that does not exist yet."""
-        candidates = iter_numbered_paths(path)
+        candidates = filterfalse(is_reserved, iter_numbered_paths(path))
         while True:
             directory = cls(next(candidates))
             with directory.writing():

@@ -1,10 +1,11 @@
 """A call from Python gets the conditions of a command, and leaves its caller's as they were."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 
 from tclearn import system
 from tclearn.config.user_code.permission import code_allowed
+from tclearn.fl.models.generators import seeded
 from tclearn.fl.training.process_settings import borrowed_settings
 
 from .signals import write_stderr
@@ -13,5 +14,10 @@ from .signals import write_stderr
 @contextmanager
 def library_call(*, allow_code: bool = False) -> Iterator[None]:
     """Set the permission for code, threads and determinism, and report what a file system lacks."""
-    with code_allowed(allow_code), borrowed_settings(), system.reporting_unsupported(write_stderr):
+    with (
+        code_allowed(allow_code),
+        seeded(0) if allow_code else nullcontext(),
+        borrowed_settings(),
+        system.reporting_unsupported(write_stderr),
+    ):
         yield

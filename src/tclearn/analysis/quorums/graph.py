@@ -142,13 +142,16 @@ class TrustGraph:
             f"'{sanitise_input(word)}'; {has}"
         )
 
-    def groups(self, word: str) -> dict[NodeId, str]:
+    def groups(self, attribute: str = "", *, word: str = "") -> dict[NodeId, str]:
         """The group of each node by an attribute; a node without it is its own group.
+
+        `word` is the name that the argument has in release 0.9.0.
 
         Raises:
             TrustError: No node has the attribute.
         """
-        attribute, names = self.find_attribute(word), self.names()
+        attribute = self.find_attribute(attribute or word)
+        names = self.names()
         shared = {each.attributes.get(attribute) for each in self.members}
 
         def name_alone(node: NodeId) -> str:

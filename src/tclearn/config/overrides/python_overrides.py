@@ -17,6 +17,9 @@ from ..user_code.plugin_refs import SUFFIX
 FILES_MAX: Final = 10_000
 """The most saved source files with one name."""
 
+_WITHOUT_CODE: Final = frozenset({"arguments", "data", "description"})
+"""The keys below which a text of several lines is no source code."""
+
 Settings: TypeAlias = Sequence[str] | Mapping[str, object]
 """Settings as ``--set`` takes them, or values by their paths."""
 
@@ -53,29 +56,29 @@ class _Written:
     def text(self, value: object, where: str) -> str:
         """Return a value as JSON, which is also valid YAML."""
         try:
-            return json.dumps(self.plain(value), ensure_ascii=False)
+            return json.dumps(self.plain(value, where), ensure_ascii=False)
         except (TypeError, ValueError) as error:
             raise ScenarioError(f"{where}: {error}") from None
 
-    def plain(self, value: Any) -> Any:
-        """Return a value in the form of a scenario file."""
+    def plain(self, value: Any, path: str) -> Any:
+        """Return the value at a dotted path in the form of a scenario file."""
         match value:
             case Mapping():
-                return {str(key): self.plain(each) for key, each in value.items()}
+                return {str(key): self.plain(each, f"{path}.{key}") for key, each in value.items()}
             case list() | tuple() | range():
-                return [self.plain(each) for each in value]
+                return [self.plain(each, path) for each in value]
             case set() | frozenset():
-                return sorted(map(self.plain, value))
-            case str() if "\n" in value:
+                return sorted(self.plain(each, path) for each in value)
+            case str() if "\n" in value and _WITHOUT_CODE.isdisjoint(path.split(".")):
                 return self._file_of(value)
             case Path():
                 return str(value)
             case ModuleType():
                 return _check(getattr(value, "__file__", None), f"the module {value.__name__}")
-            case type() | FunctionType():
+            case _ if isinstance(value, type | FunctionType) or hasattr(value, "__wrapped__"):
                 return _place_of(value)
             case _ if hasattr(value, "tolist"):  # scalars and arrays of numpy and pandas
-                return self.plain(value.tolist())
+                return self.plain(value.tolist(), path)
             case _:
                 return value
 
@@ -94,9 +97,13 @@ class _Written:
 
 def _place_of(definition: Any) -> str:
     """The file and name of a class or function."""
-    name = definition.__qualname__
+    undecorated = inspect.unwrap(definition)
+    name = undecorated.__qualname__
+    in_file = getattr(undecorated, "__globals__", {}).get(name)
+    if in_file is undecorated and undecorated is not definition:
+        raise ScenarioError(f"{name}: only its own file runs, so apply the decorator there")
     try:
-        file = inspect.getsourcefile(definition)
+        file = inspect.getsourcefile(undecorated)
     except TypeError:  # it was not defined in a file
         file = None
     if not name.isidentifier():

@@ -1,17 +1,21 @@
 """The permission to run a scenario's code, which is denied by default.
 
 Only the command line or the caller of this package can grant it, never a file. It covers the code
-as first read, so editing a file during a run has no effect.
+as first read, so editing a file during a run has no effect. Each grant executes the files anew,
+because they may load a checkpoint or keep a generator at their top.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from types import MappingProxyType
+from types import MappingProxyType, ModuleType
 from typing import Final
 
 _ALLOWED: Final[ContextVar[bool]] = ContextVar("tclearn-code-allowed", default=False)
 _READ: Final[ContextVar[dict[str, bytes] | None]] = ContextVar("tclearn-code-read", default=None)
+_EXECUTED: Final[ContextVar[dict[Hashable, ModuleType]]] = ContextVar("tclearn-code-executed")
+_EXECUTED_IN_WORKER: Final[dict[Hashable, ModuleType]] = {}
+"""A worker's modules outlive its tasks, so that it does not load a checkpoint for each training."""
 
 
 def code_is_allowed() -> bool:
@@ -25,6 +29,18 @@ def code_read() -> dict[str, bytes]:
     return {} if files is None else files
 
 
+def code_executed() -> dict[Hashable, ModuleType]:
+    """The modules of the users' files that were executed under this permission."""
+    return _EXECUTED.get(_EXECUTED_IN_WORKER)
+
+
+def restart_code(read: Mapping[str, bytes]) -> None:
+    """Let files that were allowed elsewhere run as in a new command, whatever ran here before."""
+    if read:
+        allow_code(True, read)
+        code_executed().clear()
+
+
 def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) -> None:
     """Grant the permission permanently, in a worker that received the files from its parent."""
     _ALLOWED.set(allowed)
@@ -34,9 +50,10 @@ def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) 
 @contextmanager
 def code_allowed(allowed: bool) -> Iterator[None]:
     """Grant the permission within a context."""
-    tokens = _ALLOWED.set(allowed), _READ.set({})
+    tokens = _ALLOWED.set(allowed), _READ.set({}), _EXECUTED.set({})
     try:
         yield
     finally:
         _ALLOWED.reset(tokens[0])
         _READ.reset(tokens[1])
+        _EXECUTED.reset(tokens[2])

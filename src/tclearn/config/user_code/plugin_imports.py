@@ -2,10 +2,11 @@
 
 A run depends only on its scenario and seed, and all hospitals must compute the same results. In the
 modules below, some functions therefore raise an error that names the calling line. Code inside the
-imported modules is not checked.
+imported modules is not checked. For that, and for other functions, the caller seeds the generators.
 """
 
 import builtins
+import random
 from collections.abc import Callable, Mapping, Set
 from types import ModuleType
 from typing import Any, Final
@@ -66,12 +67,19 @@ _REFUSED: Final[Mapping[str, Set[str]]] = {
 }
 """The nondeterministic functions of each module."""
 
-_SEEDED: Final = frozenset({("random", "Random"), ("numpy.random", "default_rng")})
-"""Generators that are deterministic if they are given a seed."""
-
 
 class NondeterminismError(Exception):
     """User code called a function that a replay could not repeat."""
+
+
+class _SeededRandom(random.Random):
+    """`random.Random`, which needs a seed. It is a class, for type hints and subclasses."""
+
+    def __init__(self, x: Any = ...) -> None:
+        super().__init__(_check_seed("random.Random", x))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (0,), self.getstate()
 
 
 class _Repeatable(ModuleType):
@@ -86,8 +94,10 @@ class _Repeatable(ModuleType):
         attribute = getattr(module, name)
         if name in _REFUSED[module.__name__]:
             return _forbid(f"{module.__name__}.{name}")
-        if (module.__name__, name) in _SEEDED:
-            return _require_seed(f"{module.__name__}.{name}", attribute)
+        if attribute is random.Random:
+            return _SeededRandom
+        if (module.__name__, name) == ("numpy.random", "default_rng"):
+            return lambda seed=...: attribute(_check_seed("numpy.random.default_rng", seed))
         return _repeatable(attribute) if isinstance(attribute, ModuleType) else attribute
 
 
@@ -113,8 +123,8 @@ def _forbid(name: str) -> Callable[..., Any]:
     return refuse
 
 
-def _require_seed(name: str, make: Callable[..., Any]) -> Callable[..., Any]:
-    def seeded(*seed: Any, **more: Any) -> Any:
-        return make(*seed, **more) if seed or more else _forbid(f"{name} without a seed")()
-
-    return seeded
+def _check_seed(name: str, seed: Any) -> Any:
+    """Refuse a missing seed. In place of None, draw one from the seeded global generator."""
+    if seed is ...:
+        _forbid(f"{name} without a seed")()
+    return random.getrandbits(64) if seed is None else seed

@@ -12,23 +12,26 @@ import re
 import sys
 import threading
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from difflib import get_close_matches
 from functools import lru_cache, partial
+from importlib import import_module
 from pathlib import Path
 from traceback import walk_tb
-from types import FrameType, ModuleType
+from types import CodeType, FrameType, ModuleType
 from typing import Any, Final, Never
 
 from tclearn import system
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.errors import raise_if_out_of_memory
 from tclearn.fl.errors import FLOAT32_ADVICE
+from tclearn.fl.models.generators import seeded
 from tclearn.fl.training.process_settings import pin_torch
 
 from ..errors import ScenarioError, sanitise_input
 from ..parsing.input_files import read_bytes
-from .permission import code_is_allowed, code_read
+from .permission import code_executed, code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
 from .plugin_refs import PluginReference, is_plugin, parse_reference
 from .plugin_siblings import SiblingImporter, Siblings, seek_siblings
@@ -37,7 +40,7 @@ SOURCE_SIZE_MAX: Final = 2**20
 """The most bytes of such a file."""
 
 FILES_MAX: Final = 64
-"""The most executed files that a process caches."""
+"""The most compiled files that a process caches."""
 
 STEP_SECONDS_MAX: Final = 10
 """The CPU time limit of one step of a protocol or adversary; thousands of times the usual."""
@@ -170,7 +173,7 @@ class Plugin:
 
 
 def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = False) -> Plugin:
-    """Load a class or function from a user's file; each version of a file is executed once.
+    """Load a class or function from a user's file; a command executes each file once.
 
     Args:
         text: The path, optionally with ``:Name``.
@@ -188,8 +191,12 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
     if not code_is_allowed():
         raise PluginError(describe_refusal(plugin_ref.file, source))
     siblings = read_siblings(Path(plugin_ref.file))
-    execute = _run.__wrapped__ if fresh else _run
-    module, lines = execute(plugin_ref.file, source, tuple(siblings.items()), repeatable)
+    version = plugin_ref.file, source, tuple(siblings.items()), repeatable
+    executed = {} if fresh else code_executed()
+    if version not in executed:
+        executed[version] = _run(*version)
+    module = executed[version]
+    _, lines = _compile(plugin_ref.file, source)
     # pickle finds classes by this name, which a copy of the file may have taken since.
     sys.modules[module.__name__] = module
     names = vars(module)
@@ -198,6 +205,11 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
             line = lines.get(name, 1)
             return Plugin(plugin_ref.file, name, names[name], line, tuple(siblings), repeatable)
     raise PluginError(_describe_missing(plugin_ref, agreed, lines))
+
+
+def seeded_for_code(seed: int) -> AbstractContextManager[None]:
+    """Seed the global generators if a user's code may run; tclearn itself never draws from them."""
+    return seeded(seed) if code_is_allowed() else nullcontext()
 
 
 def read_string_literals(name: str) -> frozenset[str]:
@@ -284,10 +296,17 @@ def module_name(file: str, source: bytes) -> str:
 
 
 @lru_cache(FILES_MAX)
+def _compile(file: str, source: bytes) -> tuple[CodeType, Mapping[str, int]]:
+    """Return the code of a file, and the line of each class and function."""
+    tree = ast.parse(source, file)
+    lines = {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
+    return compile(tree, file, "exec"), lines
+
+
 def _run(
     file: str, source: bytes, siblings: tuple[tuple[str, bytes], ...], repeatable: bool
-) -> tuple[ModuleType, Mapping[str, int]]:
-    """Execute a file; return its module, and the line of each class and function."""
+) -> ModuleType:
+    """Execute a file, and return its module."""
     module = ModuleType(module_name(file, source))
     module.__file__ = file
     built_in = repeatable_builtins() if repeatable else vars(builtins)
@@ -296,10 +315,13 @@ def _run(
     module.__dict__["__builtins__"] = built_in
     sys.modules[module.__name__] = module  # dataclasses and pickle look there
 
-    def run() -> dict[str, int]:
-        tree = ast.parse(source, file)
-        exec(compile(tree, file, "exec"), module.__dict__)  # noqa: S102 (a person allowed it)
-        return {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
+    def run() -> None:
+        code, _ = _compile(file, source)
+        if any(name.partition(".")[0] == "torch" for name in code.co_names):
+            import_module("torch")  # only then can it be seeded
+        # The constructors of stored runs may rely on a seed that their file sets at its top.
+        with seeded(0, restores=repeatable):
+            exec(code, module.__dict__)  # noqa: S102 (a person allowed it)
 
     ran = Plugin(file, Path(file).name, None, 1, tuple(path for path, _ in siblings))
     running = threading.get_ident(), file
@@ -307,9 +329,10 @@ def _run(
         ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
     _RUNNING.add(running)
     try:
-        return module, ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
+        ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
     finally:
         _RUNNING.remove(running)
+    return module
 
 
 def _describe_missing(

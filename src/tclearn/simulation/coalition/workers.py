@@ -14,10 +14,11 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import Executor, Future, wait
 from dataclasses import dataclass, field
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, Final, Generic, TypeVar
+from uuid import UUID, uuid4
 
-from tclearn.config.user_code.permission import allow_code
+from tclearn.config.user_code.permission import allow_code, code_executed
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.stopwatch import Stopwatch, add_training, timing_training
 from tclearn.osutil.engines.engine import Engine, await_result
@@ -70,6 +71,8 @@ class Workers:
     """The user's files that were allowed to run, by path."""
     stopped: Stopped = lambda: None
     """A signal ends every wait with `Interrupted`."""
+    run_id: UUID = field(default_factory=uuid4)
+    """Tells the run from others that a worker of a cluster has served."""
 
     def begin(self, function: Callable[..., _Result], *arguments: Any) -> Pending[_Result]:
         """Begin a call in a process. The function must be in a module, and change no argument."""
@@ -78,7 +81,9 @@ class Workers:
         # The engines' own pickling would share the memory of tensors between processes.
         call = pickle.dumps((function, arguments), pickle.HIGHEST_PROTOCOL)
         versions = describe_versions(learning=True)
-        submit = partial(self.engine.submit, _call_in_worker, call, self.code, versions)
+        submit = partial(
+            self.engine.submit, _call_in_worker, call, self.code, versions, self.run_id
+        )
         return Pending(partial(self._await_process, self.engine, submit(), submit))
 
     def starmap(
@@ -123,12 +128,21 @@ NO_WORKERS: Final = Workers()
 """Everything is computed in this process."""
 
 
-def _call_in_worker(call: bytes, code: Mapping[str, bytes], versions: Mapping[str, str]) -> bytes:
+@lru_cache(1)
+def _join_run(_: UUID) -> None:
+    """Forget the files that this worker has executed for another run."""
+    code_executed().clear()
+
+
+def _call_in_worker(
+    call: bytes, code: Mapping[str, bytes], versions: Mapping[str, str], run_id: UUID
+) -> bytes:
     """Make a pickled call; return its result, and the time that it has trained."""
     pin()
     # A worker may have joined a cluster after the run began.
     check_versions("a worker", describe_versions(learning=True), versions)
     allow_code(bool(code), code)
+    _join_run(run_id)
     stopwatch = Stopwatch()
     try:
         function, arguments = pickle.loads(call)  # noqa: S301 (from our own coordinator)

@@ -15,8 +15,9 @@ from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault, Split
 from tclearn.config.scenario import Scenario
-from tclearn.config.user_code.permission import allow_code
+from tclearn.config.user_code.permission import restart_code
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.models.generators import seeded
 from tclearn.osutil.engines.versions import describe_versions
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.adversaries.splitting import has_disjoint_quorums
@@ -57,13 +58,12 @@ def replications(task: CellTask, first: int, count: int) -> BatchResult:
 
     A batch of no replications only checks that replication `first` can start.
     """
-    if task.code:  # it was allowed where the task was made
-        allow_code(True, task.code)
+    restart_code(task.code)
     if not count and task.fidelity != "protocol":
         from .replication import found_coalition
 
         found_coalition(build_scenario(task, replication_seed(task.seed, first)))
-    rows = _ROWS[task.fidelity]
+    rows = _isolated_rows if task.code else _ROWS[task.fidelity]
     lines = []
     for index, (seed, row) in enumerate(rows(task, first, count), first):
         try:
@@ -234,6 +234,17 @@ def _trained_rows(
             scenario, task.fidelity, task.tested_backdoors, scores_rounds=task.scores_rounds
         )
         yield seed, replication.row
+
+
+def _isolated_rows(
+    task: CellTask, first: int, count: int
+) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    """A user's code may keep values, so its replications share nothing with those before them."""
+    for index in range(first, first + count):
+        restart_code(task.code)
+        with seeded(replication_seed(task.seed, index)):
+            (row,) = _ROWS[task.fidelity](task, index, 1)
+        yield row
 
 
 _ROWS: Final = {"protocol": _protocol_rows, "learning": _trained_rows, "full": _trained_rows}

@@ -8,7 +8,7 @@ from collections.abc import Sequence, Set
 from typing import Final
 
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
-from tclearn.config.user_code.permission import allow_code
+from tclearn.config.user_code.permission import restart_code
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
@@ -22,8 +22,6 @@ _RUNS: Final = 3
 
 def rank_rejecters(control: CellTask, first: int, count: int) -> tuple[NodeId, ...]:
     """The `count` most harmful founders, by the honest replications from index `first` on."""
-    if control.code:  # it was allowed where the task was made
-        allow_code(True, control.code)
     votes = [each for run in range(_RUNS) for each in _list_supporters(control, first + run)]
     sets = declared_quorum_sets(control.scenario.protocol, control.scenario.founders)
     return choose_rejecters(votes, sets, count)
@@ -48,6 +46,7 @@ def choose_rejecters(
 
 def _list_supporters(control: CellTask, index: int) -> list[set[NodeId]]:
     """The hospitals that accept each model of an honest run."""
+    restart_code(control.code)
     from tclearn.simulation.coalition.fl_only import learn  # loads torch
 
     scenario = build_scenario(control, replication_seed(control.seed, index))

@@ -1,6 +1,7 @@
 """From the section `model` of a scenario to an architecture that fits its data."""
 
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from functools import partial
 from inspect import signature
 from math import prod
@@ -16,6 +17,7 @@ from tclearn.config.schema.models import CnnModel, LogisticModel, MlpModel, Modu
 from tclearn.config.user_code.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
+from tclearn.fl.models.generators import seeded
 from tclearn.fl.models.model import ModelSpec, describe_net
 from tclearn.fl.models.net import Net, build_net, convolutions
 from tclearn.fl.models.plain_trial import ROW_COUNT, choose_paths
@@ -122,10 +124,10 @@ def _own_net(
     if not callable(model.made):
         model.refuse("a class", f"{model.made!r:.60}")
     arguments = {**_sizes(model.made, shape, outputs[0]), **section.arguments}
-    make = partial(_construct, model, arguments)
+    semantics = scenario.data.behaviour
+    make = partial(_construct, model, arguments, seeds_all=semantics.follows_torch_optim)
     guard = partial(model.calling, seconds=LEARNING_SECONDS_MAX)
     build = partial(build_net, f"{model.place}: {model.name}", make, shape, outputs, guard)
-    semantics = scenario.data.behaviour
     if not semantics.follows_pytorch:
         return build(reuse=semantics.reuses_own_modules)
     rows = trial_rows()
@@ -133,9 +135,11 @@ def _own_net(
     return choose_paths(build(seed=first_model_seed(scenario.seed), rows=rows), rows)
 
 
-def _construct(model: Plugin, arguments: Mapping[str, Any]) -> object:
+def _construct(model: Plugin, arguments: Mapping[str, Any], *, seeds_all: bool) -> object:
     """Call a user's constructor. A worker can receive the plugin, but not the bare class."""
-    return model.made(**arguments)
+    # The net has seeded torch, from which lazy layers go on drawing.
+    with seeded(torch.initial_seed(), with_torch=False) if seeds_all else nullcontext():
+        return model.made(**arguments)
 
 
 def _sizes(make: Callable[..., object], shape: tuple[int, ...], classes: int) -> dict[str, Any]:

@@ -12,19 +12,23 @@ the current model and G. `own_rules` adapts aggregation rules.
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import partial
 from types import MappingProxyType
 from typing import Any, Final
+from zlib import crc32
 
 import numpy as np
 import torch
 
+from tclearn.config.rng import stream_seed
 from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
 from tclearn.fl.attacks.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
 from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
+from tclearn.fl.models.generators import seeded
 from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, from_bytes, scores_in_float32
 from tclearn.fl.tasks.segmentation import Segmentation
 
@@ -41,7 +45,9 @@ class _DataPlugin:
     ) -> Samples:
         features = torch.tensor(samples.features[:])
         labels = torch.tensor(samples.truth)
-        result = self.function(features, labels, _make_torch_rng(rng))
+        chance = _make_torch_rng(rng)
+        with _seeded_by(chance.initial_seed()):
+            result = self.function(features, labels, chance)
         if not isinstance(result, tuple | list) or len(result) != 2:
             self.function.refuse("features and labels", _describe(result))
         rows = to_tensor(result[0], (-1, *features.shape[1:]), self.function, finite=True)
@@ -74,7 +80,8 @@ class _UpdatePlugin:
     function: Plugin
 
     def __call__(self, update: torch.Tensor, _: float, rng: torch.Generator) -> torch.Tensor:
-        return to_tensor(self.function(update.clone(), rng), update.shape, self.function)
+        with _seeded_by(rng.initial_seed()):
+            return to_tensor(self.function(update.clone(), rng), update.shape, self.function)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +89,9 @@ class _CollusionPlugin:
     function: Plugin
 
     def __call__(self, scene: AttackerKnowledge, _: float) -> torch.Tensor:
-        result = self.function(scene.own.clone(), scene.honest.clone())
+        # The seed of the colluders is the same in every round, but their updates are not.
+        with _seeded_by(crc32(scene.own.numpy(force=True).tobytes())):
+            result = self.function(scene.own.clone(), scene.honest.clone())
         is_one_each = getattr(result, "ndim", 1) == 2
         shape = scene.own.shape if is_one_each else scene.own.shape[1:]
         return to_tensor(result, shape, self.function)
@@ -112,7 +121,7 @@ def load_attacks(name: str) -> Sequence[Attack]:
         OwnCodeError: It has none.
     """
     first = load_plugin(name, *_ATTACKS)
-    if first.name not in _ATTACKS:
+    if name != first.file:
         return (_attack(_kind_of(first), first),)
     attacks = []
     for kind in _ATTACKS:
@@ -143,6 +152,8 @@ def _attack(kind: str, function: Plugin) -> Attack:
 
 
 def _kind_of(function: Plugin) -> str:
+    if function.name in _ATTACKS:
+        return function.name
     first = next(iter(inspect.signature(function.made).parameters), "nothing")
     if first not in _PARAMETERS:
         wanted = "a first parameter 'features', 'update' or 'own', which says what is attacked,"
@@ -165,7 +176,7 @@ def load_check(name: str) -> Check:
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights
         models = [lambda x, w=each: scores_in_float32(spec, w, x) for each in (weights, held)]
-        verdict = call_without_rng(function, *models, as_tensors(spec, patients))
+        verdict = call_without_rng(function, crc32(before), *models, as_tensors(spec, patients))
         try:
             return bool(verdict)
         except (TypeError, ValueError, RuntimeError):
@@ -174,16 +185,21 @@ def load_check(name: str) -> Check:
     return run
 
 
-def call_without_rng(function: Plugin, *arguments: Any) -> Any:
-    """Call a function that must not draw random numbers."""
-    before = torch.get_rng_state()
-    result = function(*arguments)
-    if not torch.equal(before, torch.get_rng_state()):
-        torch.set_rng_state(before)
-        function.refuse(
-            "the same result in every hospital", "one that uses torch's global generator"
-        )
+def call_without_rng(function: Plugin, seed: int, *arguments: Any) -> Any:
+    """Call a function that must not draw from torch; libraries that draw from numpy get `seed`."""
+    with _seeded_by(seed):
+        before = torch.get_rng_state()
+        result = function(*arguments)
+        if not torch.equal(before, torch.get_rng_state()):
+            function.refuse(
+                "the same result in every hospital", "one that uses torch's global generator"
+            )
     return result
+
+
+def _seeded_by(seed: int) -> AbstractContextManager[None]:
+    """Seed the global generators, so that they do not repeat a generator with that very seed."""
+    return seeded(stream_seed(seed, "global-generators"))
 
 
 def to_tensor(

@@ -26,7 +26,7 @@ from tclearn.config.overrides.frame_section import (
     note_absent_columns,
     repartition,
 )
-from tclearn.config.parsing.document import Assignment, Document, put
+from tclearn.config.parsing.document import Assignment, Document, find, put
 from tclearn.config.schema.data_section import DataSection
 from tclearn.config.schema.short_forms import expand_short_forms
 from tclearn.fl.data.spec import TableSpec
@@ -74,6 +74,7 @@ def use_frame(
     expand_short_forms(document.tree)
     written: Any = document.tree.get("data", {})
     named = {role: _name(name) for role, name in roles.items() if name is not None}
+    _spell_flags(find(written, ("label",)), frame)
     try:
         data = DataSection.model_validate(written)
     except ValidationError:
@@ -87,6 +88,10 @@ def use_frame(
     rules = [each for each in settings if _RULES.match(each)]
     remaining = [each for each in settings if each not in rules]
     section = apply_settings({"data": section}, rules)["data"]
+    of_label = [each for each in remaining if each.lstrip().startswith("data.label")]
+    label = apply_settings({"data": deepcopy(section)}, of_label)["data"].get("label")
+    if _spell_flags(label, frame):
+        remaining.append(f"data.label={json.dumps(label, ensure_ascii=False)}")
     expected = _preview(section, remaining)
     if expected is not None:  # otherwise loading reports the caller's value
         frame = _declare_types(frame, section, expected)
@@ -101,6 +106,21 @@ def use_frame(
     old = {key: value for key, value in written.items() if key not in (*FILE_KEYS, *unchanged)}
     document.assignments[-1] = Assignment("the frame", ("data",), old, new, remedy)
     return ("hospitals=by-site", *remaining) if "site" in named else tuple(remaining)
+
+
+def _spell_flags(label: Any, frame: pd.DataFrame) -> bool:
+    """Name the classes of a boolean label 1 and 0, as the frame's copy does; whether it is one."""
+    column = _name(find(label, ("column",)))
+    if not isinstance(label, dict) or column not in frame or not is_bool_dtype(frame[column]):
+        return False
+
+    def spell(value: object) -> object:
+        if isinstance(value, list):
+            return list(map(spell, value))
+        return {"true": 1, "false": 0}.get(str(value).lower(), value)
+
+    label.update({key: spell(label[key]) for key in ("positive", "negative") if key in label})
+    return True
 
 
 def _preview(section: dict[str, Any], settings: Sequence[str]) -> DataSection | None:
