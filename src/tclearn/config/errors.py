@@ -58,5 +58,9 @@ class DroppedSettingWarning(UserWarning):
     """An override has dropped a part of the scenario."""
 
 
+class BugWarning(RuntimeWarning):
+    """The program has broken a rule of its own, and the run goes on. Any test fails on this."""
+
+
 class SimulationError(Error):
     """The simulator was used wrongly by its caller."""

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.config.errors import BugWarning
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import Suite, kem_key
 from tclearn.crypto.digest import Digest, sha256
@@ -167,7 +168,8 @@ def test_a_leader_that_makes_up_keys_is_refused(
         return replace(found, pairs=false) if found.since == 2 else found
 
     monkeypatch.setattr(KeyExchange, "candidate", made_up)
-    found = run(tmp_path, HIDDEN, rounds=2)
+    with pytest.warns(BugWarning):  # no fault says that this leader lies
+        found = run(tmp_path, HIDDEN, rounds=2)
     assert found.types[:2] == ["rejected", "epoch"]
     assert "keys" in {each["reason"] for each in found.lines("verdict")}
     assert found.verdicts["confidentiality"] == "held"

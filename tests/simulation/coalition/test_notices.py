@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.config.errors import BugWarning
 from tclearn.consensus.quorums.sets import quorum_set_digest
 from tclearn.consensus.statements import Nominate
 from tclearn.crypto.digest import Digest, sha256
@@ -207,7 +208,8 @@ def test_a_leader_with_forged_evidence_loses_its_round_and_convicts_nobody(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, forge: Callable[[Court], Matter], reason: str
 ) -> None:
     pool_that_says(monkeypatch, {0: forge})
-    found = run(tmp_path, protocol=MAJORITY)
+    with pytest.warns(BugWarning, match=reason):  # no fault says that this leader lies
+        found = run(tmp_path, protocol=MAJORITY)
     for hospital in (H2, H3, H4):
         refused = [line["reason"] for line in found.lines("refuse", hospital)]
         assert any(each.startswith(reason) for each in refused), refused
@@ -233,7 +235,8 @@ def test_other_notices_of_a_leader_are_refused_by_who_has_not_seen_it(
     """A leader that would have another quarantined before the coalition's rule says so."""
     notice = MembershipNotice(Action.QUARANTINE, H4, Digest(bytes(32)), "I say so")
     pool_that_says(monkeypatch, {0: lambda _: (notice, b"")})
-    found = run(tmp_path)
+    with pytest.warns(BugWarning):
+        found = run(tmp_path)
     check_held(found)
     assert found.types == ["rejected", "accepted", "end"]
     refused = [line["reason"] for line in found.lines("refuse", H2)]
@@ -252,10 +255,11 @@ def test_a_leader_gives_nobody_a_key_of_which_its_hospital_told_nobody(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pool_that_says(monkeypatch, {0: stolen})
-    found = run(tmp_path)
+    with pytest.warns(BugWarning):
+        found = run(tmp_path)
     check_held(found)
-    assert found.types == ["rejected", "accepted", "accepted", "end"]
-    assert set(found.outcome.rounds[0].reject_reasons) == {"unheard"}
+    assert found.types == ["rejected", "accepted", "end"]
+    assert found.lines("refuse", H2)[0]["reason"].startswith("BAD_MEMBERSHIP")
 
 
 def test_nobody_shows_the_data_of_another_for_review(tmp_path: Path) -> None:

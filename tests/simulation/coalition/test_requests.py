@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.config.errors import BugWarning
 from tclearn.consensus.quorums.sets import majority_of, two_thirds_of
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.format.notice import Action, OpinionNotice, membership
@@ -328,7 +329,8 @@ def omit_scores(monkeypatch):
 
 def test_a_review_from_which_the_leader_omits_scores_comes_to_no_vote(tmp_path, monkeypatch):
     omit_scores(monkeypatch)
-    found = run(tmp_path, protocol=MAJORITY, review={"every": 9})
+    with pytest.warns(BugWarning):  # no fault says that the leaders lie
+        found = run(tmp_path, protocol=MAJORITY, review={"every": 9})
     assert failed_reviews(found) == []
     assert any("enough scores" in line["reason"] for line in found.lines("refuse"))
 

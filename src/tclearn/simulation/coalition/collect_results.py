@@ -28,7 +28,6 @@ from .monitor.run_monitor import RunMonitor
 from .monitor.tolerance import describe_weakenings
 from .monitor.traffic_meter import TrafficMeter
 from .outcome import InstanceRow, Outcome, RoundRow, StageRow
-from .provisioning import announce_keys
 from .state.replica import LiveReplica
 from .workers import Workers
 
@@ -161,14 +160,13 @@ def _read_block(replica: LiveReplica, height: int) -> Block:
 def add_governance(
     outcome: Outcome,
     scenario: Scenario,
-    coalition: Coalition,
     hosts: Sequence[tuple[Host, Hospital]],
     replica: LiveReplica,
     correct: Set[str],
 ) -> Outcome:
     """Add the invariant `requests` and warnings about requests and tolerance, for one chain."""
     state = replica.state
-    agenda = Agenda(scenario.notices, scenario.rounds, announce_keys(scenario, coalition))
+    agenda = Agenda(scenario.notices, scenario.rounds)
     agenda.follow(replica)
     last_made = filter(None, (each.last_request for _, each in hosts))
     requests = tuple(dict.fromkeys(list_open_requests(agenda, state, last_made)))

@@ -1,13 +1,12 @@
 """Gives each hospital its own part of a `Coalition`, and the batched training all records."""
 
-from collections.abc import Mapping
-
 from tclearn.config.faults import IgnoreConsent, hospital_of
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.notices import Join, Opinion, Replace
+from tclearn.config.schema.notices import Join, Opinion, Replace, Rotate
 from tclearn.config.schema.recalls import hospitals_with_stolen_keys
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.keys.signature import PublicKey
+from tclearn.ledger.format.genesis import Member
+from tclearn.ledger.format.notice import Action
 
 from ..adversaries import FaultTimeline
 from ..engine.directory import RunStore
@@ -22,6 +21,7 @@ from .learning.round_numbers import RoundNumbers
 from .learning.trainer import Trainer
 from .learning.training_job import TrainingJob
 from .learning.vote_preview import Voters
+from .state.announced_keys import AnnouncedKeys
 from .state.private import OwnDisk, PrivateContext
 from .workers import NO_WORKERS, Workers
 
@@ -118,17 +118,15 @@ def _list_voters(scenario: Scenario, coalition: Coalition) -> Voters:
     )
 
 
-def announce_keys(
-    scenario: Scenario, coalition: Coalition
-) -> Mapping[NodeId, tuple[PublicKey, ...]]:
-    """The keys announced outside the ledger: all of a joining hospital, and replacements."""
-    announced = {
-        node: tuple(key.public_key for key in coalition.later_keys[node])
-        for node in hospitals_with_stolen_keys(scenario.faults)
-    }
-    for each in scenario.notices:
-        if isinstance(each, Join | Replace):
-            first = (coalition.keys[each.hospital],) if isinstance(each, Join) else ()
-            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
-            announced[each.hospital] = tuple(key.public_key for key in keys)
+def announce_keys(scenario: Scenario, coalition: Coalition) -> AnnouncedKeys:
+    """The keys of the planned joins, rotations and replacements, and the spares for stolen ones."""
+    planned = (notice for notice in scenario.notices if isinstance(notice, Join | Replace | Rotate))
+    changes = {(Action(notice.kind), notice.hospital) for notice in planned}
+    changes |= {(Action.REPLACE, node) for node in hospitals_with_stolen_keys(scenario.faults)}
+    announced = {}
+    for action, node in sorted(changes):
+        first_keys = (coalition.keys[node],) if action is Action.JOIN else ()
+        keys = (*first_keys, *coalition.later_keys.get(node, ()))
+        witness_key = coalition.witnesses[node]
+        announced[action, node] = tuple(Member(node, key.public_key, witness_key) for key in keys)
     return announced

@@ -44,7 +44,7 @@ NO_LOSS: Final = "no-loss"
 UNCONFIRMED: Final = "unconfirmed"
 """Reason of a verdict on a recall that this hospital can neither confirm nor trust."""
 UNHEARD: Final = "unheard"
-"""Reason of a verdict on a new key or on quorum sets that were not announced outside the ledger."""
+"""Reason of a verdict on unlearning or quorum sets that were not announced outside the ledger."""
 REPEATED: Final = "repeated"
 """Reason of a verdict on a request that has just been decided."""
 
@@ -158,10 +158,14 @@ class NoticePool:
         """The first reason to turn down a request that is no recall; None if there is none."""
         notice = core.body
         if isinstance(notice, RollBackNotice):
+            # Nobody can check that patients have withdrawn, and unlearning may undo all training.
+            is_announced = self.agenda.is_due(("unlearn", notice.author), state.round_count)
+            if notice.reason == UNLEARNING and not is_announced:
+                return UNHEARD
             needs_loss = unlearning_target(state.holdings, notice) is None
             if needs_loss and not self._past.is_loss_after(notice, state):
                 return NO_LOSS
-        if self.agenda.is_unheard(notice) or self._imposes_trust(core, state):
+        if self._imposes_trust(core, state):
             return UNHEARD
         topic = notice_topic(notice) if isinstance(notice, Notice) else None
         asked = None if topic is None else self.agenda.find_undecided(topic)
@@ -234,8 +238,8 @@ def _trust_after(asked: planned.MembershipChange, state: ChainState) -> planned.
 def _request_unlearning(asked: planned.Unlearn, incarnation: Incarnation) -> RollBackNotice | None:
     """Ask to go back to the last model without withdrawn patients; None if this one has none.
 
-    The other hospitals cannot check that anybody has withdrawn. They take the request on trust; the
-    chain only requires a model from just before one of the author's blocks.
+    The other hospitals cannot check that anybody has withdrawn. They trust an announced request;
+    the chain only requires a model from just before one of the author's blocks.
     """
     records = incarnation.private.data.records
     if records is None or incarnation.node not in incarnation.replica.state.members.nodes:

@@ -12,11 +12,12 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.codec import check_reads_back
-from tclearn.ledger.format.notice import Notice, QualityNotice, RollBackNotice
+from tclearn.ledger.format.notice import SIGNED_WITH_NEW_KEY, Notice, QualityNotice, RollBackNotice
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.segments import REQUESTS_FILE
 
 from ...engine.payload import Effects
+from ..state.announced_keys import check_announced
 from ..state.draft_rules import check_rules
 from ..state.incarnation import Incarnation
 from ..state.kept_requests import REQUEST, KeptRequest, KeptRequests, SplitVotes
@@ -100,24 +101,30 @@ class RequestQueue:
     @handles(NoticeMessage)
     def _receive(self, sender: str, message: NoticeMessage) -> Effects:
         check_sender(sender, message.seal.node)
-        check_reads_back(REQUEST, KeptRequest(message.turn, message.notice, message.seal))
         self.keep(message)
         return ()
 
     def keep(self, message: NoticeMessage) -> None:
         """Keep a request until its slot: one notice of each kind per author.
 
-        The author's key and the chain in that slot count, and the blocks until then may change
+        Every request enters here, whether it is the hospital's own, received or restored.
+        The author's key and the chain in its slot count, and the blocks until then may change
         them. No request is therefore refused for them here, but `_is_eligible` checks both.
+
+        Raises:
+            Violation: It cannot be stored, or brings keys that were not announced.
         """
+        announced_keys = self._incarnation.shared.announced_keys
+        check_reads_back(REQUEST, KeptRequest(message.turn, message.notice, message.seal))
+        check_announced(announced_keys, message.notice)
+
         state = self._state
         topic, signer = notice_topic(message.notice), message.seal.node
-        nodes = state.members.nodes.keys() | self._agenda.announced_keys.keys()
+        applicants = {node for action, node in announced_keys if action in SIGNED_WITH_NEW_KEY}
+        nodes = state.members.nodes.keys() | applicants
         # Reviews are asked for one member after the other, by who may be a block ahead.
         is_near = message.turn - state.height <= AHEAD + len(nodes)
         if topic is None or not is_near or not {signer, topic[1]} <= nodes:
-            return
-        if self._agenda.is_unheard(message.notice):
             return
         self._remember(message, topic)
         if message.turn > state.height:

@@ -134,5 +134,7 @@ def _check_size(draft: Draft) -> None:
 
 def _check_scores(review: QualityNotice, state: ChainState) -> None:
     """Keep a review with too few scores from the vote: to reject it would suspend its owner."""
-    if state.reviews is not None and not state.reviews.is_conclusive(review, state.members.nodes):
+    if state.reviews is None:
+        raise Violation(Code.BAD_REVIEW, "no review without a rule for reviews", "one")
+    if not state.reviews.is_conclusive(review, state.members.nodes):
         raise Violation(Code.BAD_REVIEW, "enough scores to decide the review", "fewer")

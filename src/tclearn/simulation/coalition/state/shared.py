@@ -26,6 +26,7 @@ from ..learning.update_log import Origin
 from ..wire.restarts import Restarts
 from ..wire.verifier import Verifier
 from ..workers import Workers
+from .announced_keys import AnnouncedKeys
 
 
 class Observer(Protocol):
@@ -108,8 +109,8 @@ class SharedContext:
     """The file of the model before the first round."""
     witnesses: Mapping[NodeId, PublicKey]
     """The public checkpoint keys, also of hospitals that join later."""
-    announced_keys: Mapping[NodeId, tuple[PublicKey, ...]]
-    """By hospital, the voting keys with which it may join, or replace a lost one."""
+    announced_keys: AnnouncedKeys
+    """The only keys that requests may bring."""
     feature_names: Sequence[str]
     """The name of each input of the model."""
     class_names: tuple[str, ...]
