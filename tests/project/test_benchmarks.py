@@ -29,7 +29,7 @@ def list_benchmarks():
         if 'if __name__ == "__main__":' in path.read_text("utf-8")
     }
     # `training` starts these itself, one for each framework.
-    return {name for name in programs if not name.startswith("performance.training.in_")}
+    return {name for name in programs if not name.startswith("performance.training.")}
 
 
 def find_cited(text):

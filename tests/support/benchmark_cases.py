@@ -121,7 +121,8 @@ CASES = (
         "performance.threshold_speed --scenarios tiny.yaml",
         "threshold tiny.yaml: # s, or # times …",
     ),
-    Case("performance.training", "| plain PyTorch | # % | # s | # | # ms | # |"),
+    Case("performance.training --only steps --turns 1", "| CNN, clipping | # ms | # |"),
+    Case("performance.training --only epochs", "| plain PyTorch | # % | # s | # | # ms | # |"),
     Case(
         "defences.trust_chances DATA/fbas/mobilecoin",
         "| mobilecoin_2021-08-02 | 10 | 0.011 % | … |",

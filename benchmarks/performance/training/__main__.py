@@ -1,12 +1,15 @@
-"""The same data, first model, rounds, rule and attack in tclearn, plain PyTorch, ByzFL and Flower.
+"""The CPU time of training in tclearn and in other frameworks, on two workloads.
 
     pip install --no-deps --target ../byzfl byzfl==0.0.11
     pip install --target ../flower 'flwr[simulation]==1.42.0'
     python -m benchmarks.performance.training --byzfl ../byzfl --flower ../flower
 
-Each framework shuffles its own batches. The total is CPU time from the start of Python to the end
-of the last round; the time per round leaves out imports and the first round. Flower needs Linux
-with `unshare` and `ip`.
+epochs   Whole epochs of a small MLP on a table, also in plain PyTorch and Flower. Data, first
+         model, rule and attack are the same, but each framework shuffles its own batches. The total
+         counts from the start of Python; the time per round leaves out imports and the first round.
+         Flower needs Linux with `unshare` and `ip`.
+steps    Single steps on images with client momentum, for 13 honest clients and 4 colluders.
+scaling  The same steps in tclearn alone, for more clients and rounds; only with `--only`.
 """
 
 import argparse
@@ -20,6 +23,8 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from benchmarks.checkout import ROOT, existing_folder, python
+
+from .steps.tables import print_comparison, print_scaling
 
 _ISOLATED: Final = (
     *("unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"),
@@ -51,22 +56,35 @@ def _outputs(byzfl: Path | None, flower: Path | None) -> Iterator[tuple[str, str
             yield "Flower", _flower(folder, flower)
 
 
-def main() -> None:
-    """Print a table."""
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("--byzfl", type=existing_folder)
-    parser.add_argument("--flower", type=existing_folder)
-    options = parser.parse_args()
+def _print_epochs(byzfl: Path | None, flower: Path | None) -> None:
     print("| framework | test accuracy | total | ratio | per round | ratio |\n" + "|---" * 6 + "|")
     ours: dict[str, float] = {}
-    for name, output in _outputs(options.byzfl, options.flower):
+    for name, output in _outputs(byzfl, flower):
         result = json.loads(next(line for line in output.splitlines() if line.startswith("{")))
         ours = ours or result
         total = f"{result['total_s']:.1f} s | {result['total_s'] / ours['total_s']:.1f}"
         each = f"{1000 * result['round_s']:.0f} ms | {result['round_s'] / ours['round_s']:.1f}"
         print(f"| {name} | {100 * result['accuracy']:.1f} % | {total} | {each} |", flush=True)
+
+
+def main() -> None:
+    """Print a table for each workload."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--byzfl", type=existing_folder)
+    parser.add_argument("--flower", type=existing_folder)
+    parser.add_argument("--only", choices=("epochs", "steps", "scaling"))
+    parser.add_argument("--turns", type=int, default=9, help="of each program, for `steps`")
+    options = parser.parse_args()
+    with TemporaryDirectory() as folder:
+        if options.only in (None, "epochs"):
+            _print_epochs(options.byzfl, options.flower)
+            print()
+        if options.only in (None, "steps"):
+            print_comparison(Path(folder), options.byzfl, options.turns)
+        if options.only == "scaling":
+            print_scaling(Path(folder))
 
 
 if __name__ == "__main__":
