@@ -98,9 +98,11 @@ class LocalRound:
         needs_two = not net.takes_one_row and bool(net.statistics or training.loop)
         drops_last = needs_two and size > 1 and size % self.batch_size == 1
         used_count = size - 1 if drops_last else size
+        if training.steps is not None:
+            used_count = min(used_count, training.steps * self.batch_size)
         epoch_count = self.epochs if training.steps is None else None
-        for order in shuffle_epochs(self._key, size, epoch_count):
-            yield from torch.split(order[:used_count], self.batch_size)
+        for order in shuffle_epochs(self._key, size, epoch_count, used_count):
+            yield from torch.split(torch.from_numpy(order), self.batch_size)
 
 
 def weigh_classes(training: TrainingSpec, samples: Samples, count: int) -> torch.Tensor | None:

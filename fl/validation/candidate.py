@@ -5,9 +5,13 @@ Source: Macq 2021 (DOI 10.34297/AJBSR.2021.13.001858).
 """
 
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.tensors import tensor_digest
+
+cached_tensor_digest = lru_cache(1)(tensor_digest)
+"""A cache, because a claim is checked right after it was made."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,4 +42,4 @@ def make_claim(file: bytes, global_score_ppm: int) -> ModelClaim:
     Raises:
         crypto.errors.TensorFileError: The file is not a safetensors file.
     """
-    return ModelClaim(sha256(file), tensor_digest(file), global_score_ppm)
+    return ModelClaim(sha256(file), cached_tensor_digest(file), global_score_ppm)

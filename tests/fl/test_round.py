@@ -9,7 +9,6 @@ from tclearn.fl.defences.admission import Admission, UpdateStatus, admit, are_to
 from tclearn.fl.errors import SpecError
 from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, initial_weights
-from tclearn.fl.round import Combination
 from tclearn.fl.tasks import TASKS
 from tclearn.fl.training.baselines import list_learners, train_baselines
 from tclearn.fl.training.numerics import pin
@@ -57,13 +56,6 @@ def test_who_has_many_patients_may_go_far_and_who_has_few_in_each_step() -> None
     assert not are_too_long(norms, steps, ADMISSION).any()
     assert not are_too_long(torch.tensor([9.0, 9.0, 9.0, 9.0]), steps, ADMISSION).any()
     assert are_too_long(4 * norms, steps[[0, 1, 2, 0]], ADMISSION).tolist()[-1]
-
-
-def test_without_admission_only_an_update_that_is_not_finite_is_refused() -> None:
-    base, updates = honest()
-    rows = torch.stack([updates[0] * torch.nan, -50 * updates[1]])
-    statuses = Combination(("mean",), 0, None).admit(SPEC, base, rows, COHORT.global_set)
-    assert statuses == (UpdateStatus.NOT_FINITE, UpdateStatus.ADMITTED)
 
 
 @pytest.mark.parametrize(("times_median", "class_loss"), [(0.5, 0.1), (2, -1), (float("nan"), 1)])

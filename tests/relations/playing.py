@@ -161,7 +161,10 @@ def _list_measures(outcome, row):
     tree = {
         **row,
         **{name.value: finding.status.value for name, finding in outcome.findings.items()},
-        "models": [(each.type.value, len(each.authors), each.global_loss) for each in rounds],
+        "models": [
+            (each.type.value, len(each.authors), each.global_score, each.model_file)
+            for each in rounds
+        ],
         "convictions": sum(each.type.value == "evidence" for each in outcome.rounds),
         "account": {name: asdict(each) for name, each in outcome.accounts.hospitals.items()},
         "acted": [each.acted for each in outcome.accounts.faults],

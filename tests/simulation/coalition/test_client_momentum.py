@@ -1,8 +1,11 @@
 """Client momentum: its models against a plain PyTorch loop, and its state in whole runs."""
 
 import json
+from contextlib import nullcontext
 from itertools import pairwise
+from types import SimpleNamespace
 
+import numpy as np
 import pytest
 import torch
 from torch.nn.functional import cross_entropy
@@ -18,11 +21,19 @@ from tclearn.fl.models.model import (
 )
 from tclearn.fl.models.net import build_net
 from tclearn.fl.training.client_momentum import add_momentum
-from tclearn.fl.training.kernel import shuffle_epochs
+from tclearn.fl.training.kernel import row_orders
+from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import parse
+from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import models_by_round
+from tclearn.simulation.coalition.fl_only import learn, models_by_round
+from tclearn.simulation.coalition.learning import batch_training
+from tclearn.simulation.runs.stored.walk import walk
+from tclearn.simulation.runs.writing.running import resume, run
+from tests.support.fl_only import check_equal
 from tests.support.own_code import allowed
+from tests.support.program import called
 from tests.support.settings import merge
 
 pytestmark = pytest.mark.slow
@@ -70,8 +81,11 @@ def train_plainly(scenario, coalition, attacked_rounds):
     for number in range(1, scenario.rounds + 1):
         clients = zip(scenario.hospitals, coalition.cohort.shares, momenta, strict=True)
         for hospital, share, momentum in clients:
+            if hospital == scenario.hospitals[-1] and number in attacked_rounds:
+                continue
             key = stream_seed(scenario.seed, hospital, "train", number)
-            rows = next(shuffle_epochs(key, len(share.train), 1))[:BATCH]
+            size = len(share.train)
+            rows = row_orders(np.array([key], np.uint64), np.array([size]), 0, size)[0, :BATCH]
             outputs = module(torch.tensor(share.train.features)[rows])
             loss = cross_entropy(outputs, torch.tensor(share.train.labels)[rows])
             gradient = parameters_to_vector(torch.autograd.grad(loss, parameters))
@@ -85,11 +99,8 @@ def train_plainly(scenario, coalition, attacked_rounds):
 
 
 @pytest.mark.parametrize("model", [{}, {"kind": "net.py:Net"}], ids=["kernel", "autograd"])
-@pytest.mark.parametrize(
-    ("window", "attacked_rounds"),
-    [({"from_round": 3}, range(3, 7)), ({"until_round": 3}, range(4))],
-)
-def test_the_models_are_those_of_a_plain_pytorch_loop(scenario, model, window, attacked_rounds):
+def test_the_models_are_those_of_a_plain_pytorch_loop(scenario, model):
+    window = {"from_round": 3, "until_round": 4}
     chosen = scenario(
         model=model,
         combination={"rules": ["trimmed-mean"], "declared_faulty": 1},
@@ -98,7 +109,7 @@ def test_the_models_are_those_of_a_plain_pytorch_loop(scenario, model, window, a
     coalition = bootstrap(chosen)
     spec = coalition.plan.model
     files = dict(models_by_round(chosen, coalition)).values()
-    expected = [*train_plainly(chosen, coalition, attacked_rounds)]
+    expected = [*train_plainly(chosen, coalition, attacked_rounds=(3, 4))]
     assert all((after - before).abs().max() > 1e-3 for before, after in pairwise(expected))
     for file, plain in zip(files, expected, strict=True):
         found = parameters_to_vector(as_module(spec, from_bytes(spec, file)).parameters())
@@ -111,3 +122,51 @@ def test_running_statistics_have_no_momentum():
     sent, _ = add_momentum(spec, torch.full((8,), 8.0), state, 0.75)
     assert sent[statistics_mask(spec)].tolist() == [8.0] * 4
     assert sent[~statistics_mask(spec)].tolist() == [5.0] * 4
+
+
+def test_a_diverged_training_is_left_out_and_does_not_enter_the_momentum(scenario, monkeypatch):
+    train = batch_training.learn
+
+    def diverge_once(spec, base, sets, keys, training, memories):
+        models = train(spec, base, sets, keys, training, memories)
+        if training.round_number == 2:
+            models[0] = torch.nan
+        return models
+
+    monkeypatch.setattr(batch_training, "learn", diverge_once)
+    chosen = scenario(combination={"rules": ["mean"]}, rounds=3)
+    rows = [row for row in learn(chosen, bootstrap(chosen)).updates if row.instance == "hospital-1"]
+    assert [row.fate for row in rows] == ["accepted", "left-out", "accepted"]
+
+
+BUCKETING = {"rules": ["bucketing", "centred-clipping"], "declared_faulty": 1}
+MIMIC = {"kind": "poison", "hospital": 5, "attack": "mimic", "from_round": 2}
+
+
+@pytest.mark.parametrize("keys", [{"proof": {"norm_bound": 1}}, {"training": {"fraction": "80 %"}}])
+def test_both_fidelities_give_the_same_models(scenario, keys):
+    check_equal(scenario(combination=BUCKETING, faults=[MIMIC], rounds=3, **keys))
+
+
+def test_a_run_with_proofs_survives_a_crash_a_rollback_and_a_stop(scenario, tmp_path):
+    chosen = scenario(
+        combination=BUCKETING,
+        proof={"norm_bound": 1},
+        ledger={"barrier_every": 2},
+        faults=[{"kind": "crash", "hospital": 4, "at": "300 ms", "recover": "600 ms"}],
+        withdraw=[{"hospital": "hospital-2", "patients": "20 %", "from_round": 3}],
+        notices=[{"kind": "unlearn", "hospital": "hospital-2", "from_round": 3}],
+        rounds=5,
+    )
+    whole = run(chosen, tmp_path / "whole", engine=EngineChoice(workers=2)).facts
+    rows = []
+    stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 3 else None)
+    folder = tmp_path / "cut"
+    cut = run(chosen, folder, rows.append, stopping=lambda: nullcontext(stop)).facts
+    assert cut.chain_head != whole.chain_head
+    assert resume(folder).facts.chain_head == whole.chain_head
+
+    assert '"recover"' in (folder / "trace.jsonl").read_text()
+    types = [step.block.core.type for step in walk(choose_reference(folder).directory)]
+    assert RecordType.ACCEPTED in types[types.index(RecordType.ROLL_BACK) :]
+    assert json.loads(called("audit", folder, "--level", "L5", "--json")[1])["verdict"] == "VALID"

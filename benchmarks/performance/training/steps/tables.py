@@ -6,13 +6,13 @@ import subprocess
 import sys
 from collections.abc import Sequence
 from contextlib import ExitStack
-from itertools import product
+from itertools import pairwise, product
 from operator import truediv
 from pathlib import Path
 from statistics import median
 from typing import Final
 
-import psutil
+import psutil  # type: ignore[import-untyped]  # it has no annotations
 
 from benchmarks.checkout import ROOT, import_path
 
@@ -20,8 +20,8 @@ from . import task
 
 _ROUNDS_PER_TURN: Final = {"MLP": 8, "CNN": 2}
 _THREAD_VARIABLES: Final = ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS")
-_SIZES: Final = {25: (10, 50), 50: (10, 50), 100: (10, 50), task.CLIENTS: (500, 1000, 1500, 2000)}
-"""By the number of clients, the rounds after which time and memory are printed."""
+_SIZES: Final = {25: (10, 40), 50: (10, 40), 100: (10, 40), task.CLIENTS: (10, 200, 1800, 2000)}
+"""By the number of clients, the rounds between which time and memory are measured."""
 
 
 def _launch(folder: Path, module: str, *words: str | Path) -> subprocess.Popen[str]:
@@ -78,7 +78,8 @@ def print_scaling(folder: Path) -> None:
     print("| clients | rounds | per round | memory |\n|---|---|---|---|")
     for client_count, ends in _SIZES.items():
         with _launch(folder, "in_tclearn") as program:
-            for begin, end in zip((0, *ends), ends, strict=False):
+            _time_rounds(program, ends[0], "MLP", "clipping", client_count)  # to warm up
+            for begin, end in pairwise(ends):
                 round_s = _time_rounds(program, end - begin, "MLP", "clipping", client_count)
                 memory_mb = psutil.Process(program.pid).memory_info().rss / 1e6
                 figures = f"{1000 * round_s:.1f} ms | {memory_mb:.0f} MB"

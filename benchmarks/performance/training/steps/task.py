@@ -8,6 +8,7 @@ from time import process_time
 from typing import Final
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 CLIENTS: Final = 17
 ATTACKERS: Final = 4
@@ -29,7 +30,7 @@ def write_images(folder: Path) -> None:
     """Write noisy patterns on a black border, in the size of MNIST's images."""
     rng = np.random.default_rng(0)
     patterns = (rng.random((10, 5, 5)) < 0.4).repeat(4, 1).repeat(4, 2)
-    arrays = {}
+    arrays: dict[str, ArrayLike] = {}
     for part, count in (("train", ROWS), ("val", 100), ("test", 100)):
         labels = rng.integers(10, size=count)
         flips = (rng.random((count, 10, 10)) < 0.3).repeat(2, 1).repeat(2, 2)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from tclearn.crypto.digest import sha256
 from tclearn.fl.models.model import from_bytes
-from tclearn.fl.update import apply
+from tclearn.fl.update import apply, update_digest
 
 from ...engine.payload import NO_COST, Cost, Effects, Work
 from ..learning.building import build_model
@@ -27,7 +27,7 @@ class ClearAggregation(Aggregation):
         slot = self._slot
 
         def sign_plain() -> Contribution:
-            entry = slot.incarnation.trainer.make_entry(update)
+            entry = slot.incarnation.trainer.make_entry(update, update_digest(update))
             return Contribution(update, entry, self._sign(entry, update.origin))
 
         def sign_proven(proven_update: ProvenUpdate) -> Contribution:

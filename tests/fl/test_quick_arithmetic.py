@@ -1,0 +1,50 @@
+"""The quick forms of a round's arithmetic have the bits of the plain ones, as stored runs need."""
+
+import numpy as np
+import pytest
+import torch
+
+from tclearn.fl.aggregation import rules
+from tclearn.fl.attacks.collusion import alie_attack
+from tclearn.fl.training.kernel import row_orders, shuffle_epochs
+from tclearn.fl.training.numerics import pin
+from tclearn.fl.update import l2_norm, scale_by_largest
+
+pin()
+
+
+@pytest.fixture(params=[(1, 5), (7, 62), (19, 2 * 16384 + 1), (5, 3 * 16384 + 37)], ids=str)
+def rows(request):
+    return torch.randn(request.param, generator=torch.Generator().manual_seed(0))
+
+
+def test_a_mean_by_blocks_adds_in_the_order_of_the_whole(rows):
+    # Huge values that cancel show any other order.
+    rows[0] = 1e20
+    rows[len(rows) // 2] = -1e20
+    assert rules.mean(rows).equal(rows.double().mean(0).float())
+
+
+def test_clipping_takes_the_median_length_without_a_radius(rows):
+    centre = rows.mean(0) / 2
+    lengths = (rows - centre).norm(dim=1, keepdim=True)
+    clipped = (rows - centre) * (float(lengths.median()) / lengths).clamp(max=1)
+    assert rules.centred_clipping(rows, None, centre).equal(centre + rules.mean(clipped))
+
+
+def test_alie_has_the_standard_deviation_of_torch(rows):
+    assert alie_attack(rows, 1.5).equal(rows.mean(0) - 1.5 * rows.std(0, correction=0))
+
+
+def test_the_norm_is_that_by_which_updates_are_clipped(rows):
+    for row in rows:
+        largest = float(row.abs().max())
+        assert l2_norm(row) == largest * scale_by_largest(row.double().numpy(), largest)[1]
+
+
+@pytest.mark.parametrize("rows_max", [1, 25, 499, 500, 501])
+def test_the_first_rows_of_an_epoch_are_those_of_the_whole_order(rows_max):
+    keys = np.array([7], np.uint64)
+    whole = [row_orders(keys, np.array([500]), epoch, 500)[0] for epoch in range(2)]
+    found = [order.tolist() for order in shuffle_epochs(7, 500, 2, rows_max)]
+    assert found == [order[:rows_max].tolist() for order in whole]
