@@ -10,6 +10,7 @@ from tclearn.protocols import (
     Externalize,
     Justified,
     Message,
+    Persist,
     Recall,
     Receive,
     SetTimer,
@@ -32,6 +33,7 @@ class Protocol:
         match event:
             case Begin():
                 self.slot, self.first = event.slot, self.me.hospitals.index(event.leader)
+                self.absent = event.absent
                 self.justified = []  # values that may be decided
                 self.messages = {}  # (phase, view) to a list of (hospital, message)
                 self.mine = set()  # what this hospital has said: phase and view
@@ -62,6 +64,12 @@ class Protocol:
         self.view = view
         timer = SetTimer(self.slot, str(view), self.me.wait_us * 2 ** min(view, 10))
         return (timer, *self.say("new-view", self.high[1], self.high[0]), *self.look())
+
+    def own_value(self):
+        """A justified value; once all have had a turn, the empty block, which all can justify."""
+        if self.view >= len(self.me.hospitals) and self.absent in self.justified:
+            return self.absent
+        return next(iter(self.justified), None)
 
     def take(self, sender, message):
         """Record a message. Both votes of a liar count: another's lock may rest on the second."""
@@ -118,21 +126,23 @@ class Protocol:
                 else:
                     self.locked = max(self.locked, (view, value))
                 if view == self.view and (outputs := self.say(NEXT[phase], value)):
-                    return outputs
+                    return (Persist(phase, self.votes(phase, view, value)), *outputs)
         return ()
 
     def on_leader(self):
         """Propose as the leader; agree to a proposal that is safe."""
         opened = [node for node, _ in self.messages.get(("new-view", self.view), ())]
         if self.leader(self.view) == self.me.name and self.me.convinced(opened):
-            value = self.high[1] or next(iter(self.justified), None)
+            value = self.high[1] or self.own_value()
             if value is not None and (outputs := self.say("proposal", value, self.high[0])):
                 return outputs
         match self.proposal(self.view):
-            case Message(value=value, more=(int(since),)) if value in self.justified:
-                shown = since < 0 or (since < self.view and self.quorum("prepare", since, value))
+            case Message(value=value, more=(int(since),)):
+                # A quorum of votes shows that a correct hospital has justified the value.
+                shown = 0 <= since < self.view and self.quorum("prepare", since, value)
+                valid = shown or (since < 0 and value in self.justified)
                 free = self.locked == NOTHING or value == self.locked[1] or since > self.locked[0]
-                if shown and free:
+                if valid and free:
                     return self.say("prepare", value)
         return ()
 

@@ -2,6 +2,7 @@
 
 Algorithm 1 of Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus", arXiv 1807.04938;
 the comments name its lines. Its PRECOMMIT is the `commit` here, of which a quorum shows a decision.
+The paper assumes gossip. Here a proposal carries the prevotes for its value instead.
 """
 
 from tclearn.protocols import (
@@ -9,6 +10,7 @@ from tclearn.protocols import (
     Externalize,
     Justified,
     Message,
+    Persist,
     Recall,
     Receive,
     SetTimer,
@@ -33,6 +35,7 @@ class Protocol:
             case Begin():
                 self.slot, self.round, self.phase = event.slot, NEVER, ""
                 self.first = self.me.hospitals.index(event.leader)
+                self.absent = event.absent
                 self.justified = []  # values that may be decided
                 self.locked = self.valid = (NEVER, None)  # a round, and what was committed in it
                 self.messages = {}  # (phase, round) to a list of (hospital, message)
@@ -62,10 +65,16 @@ class Protocol:
     def propose(self):
         """Propose what was valid last, else what may be decided here (lines 14 to 19)."""
         since, value = self.valid
-        value = value or next(iter(self.justified), None)
+        value = value or self.own_value()
         if self.proposer(self.round) != self.me.name or value is None:
             return ()
         return self.once("propose", lambda: self.say("proposal", value, since))
+
+    def own_value(self):
+        """A justified value; once all have had a turn, the empty block, which all can justify."""
+        if self.round >= len(self.me.hospitals) and self.absent in self.justified:
+            return self.absent
+        return next(iter(self.justified), None)
 
     def wait(self, phase):
         """Set the timeout of a phase; it grows with the round."""
@@ -85,7 +94,8 @@ class Protocol:
     def say(self, phase, value, *more):
         """Broadcast a message, and process it like a received one."""
         message = Message(self.slot, phase, self.round, value, more)
-        return say(message) + self.take(self.me.name, message)
+        proof = self.prevotes(more[0], value) if phase == "proposal" else ()
+        return say(message, *proof) + self.take(self.me.name, message)
 
     def vote(self, phase, value):
         """Vote for a value, or for nothing (None)."""
@@ -119,6 +129,10 @@ class Protocol:
         self.done.add((what, self.round))
         return act()
 
+    def prevotes(self, number, value):
+        """The prevotes for a value in a round, with their senders."""
+        return [(n, m) for n, m in self.messages.get(("prevote", number), ()) if m.value == value]
+
     def quorum(self, phase, number, *value):
         """Whether enough say this in a round: for a value, for nothing (None), or for anything."""
         heard = self.messages.get((phase, number), ())
@@ -145,11 +159,10 @@ class Protocol:
         if proposal is None or proposal.value is None or len(proposal.more) != 1:
             return ()
         value, since = proposal.value, proposal.more[0]
-        if self.phase == "propose" and value in self.justified:
-            shown = since == NEVER or (
-                0 <= since < self.round and self.quorum("prevote", since, value)
-            )
-            if shown:
+        if self.phase == "propose":
+            # A quorum of prevotes shows that a correct hospital has justified the value.
+            shown = 0 <= since < self.round and self.quorum("prevote", since, value)
+            if shown or (since == NEVER and value in self.justified):
                 return self.vote("prevote", value if self.is_free(value, since) else None)
         if self.phase != "propose" and self.quorum("prevote", self.round, value):
             return self.once("lock", lambda: self.lock(value))
@@ -165,7 +178,7 @@ class Protocol:
         if self.phase != "prevote":
             return ()
         self.locked = self.valid
-        return self.vote("commit", value)
+        return (Persist("lock", self.prevotes(self.round, value)), *self.vote("commit", value))
 
     def on_votes(self):
         """Handle a round without a decision (lines 34, 35 and 44 to 48)."""
