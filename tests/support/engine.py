@@ -191,6 +191,7 @@ def crash_after(
 
     def joined(each: Host) -> None:
         hosts[each.instance] = each
+        each._driver._may_restart = True  # as a fault of the scenario would have told it
         join(each)
 
     def added(trace: TraceWriter, time_us: int, what: str, instance: str, words: Any) -> None:

@@ -38,7 +38,7 @@ pytestmark = pytest.mark.slow
 SWEEP_COUNT = 25 if CAMPAIGN else 10
 """The number of evenly spaced crash times."""
 SWEEP = thinned(range(SWEEP_COUNT), [0, 2, 5, 7, 9])
-"""Those that are tried with each protocol: every hospital crashes, and some come back late."""
+"""Those that are tried: every hospital crashes, and some come back late."""
 SOON_US = 100_000
 LATE_US = 20_000_000
 
@@ -68,10 +68,10 @@ def first(undisturbed: Run, event: str, hospital: str | None = None) -> dict[str
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_crash_at_any_time_costs_nothing_but_time(
-    tmp_path: Path, undisturbed: dict[str, Run], protocol: str
+    tmp_path: Path, undisturbed: dict[str, Run]
 ) -> None:
+    protocol = "majority"  # the storms restart hospitals under the other protocols
     times = sorted({line["time_us"] for line in undisturbed[protocol].trace})
     for number in SWEEP:
         at_us = times[number * len(times) // SWEEP_COUNT] + number % 2

@@ -107,6 +107,9 @@ BREACHES = [
         "mine.py:9: decides what neither it nor a quorum in one round has said",
     ),
     (["return SetTimer(1, 'late', 0.5)"], "mine.py:9: expected a timer of whole microseconds"),
+    (["return Persist('x' * 64, [])"], "mine.py:3: expected a name of 1 to 63"),
+    (["return Persist('lock', 3)"], "mine.py:3: expected received"),
+    (["return Persist('lock', [('x', Message(1, 'vote', 0))])"], "mine.py:3: expected received ("),
     (["return 'commit'"], "mine.py:3: expected what 'tclearn.protocols' has for 'step'"),
     (["return self.me.nane"], "mine.py:9: AttributeError: 'Me' object has no attribute 'nane'"),
 ]  # fmt: skip
@@ -122,6 +125,16 @@ def test_a_breach_is_an_error_of_the_file_with_its_line(
         given(node, may(A))
     assert str(caught.value).startswith(sentence)
     assert str(caught.value).endswith(f", at {H1}, given Justified")
+
+
+@pytest.mark.parametrize(("example", "phase"), [("tendermint", "prevote"), ("hotstuff", "prepare")])
+def test_an_example_persists_the_quorum_behind_its_next_vote(example: str, phase: str) -> None:
+    node = machine(str(EXAMPLES / f"{example}.py"))
+    vote = Message(1, phase, 0, A)
+    given(node, opened(H2), may(A), heard(H2, Message(1, "proposal", 0, A, (-1,))), heard(H2, vote))
+    persisted, recorded, _ = given(node, heard(H3, vote))
+    assert set(persisted.statements) == {(H1, vote), (H2, vote), (H3, vote)}
+    assert isinstance(recorded, Record)
 
 
 def test_a_message_said_again_is_only_sent_again(tmp_path: Path) -> None:

@@ -1,0 +1,149 @@
+"""Draws all that determines a storm, and founds its coalition."""
+
+import json
+from dataclasses import dataclass
+from functools import lru_cache
+from random import Random
+
+from tclearn.loading.scenario import parse
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tests.support.engine import MADE_BY
+from tests.support.own_code import EXAMPLES
+
+LIMITS = {
+    "faces": {"FACES_MAX": 1, "PROPOSALS_MAX": 1, "CONFLICTING_MAX": 2},
+    "signed": {"SIGNED_MAX": 60},  # a correct hospital must still have room for a whole storm
+    "views": {"VIEWS_AHEAD_MAX": 2},
+    "sync": {"BLOCKS_MAX": 1, "WAITING_MAX": 60},
+}
+"""The features that shrink limits. Every limit that a peer can fill belongs here."""
+CHANCES = {
+    "faces": 0.7,
+    "signed": 0.2,
+    "views": 0.5,
+    "sync": 0.3,
+    "flood": 0.5,  # whom a liar does not help gets variants of its statement
+    "rival": 0.2,  # these name values that can be decided
+    "gift": 0.15,  # a liar sends its blocks unasked
+    "restart": 0.6,
+    "cut": 0.7,  # correct hospitals are down, or do not hear each other
+    "loss": 0.25,  # what is cut off is lost, and not only late
+    "empty": 0.1,  # an empty slot precedes the storm
+    "barrier": 0.25,
+    "poison": 0.08,
+    "masks": 0.04,
+    "evidence": 0.1,  # hospitals also convict and cosign
+}
+"""Each storm has only some features, because one often hides the effect of another."""
+PROTOCOLS = {"scp": 40, "pbft": 40, "tendermint.py": 10, "hotstuff.py": 10}
+COALITIONS = {"four": 72, "seven": 6, "nested": 7, "unequal": 5, "join": 10}
+"""The shares in percent. In `unequal`, one hospital has a flat quorum set beside nested ones."""
+_SIZES = {"four": 4, "seven": 7, "nested": 5, "unequal": 5, "join": 5}
+_NESTED = {
+    "threshold": 3,
+    "validators": [1, 2, 3],
+    "inner_sets": [{"threshold": 2, "validators": [4, 5]}],
+}
+_QUORUM_SETS = {
+    "nested": {"default": _NESTED},
+    "unequal": {"default": _NESTED, "hospital-1": {"threshold": 4, "validators": [1, 2, 3, 4, 5]}},
+}
+
+
+@dataclass(frozen=True)
+class Weather:
+    """All that determines a storm."""
+
+    seed: int
+    protocol: str
+    coalition: str
+    first_slot: int
+    """The storm begins when this slot opens."""
+    first_liar: int
+    features: frozenset[str]
+
+    @classmethod
+    def read(cls, line):
+        """The weather that `str` has described."""
+        seed, protocol, coalition, slot, liar, *features = line.split()
+        return cls(int(seed), protocol, coalition, int(slot), int(liar), frozenset(features))
+
+    def __str__(self):
+        head = self.seed, self.protocol, self.coalition, self.first_slot, self.first_liar
+        return " ".join(map(str, (*head, *sorted(self.features))))
+
+    @property
+    def hospitals(self):
+        return tuple(f"hospital-{number + 1}" for number in range(_SIZES[self.coalition]))
+
+    @property
+    def liars(self):
+        return self.hospitals[self.first_liar - 1 :][: len(self.hospitals) // 3]
+
+    @property
+    def is_example(self):
+        return self.protocol.endswith(".py")
+
+    @property
+    def protocol_name(self):
+        return str(EXAMPLES / self.protocol) if self.is_example else self.protocol
+
+
+def draw_weather(seed):
+    rng = Random(seed)
+    features = frozenset(name for name, share in CHANCES.items() if rng.random() < share)
+    (protocol,) = rng.choices(list(PROTOCOLS), PROTOCOLS.values())
+    (coalition,) = rng.choices(list(COALITIONS), COALITIONS.values())
+    if coalition in _QUORUM_SETS:
+        features -= {"masks"}  # they need larger slices
+    if "masks" in features:
+        features -= {"poison"}  # nobody can prove the norm of such an update
+    slot_count = 4 if features & {"poison", "masks"} else 2 + (coalition == "join")
+    first_slot = rng.randint(1, slot_count) + ("empty" in features)
+    leader = (first_slot - 1) % 4 + 1
+    liar = rng.choice((leader, rng.randint(1, 4)))  # a leader can do most harm
+    return Weather(seed, protocol, coalition, first_slot, liar, features)
+
+
+def found(weather):
+    """The scenario of a storm, and its founded coalition."""
+    rounds = 4 if "poison" in weather.features else 1
+    liars = weather.liars
+    waits = {
+        "proposal_timeout": "3 s",
+        "vote_timeout": "3 s",
+        "round_timeout": "1 s",
+        "catch_up": "4 s",
+    }
+    keys = {
+        "scenario": "storm",
+        "hospitals": len(weather.hospitals),
+        "rounds": rounds,
+        "model": "logistic",
+        "signature": "Ed25519",
+        "training": {"steps": 1, "baselines": "none"},
+        "validation": {"checks": ["global"], "epsilon_global": "50 %"},
+        "protocol": {"name": weather.protocol_name, "quarantine_after": 1, **waits},
+        "network": {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}},
+        # This fault changes no verdict on a sound model, and tells the monitor who is Byzantine.
+        "faults": [{"kind": "bias", "hospital": liars, "verdict": "accept", "from_round": rounds}],
+    }
+    if "poison" in weather.features:
+        poisoners = sorted({"hospital-1", *liars})
+        keys["faults"].append({"kind": "poison", "hospital": poisoners, "attack": "nan"})
+    if "barrier" in weather.features:
+        keys["ledger"] = {"barrier_every": 1}
+    if "masks" in weather.features:
+        keys["training"]["scheme"] = "fedavg"
+        keys |= {"proof": {"norm_bound": 1.0}, "protection": {"aggregation": "masking"}}
+    if weather.coalition == "join":
+        keys["notices"] = [{"kind": "join", "hospital": 5, "from_round": 1}]
+    if weather.coalition in _QUORUM_SETS:
+        keys["protocol"] |= {"rule": "quorum-sets", "quorum_sets": _QUORUM_SETS[weather.coalition]}
+    return _found(json.dumps(keys))
+
+
+@lru_cache(256)
+def _found(text):
+    scenario = parse(text, "storm.yaml")
+    return scenario, bootstrap(scenario, MADE_BY)
