@@ -6,7 +6,7 @@ import pytest
 
 from benchmarks.defences.quiet_attackers import play
 from tclearn.analysis.replay.validation_cache import ValidationCache
-from tclearn.config.errors import ScenarioError
+from tclearn.config.errors import BugWarning, ScenarioError
 from tclearn.crypto.digest import sha256
 from tclearn.ledger import chain
 from tclearn.ledger.audit import Judgement
@@ -158,9 +158,10 @@ def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
     monkeypatch.setattr(
         "tclearn.simulation.coalition.learning.candidates.short_count_in", lambda *_: 0
     )
-    done = run(
-        tmp_path, SEARCHING, rounds=1, proof=ADAPTIVE, protection={"aggregation": aggregation}
-    )
+    with pytest.warns(BugWarning):  # no fault says that a leader lies
+        done = run(
+            tmp_path, SEARCHING, rounds=1, proof=ADAPTIVE, protection={"aggregation": aggregation}
+        )
     assert not done.outcome.accepted_count
     assert "a count of 4 short updates" in done.lines("refuse")[0]["reason"]
 

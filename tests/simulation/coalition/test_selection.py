@@ -8,7 +8,7 @@ import pytest
 import tclearn
 from tclearn.analysis.leakage.matrix import ONE_HOSPITAL, observe
 from tclearn.analysis.replay.audit import audit_by_replay
-from tclearn.config.errors import ScenarioError
+from tclearn.config.errors import BugWarning, ScenarioError
 from tclearn.crypto.digest import sha256
 from tclearn.ledger import candidates, chain
 from tclearn.ledger.format.block import core_hash
@@ -252,7 +252,8 @@ def test_a_leader_that_attaches_another_update_than_was_signed_is_refused(tmp_pa
         return propose(self, record, file, parts, total)
 
     monkeypatch.setattr(clear.ClearAggregation, "_propose_model", swap)
-    found = run(tmp_path, SELECTING)
+    with pytest.warns(BugWarning):  # no fault says that a leader lies
+        found = run(tmp_path, SELECTING)
     assert found.types[1] == "rejected"
     assert any("BAD_UPDATE" in line["reason"] for line in found.lines("refuse"))
 
@@ -279,7 +280,8 @@ def test_without_a_filter_a_leader_cannot_have_an_update_refused(tmp_path, monke
 
     monkeypatch.setattr(clear.ClearAggregation, "aggregate", refuse_hospital_3)
     text = "training: {scheme: fedavg, epochs: 1}\nprotocol: {quarantine_after: 1}"
-    found = run(tmp_path, text, rounds=1)
+    with pytest.warns(BugWarning):  # no fault says that a leader lies
+        found = run(tmp_path, text, rounds=1)
     assert found.outcome.quarantined_honest == ()
     assert any("BAD_SUBMITTED" in line["reason"] for line in found.lines("refuse"))
 
