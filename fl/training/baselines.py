@@ -12,6 +12,7 @@ it does. Each baseline is therefore tuned on its own rows, by one of the ways in
 import itertools
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import Any, Final, TypeAlias
@@ -212,6 +213,7 @@ def train_baselines(
     starmap: Starmap = itertools.starmap,
     *,
     has_workers: bool = False,
+    attempt: Callable[[Sequence[str]], AbstractContextManager[object]] = nullcontext,
 ) -> BaselineModels:
     """Train the model of each learner.
 
@@ -222,6 +224,8 @@ def train_baselines(
         starmap: Makes the calls that train, perhaps in other processes.
         has_workers: Whether `starmap` uses other processes. Models then train in separate calls
             where possible, so that the processes can share the work.
+        attempt: Gives the context in which models of some baselines train. If it suppresses an
+            error, those baselines are left out.
     """
     # A learner's position is its random key, so the grouping changes no result.
     is_batch = trains_as_batch(spec, training, has_workers=has_workers)
@@ -239,13 +243,18 @@ def train_baselines(
 
     trained: dict[int, torch.Tensor] = {}
     progress(0, len(learners))
-    for keys, weights in zip(groups, starmap(_train, calls), strict=True):
-        trained.update(zip(keys, weights, strict=True))
-        progress(len(trained), len(learners))
+    results = iter(starmap(_train, calls))
+    for keys, done_count in zip(groups, itertools.accumulate(map(len, groups)), strict=True):
+        with attempt([learners[key].baseline for key in keys]):
+            trained.update(zip(keys, next(results), strict=True))
+        progress(done_count, len(learners))
 
+    # The mean of the other hospitals' models would pass for that of all.
+    failed = {learner.baseline for key, learner in enumerate(learners) if key not in trained}
     models: dict[str, list[Weights]] = {}
     for key, learner in enumerate(learners):
-        models.setdefault(learner.baseline, []).append(unflatten(spec, trained[key]))
+        if learner.baseline not in failed:
+            models.setdefault(learner.baseline, []).append(unflatten(spec, trained[key]))
     return dict(sorted(models.items()))
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest, digest
+from tclearn.errors import Error
 from tclearn.fl.lru_cache import LruCache
 from tclearn.loading.scenario import iter_files
 
@@ -38,9 +39,14 @@ class BaselineScores:
     """On all of T, by baseline."""
     at_sites: Mapping[str, int | None] = field(default_factory=dict)
     """On each site's own test patients, by the keys of `sites.OWN_MODELS`."""
+    failures: Mapping[str, str] = field(default_factory=dict)
+    """The reason for each baseline that is left out."""
 
 
-def _count_bytes(baselines: "BaselineModels") -> int:
+def _count_bytes(trained: tuple["BaselineModels", Mapping[str, str]]) -> int | None:
+    baselines, failures = trained
+    if failures:
+        return None  # the next run tries again
     models = (model for own in baselines.values() for model in own)
     return sum(tensor.nbytes for model in models for tensor in model.values())
 
@@ -75,14 +81,15 @@ def measure_baselines(
     key = _make_cache_key(scenario, coalition)
     if key is not None and key in _SCORES:
         return _SCORES[key], None
-    models = _score_models(scenario, coalition, workers, key)
+    models, failures = _score_models(scenario, coalition, workers, key)
     own_models = assign_own_models(coalition, list_sites(scenario, coalition), models)
     score = coalition.plan.reported_score
     scores = BaselineScores(
         {name: sum(model.score_ppm for model in own) // len(own) for name, own in models.items()},
         {name: assignment.score(score) for name, assignment in own_models.items()},
+        failures,
     )
-    if key is not None:
+    if key is not None and not failures:
         if len(_SCORES) >= _SCORES_SIZE_MAX:
             _SCORES.clear()
         _SCORES[key] = scores
@@ -93,7 +100,8 @@ def score_run_baselines(
     scenario: Scenario, coalition: "Coalition", workers: "Workers"
 ) -> ScoredBaselines:
     """Train the baselines unless they are cached, and score each of their models on T."""
-    return _score_models(scenario, coalition, workers, _make_cache_key(scenario, coalition))
+    models, _ = _score_models(scenario, coalition, workers, _make_cache_key(scenario, coalition))
+    return models
 
 
 def _make_cache_key(scenario: Scenario, coalition: "Coalition") -> Digest | None:
@@ -106,17 +114,32 @@ def _make_cache_key(scenario: Scenario, coalition: "Coalition") -> Digest | None
 
 def _score_models(
     scenario: Scenario, coalition: "Coalition", workers: "Workers", key: Digest | None
-) -> ScoredBaselines:
+) -> tuple[ScoredBaselines, Mapping[str, str]]:
     from .held_out import score_held_out
 
     train = partial(_train_models, scenario, coalition, workers)
-    models = train() if key is None else _MODELS.get_or_compute(key, train)
-    return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
+    models, in_training = train() if key is None else _MODELS.get_or_compute(key, train)
+    failures = dict(in_training)
+    scored = {}
+    for name, own in models.items():
+        with _noting_failure(failures, [name]):
+            scored[name] = [score_held_out(coalition, each) for each in own]
+    return scored, failures
+
+
+@contextmanager
+def _noting_failure(failures: dict[str, str], baselines: Sequence[str]) -> Iterator[None]:
+    """Keep the reason of an error instead of raising it: a comparison must not cost the result."""
+    try:
+        yield
+    except Error as error:
+        for name in baselines:
+            failures.setdefault(name, str(error))
 
 
 def _train_models(
     scenario: Scenario, coalition: "Coalition", workers: "Workers"
-) -> "BaselineModels":
+) -> tuple["BaselineModels", Mapping[str, str]]:
     from tclearn.fl.models.model import from_bytes
     from tclearn.fl.training.baselines import train_baselines
 
@@ -125,7 +148,8 @@ def _train_models(
     if plan.semantics.has_fair_baselines:
         training = replace(training, prox=0.0)  # there is no common model to stay close to
     start = from_bytes(plan.model, coalition.first_model.file)
-    return train_baselines(
+    failures: dict[str, str] = {}
+    models = train_baselines(
         plan.model,
         start,
         list_run_learners(scenario, coalition),
@@ -134,7 +158,9 @@ def _train_models(
         _PROGRESS.get(),
         workers.starmap,
         has_workers=workers.engine is not None,
+        attempt=partial(_noting_failure, failures),
     )
+    return models, failures
 
 
 def list_run_learners(scenario: Scenario, coalition: "Coalition") -> "list[Learner]":
@@ -190,4 +216,6 @@ def digest_baseline_inputs(scenario: Scenario, coalition: "Coalition", score: "S
     training = coalition.plan.training
     weighting = repr(training.class_weights), training.class_counts
     inputs = settings, scenario.data.semantics, score, first_model, site_rows, patients, weighting
-    return digest("tclearn/baselines/v1", [inputs, *map(samples_digest, sets)])
+    # Images of 8 x 16 and 16 x 8 pixels can have the same features and the same first model.
+    layout = cohort.image_shape, scenario.validation.batch_size
+    return digest("tclearn/baselines/v1", [inputs, repr(layout), *map(samples_digest, sets)])

@@ -50,11 +50,20 @@ class HeldOutScores:
     """The results of the last accepted model on each row; None for a policy."""
     site_gains: Mapping[str, int] = field(default_factory=dict)
     """Its lead over each of `sites.OWN_MODELS`, on each site's own patients; empty without them."""
+    failures: Mapping[str, str] = field(default_factory=dict)
+    """The reason for each baseline that is left out."""
 
     @property
     def triggered(self) -> int | None:
         """The success of the best trigger; None without a backdoor."""
         return max(self.triggers.values(), default=None)
+
+    def describe_failures(self) -> list[str]:
+        """Return a sentence for each baseline that is left out."""
+        return [
+            f"the baseline '{name}' failed, and is left out: {reason}"
+            for name, reason in sorted(self.failures.items())
+        ]
 
 
 def evaluate_on_test(
@@ -95,6 +104,7 @@ def evaluate_on_test(
         baselines=baselines,
         rows=own.rows,
         site_gains=site_gains,
+        failures=without.failures,
     )
 
 

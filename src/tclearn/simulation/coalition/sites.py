@@ -101,9 +101,8 @@ def assign_own_models(
     coalition: Coalition, sites: Sequence[Site], baselines: Mapping[str, Sequence[HeldOutModel]]
 ) -> dict[str, Assignment]:
     """Let each site's own models serve its test patients; empty without sites or baselines."""
-    if not (sites and baselines):
-        return {}
     return {
         key: assign_to_sites(coalition, sites, (model.rows for model in baselines[baseline]))
         for key, baseline in OWN_MODELS.items()
+        if sites and baseline in baselines
     }

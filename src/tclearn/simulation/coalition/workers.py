@@ -91,7 +91,7 @@ class Workers:
     ) -> Iterator[_Result]:
         """Begin a call for each tuple of arguments, and yield their results in order."""
         begun = [self.begin(function, *arguments) for arguments in calls]
-        return (each.result() for each in begun)
+        return map(Pending.result, begun)  # unlike a generator, it goes on after an error
 
     def begin_in_thread(self, compute: Callable[[], _Result]) -> Pending[_Result]:
         """Begin a computation that reads nothing which the simulation changes."""

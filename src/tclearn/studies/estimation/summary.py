@@ -13,6 +13,7 @@ from ..execution.task import CellTask
 from ..faults.idle_faults import describe_idle
 from ..faults.placement import target_groups
 from ..measures import MEASURES, UNTIMELY
+from ..measures.rows import FAILED_BASELINES
 from ..presentation.captions import name_ties
 from ..results_schema import (
     AxisValues,
@@ -59,6 +60,7 @@ def summarise_rows(
     idle_remarks: list[str] = []
     first_cells: dict[bytes, str] = {}
     same_as: dict[str, str] = {}
+    failures: list[str] = []
     tallies = PropertyTallies()
     full_run_counts: Counter[str] = Counter()
     planned_cells = (
@@ -93,6 +95,7 @@ def summarise_rows(
             if remark := describe_idle(rows):
                 idle_remarks.append(f"{remark} of cell {cell.id}")
             full_run_counts.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
+            failures += [str(row[FAILED_BASELINES]) for row in rows if FAILED_BASELINES in row]
             if plan.searches:
                 probes[cell.task.faulty] = rows
 
@@ -137,6 +140,8 @@ def summarise_rows(
     notes = [*plan.notes, *note_unchanging_axes(facts)]
     notes += [*tallies.notes(), *_note_idle(idle_remarks), *_describe_full_runs(full_run_counts)]
     notes += [*_note_untrained(facts), *_note_mixed_metrics(facts, planned_cells)]
+    if failures:
+        notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
     if notes:
         facts = facts.model_copy(update={"notes": notes})
     if runs_max is not None:

@@ -30,6 +30,7 @@ from . import (
     Value,
 )
 from .patient_sets import count_class_patients, count_patients, describe_sets, jackknife_test_set
+from .rows import FAILED_BASELINES
 from .run_readings import RunReadings
 
 
@@ -79,6 +80,8 @@ def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition)
     test_result = outcome.on_test
     if test_result is None:
         return details
+    if test_result.failures:
+        details[FAILED_BASELINES] = "; ".join(test_result.describe_failures())
     details[RECALLS] = dict(test_result.recalls)
     if test_result.rows is None:
         return details

@@ -27,6 +27,8 @@ _Scores: TypeAlias = list[int | None]
 """A score without each group of patients; None where the other patients do not define it."""
 _Subsets: TypeAlias = Sequence[NDArray[np.intp]]
 
+_SITE_GAINS: Final = {"own_with_global": "site_gain", "own": "site_gain_alone"}
+
 _BASELINES: Final[dict[Digest, Mapping[str, _Scores]]] = {}
 """The cached jackknife scores of baselines, which cells share; the simulator keeps only means."""
 _BASELINES_SIZE_MAX: Final = 1000
@@ -90,12 +92,13 @@ def jackknife_test_set(
         scores |= _jackknife_baselines(scenario, coalition, on_test, reported, subsets)
     if alone := scores.get("test_local_with_global"):
         scores["test_gain"] = _subtract(scores["test_score"], alone)
-    if "own" in scores:
+    if scores.keys() & _SITE_GAINS:
         sites = list_sites(scenario, coalition)
         joint = assign_to_sites(coalition, sites, [model] * len(sites))
         at_sites = [joint.score(reported, rows) for rows in subsets]
-        scores["site_gain"] = _subtract(at_sites, scores.pop("own_with_global"))
-        scores["site_gain_alone"] = _subtract(at_sites, scores.pop("own"))
+        for own, measure in _SITE_GAINS.items():
+            if own in scores:
+                scores[measure] = _subtract(at_sites, scores.pop(own))
     return scores
 
 

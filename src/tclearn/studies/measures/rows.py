@@ -26,6 +26,8 @@ UNTIMELY: Final = "untimely_setting"
 """The key of the setting for which a replication of the fidelity `learning` took a full run."""
 IDLE: Final = "idle_faults"
 """The key of a row's faults that never acted, counted by kind; a row without any lacks it."""
+FAILED_BASELINES: Final = "failed_baselines"
+"""The key of a row's sentences on baselines that are left out; a row without any lacks it."""
 NESTED: Final = frozenset({CURVE, SAMPLING, JACKKNIFE, RECALLS, SITE_PATIENTS, IDLE})
 """The keys of a row whose values do not fit in a cell of a table."""
 

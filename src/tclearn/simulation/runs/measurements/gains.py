@@ -32,7 +32,7 @@ def measure_gain(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> 
     on_test, plan = outcome.on_test, coalition.plan
     if on_test is None or on_test.rows is None or not on_test.baselines:
         return None
-    if not plan.semantics.has_fair_baselines:
+    if not plan.semantics.has_fair_baselines or OWN_MODELS.values() - on_test.baselines.keys():
         return None
     score = plan.reported_score
 

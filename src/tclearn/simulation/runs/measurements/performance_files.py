@@ -55,7 +55,11 @@ def write_performance(
     models = outcome.on_test.baselines or {}
     baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
     own_models: dict[str | None, dict[str, list[Evaluation]]] = {
-        site.name: {key: [baselines[name][position]] for key, name in OWN_MODELS.items()}
+        site.name: {
+            key: [baselines[name][position]]
+            for key, name in OWN_MODELS.items()
+            if name in baselines
+        }
         for position, site in enumerate(list_sites(scenario, coalition) if baselines else ())
     }
     # To score every site's models at every other site would grow with the square of their number.
@@ -119,7 +123,7 @@ def tabulate_predictions(
 def tabulate_scores(scores: Sequence[SiteScore]) -> Iterator[Sequence[object]]:
     """Yield the heading and the rows of the scores: in millionths, and then as fractions."""
     in_millionths = [name for name in SCORE_COLUMNS if name.endswith("_score")]
-    has_own = any("own" in score.baselines for score in scores)
+    has_own = any(OWN_COLUMNS.keys() & score.baselines for score in scores)
     own_columns = OWN_COLUMNS if has_own else {}
     heading = [*SCORE_COLUMNS, *(f"{name}_fraction" for name in in_millionths)]
     yield *heading, *own_columns.values(), *(f"{name}_fraction" for name in own_columns.values())

@@ -19,9 +19,10 @@ def warn_of_pooling(
 ) -> Iterator[str]:
     """Yield a sentence if the pooled model is far ahead, and no fault could explain that."""
     plan = coalition.plan
-    if scenario.faults or not plan.semantics.tunes_baselines or not on_test.baselines:
+    baselines = on_test.baselines or {}
+    if scenario.faults or not plan.semantics.tunes_baselines or "pooled" not in baselines:
         return
-    (pooled,) = on_test.baselines["pooled"]
+    (pooled,) = baselines["pooled"]
     if on_test.rows is None or pooled.rows is None:
         return  # a pooled policy has the scenario's settings too
     score = plan.reported_score

@@ -20,6 +20,7 @@ The module of each warning has its limits as constants. A run warns in these cas
   take no length or speed from their graph file.
 - A request stays open, or a withdrawal is refused or leaves no rows. A change of membership lowers
   the tolerance against halts or forks; a large trust graph may get only bounds.
+- A baseline has failed.
 - A fault never acted, or so many hospitals use encryption that false shares could stop training.
 """
 
@@ -66,6 +67,8 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
     if outcome.stopped_by is None:  # after a signal, a fault or a hospital may yet have its turn
         yield from warn_of_idle_faults(outcome.accounts, scenario.data.behaviour)
         yield from warn_of_hospitals(scenario, outcome.accounts)
+    if outcome.on_test is not None:
+        yield from outcome.on_test.describe_failures()
     has_baselines = outcome.on_test is not None and outcome.on_test.without
     if has_baselines and not scenario.data.behaviour.has_fair_baselines:
         yield from note_weak_baselines(scenario)
