@@ -35,17 +35,20 @@ class Operations:
     """Of a forward and a backward pass; the latter stops at frozen layers."""
 
 
-def count_built_in(spec: ModelSpec) -> Operations:
-    """Count as `count_any` does, without the seconds that torch's counter takes to load."""
+def count_built_in(spec: ModelSpec, *, with_series: bool = True) -> Operations:
+    """Count as `count_any` does, without the seconds that torch's counter takes to load.
+
+    Without `with_series`, 1-D convolutions count nothing, as in earlier releases.
+    """
     if spec.net is None:
         layers = [2 * math.prod(shape) for shape in shapes(spec).values() if len(shape) == 2]
     else:
-        layers = _count_layers(spec.net)
+        layers = _count_layers(spec.net, (*_LAYERS, nn.Conv1d) if with_series else _LAYERS)
     # Backward, each layer works twice: for its weights and, except the first, for its input.
     return Operations(sum(layers), 3 * sum(layers) - layers[0])
 
 
-def _count_layers(net: Net) -> list[int]:
+def _count_layers(net: Net, kinds: tuple[type[nn.Module], ...]) -> list[int]:
     counts: list[int] = []
 
     def count(layer: Any, inputs: Sequence[torch.Tensor], output: torch.Tensor) -> None:
@@ -54,7 +57,7 @@ def _count_layers(net: Net) -> list[int]:
 
     module = net.build(0).eval()
     for layer in module.modules():
-        if isinstance(layer, _LAYERS + _TRANSPOSED):
+        if isinstance(layer, kinds + _TRANSPOSED):
             layer.register_forward_hook(count)
     with torch.no_grad():
         module(torch.zeros(1, *net.input_shape))

@@ -156,6 +156,8 @@ class PreprocessingModel(nn.Module):
         # A data frame is not registered as a Mapping.
         if isinstance(measured, str | PathLike) or hasattr(measured, "keys"):
             measured = self.tensor(cast("Patients", measured))
+        if isinstance(measured, np.ndarray):
+            measured = measured.copy()  # torch takes no view with a negative stride
         try:
             values = torch.as_tensor(measured)
         except (TypeError, ValueError, RuntimeError) as error:

@@ -116,6 +116,27 @@ def find_fault(net: Net, rows: torch.Tensor) -> str | None:
     return None
 
 
+def find_untrained(net: Net) -> frozenset[str]:
+    """The parameters that affect the outputs but get no gradient, as under `torch.no_grad()`.
+
+    One without an effect on the rows of the trial is left out, because other rows may train it.
+    """
+    weights = change_weights(net.start(net.template.seed), 0)
+    names = set(weights)
+    with torch.enable_grad():
+        for module in (net.load(weights), net.load_in_mode(weights, net.gradient_mode)):
+            with suppress(Error):  # without dropout, it may have no gradient at all
+                _train(net, module, kept=())
+            names &= {name for name, each in module.named_parameters() if each.grad is None}
+    outputs = net.scores(weights, net.rows)
+
+    def has_effect(name: str) -> bool:
+        changed = weights | change_weights({name: weights[name]}, 1)
+        return not net.scores(changed, net.rows).equal(outputs)
+
+    return frozenset(filter(has_effect, sorted(names)))
+
+
 def change_weights(weights: Tensors, seed: int) -> dict[str, torch.Tensor]:
     """Move each weight away from zero at random, so that a positive one stays positive."""
     rng = torch.Generator().manual_seed(seed)

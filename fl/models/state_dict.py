@@ -42,7 +42,10 @@ def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors,
         outputs = evaluate_module(net, fresh, rows)
     except Error as error:
         return state, f"a new module cannot load this file: {error}"
-    if not are_close(outputs, net.scores(weights, rows)):
+    expected = net.scores(weights, rows)
+    if expected.isnan().any():
+        return state, "this file was not tried, because the model gives NaN for the trial's rows"
+    if not are_close(outputs, expected):
         return state, _explain_difference(net, weights, rows)
     advice = "load this file with strict=False"
     if left_out := whole.keys() - state.keys():

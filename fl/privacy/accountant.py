@@ -24,6 +24,7 @@ _INTERVAL: Final = 1e-3
 """The grid of losses; rounding is conservative, and affects the fifth digit."""
 _DIGITS: Final = 1000
 """Noise and epsilon are rounded up to thousandths, so that all machines agree."""
+_SAFE_DELTA_MIN: Final = 1e-14
 GROUP_ROWS_MAX: Final = 100
 """The most rows of a patient for which `group_epsilon` computes a bound."""
 
@@ -72,8 +73,13 @@ def calibrate_noise(epsilon: float, sampling: float, steps: int, delta: float) -
     """Return the smallest noise that achieves an epsilon; see `compute_epsilon`.
 
     Raises:
-        SpecError: dp-accounting is not installed.
+        SpecError: dp-accounting is not installed, or cannot resolve such a small delta.
     """
+    # The library counts the tails that it cuts off as failures, which no noise makes up for.
+    if delta < _SAFE_DELTA_MIN and math.isinf(_account(_make_event(2.0, sampling, steps), delta)):
+        raise SpecError(
+            f"delta {delta:g} is too small to account for; use {_SAFE_DELTA_MIN:g} or more"
+        )
     calibrated = _import_library().calibrate_dp_mechanism(
         _CachingAccountant,
         lambda noise: _make_event(noise, sampling, steps),

@@ -18,6 +18,7 @@ def counted(make, shape, outputs=(2,)):
     ("make", "shape", "outputs"),
     [
         (lambda: convolutions((3, 9, 14), (4, 8), 2), (3, 9, 14), (2,)),
+        (lambda: convolutions((12, 50), (4, 8), 2), (12, 50), (2,)),
         (lambda: UNet((1, 6, 8, 5), (2, 4), 3, "batch"), (1, 6, 8, 5), (3, 6, 8, 5)),
     ],
 )

@@ -67,7 +67,9 @@ def slow_profile(folder, line="gflop_ns: 1000000000000"):
     ],
 )
 def test_rounds_of_an_hour_are_not_lost(tmp_path, monkeypatch, text):
-    monkeypatch.setattr(bootstrapping, "count_built_in", lambda _: Operations(10**7, 3 * 10**7))
+    monkeypatch.setattr(
+        bootstrapping, "count_built_in", lambda _, **__: Operations(10**7, 3 * 10**7)
+    )
     done = run(tmp_path, text, costs=slow_profile(tmp_path), validation=LENIENT)
     assert (done.outcome.accepted_count, done.outcome.as_expected) == (2, True)
     assert done.outcome.time_us > 3_600_000_000

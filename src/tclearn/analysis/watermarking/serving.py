@@ -4,6 +4,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+import torch
+
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
@@ -14,9 +16,10 @@ from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import FlError, SpecError
 from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off
 from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec, to_bytes
-from tclearn.fl.models.onnx import to_onnx
+from tclearn.fl.models.onnx import to_onnx, try_graph
 from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.models.state_dict import read_state
+from tclearn.fl.models.trial_rows import as_measured, draw_features, make_up_features
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.state import ChainState
 from tclearn.loading.data import split_cohort
@@ -26,9 +29,7 @@ from tclearn.simulation.runs.reading.models import (
     RecordedModel,
     check_frozen,
     find_inputs,
-    find_trial_rows,
     rebuild_net,
-    rebuild_spec,
 )
 from tclearn.simulation.runs.stored.preprocessing_file import read_cut_off
 from tclearn.simulation.runs.stored.recorded import locate_run_data
@@ -101,17 +102,20 @@ def complete_model(
     has_frozen = source.chain.genesis.frozen is not None
     if not is_own and not has_frozen:
         return file, None
-    if is_own and not code_is_allowed():
-        return file, _INCOMPLETE.format("--allow-code") if has_frozen else None
-    if inputs is None:
-        return file, _INCOMPLETE.format("the data of the run") if has_frozen else None
+    lacks_permission = is_own and not code_is_allowed()
+    if lacks_permission or inputs is None:
+        missing = "--allow-code" if lacks_permission else "the data of the run"
+        if has_frozen:
+            return file, _INCOMPLETE.format(missing)
+        write_stderr(f"the weights were not tried in a new module: that needs {missing}")
+        return file, None
     pin()
-    rows = find_trial_rows(scenario, run, inputs)
     try:
-        spec = rebuild_net(scenario, inputs, lambda: rows)
-    except ScenarioError:
+        spec, rows = rebuild_net(scenario, run, inputs)
+    except ScenarioError as error:
         if has_frozen:
             raise
+        write_stderr(f"the weights were not tried in a new module: {error}")
         return file, None  # it has every tensor, so the constructor's checkpoint may be gone
     check_frozen(spec, source.chain)
     if not is_own or spec.net is None:
@@ -124,28 +128,39 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
     """Return a model of a run as ONNX, beginning with its preprocessing if that is known.
 
     Raises:
-        MarkError: The libraries are not installed, or ONNX cannot express the model.
+        MarkError: The libraries are not installed, or the graph would not be the model.
         MisfitError: The model is user code, and running it was not allowed.
     """
     pin()
-    spec = _spec(scenario, run, file, inputs)
+    spec, rows = _rebuild(scenario, run, file, inputs)
     module = as_module(spec, from_bytes(spec, file))
+    metadata: dict[str, Any] = {"input": "preprocessed"}
+    row_count = len(rows)
+    if inputs is not None:
+        module = PreprocessingModel(inputs, module)
+        metadata = {"input": "measured", **inputs.description}
+        # Made-up ids have padding, which the few real rows may lack.
+        rows = as_measured(inputs, torch.cat([rows, make_up_features(inputs)]))
     try:
-        if inputs is None:
-            return to_onnx(module, spec.input_count, {"input": "preprocessed"})
-        whole = PreprocessingModel(inputs, module)
-        return to_onnx(whole, len(whole.columns), {"input": "measured", **whole.preprocessing})
+        graph = to_onnx(module, rows.shape[1], metadata)
+        obstacle = try_graph(graph, module, [rows[:1], *torch.split(rows, row_count)])
     except SpecError as error:
         if isinstance(section := scenario.model, ModuleModel) and error.__cause__:
             code = load_plugin(f"{section.file}:{section.name}", repeatable=False)
             raise MarkError(f"{code.place_of(error.__cause__)}: {error}") from None
         raise MarkError(str(error)) from None
+    if obstacle is not None:
+        write_stderr(f"the ONNX graph was not tried: {obstacle}")
+    return graph
 
 
-def _spec(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | None) -> ModelSpec:
-    """The architecture; that of a module depends on the shape of the data."""
-    if inputs is not None:
-        return rebuild_spec(scenario, run, inputs, file)
+def _rebuild(
+    scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | None
+) -> tuple[ModelSpec, torch.Tensor]:
+    """The architecture, and features for a trial; a module depends on the shape of the data."""
     if isinstance(scenario.model, LogisticModel | MlpModel):
-        return read_model_spec(file)
+        spec = read_model_spec(file)
+        return spec, draw_features(spec.input_count)
+    if inputs is not None:
+        return rebuild_net(scenario, run, inputs)
     raise MarkError(f"the data of {run} were not found, and the model depends on their format")

@@ -238,7 +238,7 @@ def _count_operations(scenario: Scenario, model: ModelSpec) -> Operations:
         return Operations()
     if isinstance(scenario.model, ModuleModel) and model.net is not None:
         return count_any(model.net)
-    return count_built_in(model)
+    return count_built_in(model, with_series=scenario.data.behaviour.follows_torch_optim)
 
 
 def _load_data(

@@ -15,6 +15,7 @@ from tclearn.config.schema.notices import Leave, Unlearn
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, parameter_count
+from tclearn.fl.models.plain_trial import find_untrained
 from tclearn.fl.privacy.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.privacy.dp import Level, Privacy, number_patients, step_count
 from tclearn.formatting.humanize import plural
@@ -89,12 +90,28 @@ def calibrate_privacy(
         sampling=sampling,
         steps=steps,
         updates_max=updates,
+        untrained=tuple(_locate_untrained(scenario, model)),
     )
     if level != "hospital":
         _check_signal(section, privacy, parameter_count(model), cohort)
     elif norm is not None and not scenario.has_guide:  # a guide scales the noised update
         _check_norm_bound(privacy, parameter_count(model), norm)
     return privacy
+
+
+def _locate_untrained(scenario: Scenario, model: ModelSpec) -> Iterator[tuple[int, int]]:
+    net = model.net
+    # A user's loop may train what the module's own call does not.
+    is_known = scenario.data.behaviour.follows_torch_optim and scenario.training.loop is None
+    if net is None or not (net.follows_pytorch and is_known):
+        return
+    untrained = find_untrained(net)
+    start = 0
+    for name, shape in net.shapes:
+        end = start + math.prod(shape)
+        if name in untrained:
+            yield start, end
+        start = end
 
 
 def _check_norm_bound(privacy: Privacy, parameters: int, norm: Norm) -> None:

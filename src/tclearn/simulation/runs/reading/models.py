@@ -1,13 +1,14 @@
 """The models that a run's ledger records, and the trained one as a module of torch."""
 
-from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.models import LogisticModel, MlpModel
+from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
+from tclearn.config.user_code.permission import code_is_allowed
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs
 from tclearn.fl.tasks import TASKS
 from tclearn.ledger.audit.reference import Reference
@@ -160,29 +161,39 @@ def rebuild_spec(scenario: Scenario, run: Path, inputs: ModelInputs, file: bytes
 
     if isinstance(scenario.model, LogisticModel | MlpModel):
         return read_model_spec(file)
-    return rebuild_net(scenario, inputs, partial(find_trial_rows, scenario, run, inputs))
+    spec, _ = rebuild_net(scenario, run, inputs)
+    return spec
 
 
 def rebuild_net(
-    scenario: Scenario, inputs: ModelInputs, trial_rows: "Callable[[], torch.Tensor]"
-) -> "ModelSpec":
-    """Return the architecture that a scenario gives these inputs; raises like `rebuild_spec`."""
-    from ...coalition.learning.architecture import Shapes, build_for_shapes
+    scenario: Scenario, run: Path, inputs: ModelInputs
+) -> tuple["ModelSpec", "torch.Tensor"]:
+    """Return the architecture for these inputs, and features on which it can be tried.
+
+    A user's module gets rows of G if the data are found. It raises like `rebuild_spec`.
+    """
+    from tclearn.fl.models.trial_rows import make_up_features
+
+    from ...coalition.learning.architecture import Shapes, build_for_shapes, take_trial_rows
 
     image, output = inputs.description["image_shape"], inputs.description["outputs"]["shape"]
     shapes = Shapes(inputs.feature_count, tuple(image), tuple(output))
-    return build_for_shapes(scenario, inputs.task, shapes, trial_rows)
 
+    def build(rows: "torch.Tensor") -> tuple["ModelSpec", "torch.Tensor"]:
+        return build_for_shapes(scenario, inputs.task, shapes, lambda: rows), rows
 
-def find_trial_rows(scenario: Scenario, run: Path, inputs: ModelInputs) -> "torch.Tensor":
-    """Return the features on which a user's module is tried: of G, or zeros without the data."""
-    import torch
-
-    from tclearn.fl.models.plain_trial import ROW_COUNT
-
-    from ...coalition.learning.architecture import take_trial_rows
-
-    with_files = locate_run_data(scenario, run, None)
-    if with_files is None:
-        return torch.zeros(ROW_COUNT, inputs.feature_count)
-    return take_trial_rows(split_cohort(with_files))
+    runs_code = isinstance(scenario.model, ModuleModel) and code_is_allowed()
+    if runs_code and (with_files := locate_run_data(scenario, run, None)):
+        return build(take_trial_rows(split_cohort(with_files)))
+    made_up = make_up_features(inputs)
+    try:
+        return build(made_up)
+    except PluginError as error:
+        if not runs_code:
+            raise
+        with suppress(PluginError):  # some ids, such as the types of tokens, may only be zero
+            return build(made_up.new_zeros(made_up.shape))
+        remedy = (
+            "without the training data it was tried on made-up rows, so restoring them may help"
+        )
+        raise PluginError(f"{error}; {remedy}") from error
