@@ -93,7 +93,7 @@ class FloodingLeader(Liar):
         return sender == VICTIM
 
 
-def test_a_hospital_that_has_decided_but_cannot_record_still_retransmits(tmp_path):
+def test_a_hospital_that_has_decided_without_the_draft_halts_nobody(tmp_path):
     world = found(rounds=2, protocol={"name": "scp"}, faults=[FIREWALL], time_limit="2 min")
     liar = FloodingLeader(world)
     played = liar.play(tmp_path)

@@ -39,8 +39,11 @@ class WholeStorm(Storm):
         simulate(*world, MemoryRun(), lambda _: None, self._stop_if_over, self, interceptor=self)
 
     def chains(self):
-        states = (self.hosts[name].payload.replica.state for name in self.correct)
-        return [(state.height, state.head, state.ended) for state in states]
+        states = {name: self.hosts[name].payload.replica.state for name in self.correct}
+        # A run does not wait for an applicant whose request has not arrived by the end.
+        members = max(states.values(), key=lambda state: state.height).members.nodes
+        awaited = (state for name, state in states.items() if name in members)
+        return [(state.height, state.head, state.ended) for state in awaited]
 
     def sign(self, liar, statement, draft):
         signer = self.hosts[liar].payload._incarnation.signer

@@ -41,7 +41,9 @@ class InvariantCheck:
                 self.breaches.add("forgotten-verdicts")
             if self._votes[key].difference(host.payload.said()):
                 self.breaches.add("forgotten-vote")
-        is_unrecorded = event in ("recover", "externalize") and host._driver.open
+        # A fresh node may decide as it recalls, just before its host starts to retransmit.
+        is_open = host._driver.open and not host._driver.fresh
+        is_unrecorded = is_open and event in ("recover", "externalize")
         if is_unrecorded and self._loses_messages and not host.timers.runs(REPEAT):
             self.breaches.add("no-retransmission")
         if event == "refuse" and words["from"] in self._hosts and "TOO_MANY" in words["reason"]:
