@@ -60,6 +60,7 @@ from .keys import (
 )
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
+from .learning.local_training import check_device
 from .learning.plan import TrainingPlan
 from .learning.planning import (
     make_comparison_rule,
@@ -189,6 +190,7 @@ def bootstrap(
     poisonings = plan_poisonings(scenario.faults, cohort, plan.model)
     first_model = make_first_model(scenario.seed, replace(plan, global_set=first_cohort.global_set))
     if recorded is None:
+        check_device(scenario.training)
         step_limit = find_step_limit(scenario, plan, first_cohort, on_trial)
     else:
         step_limit = adopt_step_limit(scenario, recorded.step_limit)

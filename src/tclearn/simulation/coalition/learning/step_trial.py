@@ -24,7 +24,6 @@ from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.step_limit import StepLimit
 
-from .local_training import check_device
 from .plan import TrainingPlan, first_weights
 
 TIMES_TRIAL: Final = 4
@@ -54,12 +53,10 @@ def find_step_limit(
     `first` has the data of round 1.
 
     Raises:
-        MisfitError: This machine lacks the device for training.
         PluginError: A user's model or loop fails.
     """
     if not asks_for_step_limit(scenario):
         return None
-    check_device(scenario.training)
     row_count = max(len(share.train) for share in first.shares)
     if scenario.keeps_blocks:
         row_count = rounded_count(row_count)  # the limit must reveal no more than the ledger does

@@ -25,6 +25,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 
 from ...coalition.bootstrap import Coalition, bootstrap
 from ...coalition.fl_only import models_by_round
+from ...coalition.learning.local_training import choose_device
 from ..stored.walk import ChainStep, walk
 from ..summary_parts.records import RecordsResult, UnlearningCost, YearScore
 
@@ -144,6 +145,9 @@ def _undisturbed_models(
         "faults": (),
         "notices": (),
         "proof": proof,
+        "training": scenario.training.model_copy(
+            update={"device": choose_device(scenario.training)}
+        ),
         "protection": None,
         "protocol": ProtocolSection(quarantine_after=0),
     }

@@ -132,7 +132,6 @@ def run(
     from tclearn.loading.data import remark_on_preparation
 
     from ...coalition.bootstrap import bootstrap
-    from ...coalition.learning.local_training import check_device
     from ...coalition.learning.own_code_trial import try_own_code
     from ..measurements.network_warnings import foresee_short_timeouts
     from ..stored.preprocessing_file import write_preprocessing
@@ -146,7 +145,6 @@ def run(
         warn(_LATE_KERNELS.format(kernels))
     made_by = provenance()
     coalition = bootstrap(scenario, made_by, on_trial=on_trial)
-    check_device(scenario.training)
     for remark in remark_on_preparation(scenario, coalition.cohort):
         warn(remark)
     plan = coalition.plan
