@@ -32,7 +32,9 @@ KEY_FILE = "files.key"
 KEY_COUNT_MAX = 100_000
 """The most keys that a store may have."""
 ENCRYPTED_MARKER = "sealed"
-"""An empty file in the directory of an encrypted store."""
+"""A file in the directory of an encrypted store."""
+MARKER_CONTENT = b"These files are encrypted.\n"
+"""It is never read, but some transfers drop an empty file."""
 
 
 class BlobStore:
@@ -47,10 +49,22 @@ class BlobStore:
         """
         self._directory = directory
         self._root = directory / "sha256"
-        self.encrypted = (directory / ENCRYPTED_MARKER).exists()
+        self.encrypted = (directory / ENCRYPTED_MARKER).exists() or self._has_lost_marker()
         """Whether reading it needs a key."""
         self._keys = _read_keys(directory) if self.encrypted and with_key else ()
         self._key = self._keys[-1] if self._keys else None
+
+    def _has_lost_marker(self) -> bool:
+        """Whether keys lie beside the store and open its first file; stray keys do not."""
+        keys = _read_keys(self._directory)
+        path = next(self.files(), None) if keys else None
+        if path is None or (name := named_digest(path)) is None:
+            return False
+        for key in keys:
+            with suppress(OSError, EncryptedFileError):
+                decrypt_file(key, name, read_regular(path, BLOB_SIZE_MAX))
+                return True
+        return False
 
     @property
     def locked(self) -> bool:
@@ -175,7 +189,7 @@ def encrypt_store(directory: Path, key: bytes) -> None:
     add_key(directory, key)
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        replace_file(directory / ENCRYPTED_MARKER, b"")
+        replace_file(directory / ENCRYPTED_MARKER, MARKER_CONTENT)
     except OSError as error:
         raise StoreError(f"cannot encrypt {directory}: {error.strerror}") from None
 

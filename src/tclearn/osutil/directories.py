@@ -106,7 +106,8 @@ class ResultDirectory:
     def check_free(self) -> None:
         """Check that the directory is empty or does not exist."""
         with self.writing():
-            entries = self.path.iterdir() if self.path.exists() else ()
+            folder = Path(os.path.realpath(self.path))  # "missing/../full" exists once it is made
+            entries = folder.iterdir() if folder.exists() else ()
             entry = next((each for each in entries if each.name != LOCK_FILE), None)
         if entry is not None:
             raise self.occupied(entry.name)

@@ -27,7 +27,7 @@ from tclearn.ledger.format.block import Block, decode_block, list_block_files
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.genesis import KEYS_FROM_SEED, Genesis
 from tclearn.ledger.rule_notes import find_sole_author, has_own_state, read_update_weights
-from tclearn.ledger.storage.blobs import ENCRYPTED_MARKER, KEY_FILE, BlobStore
+from tclearn.ledger.storage.blobs import ENCRYPTED_MARKER, KEY_FILE, MARKER_CONTENT, BlobStore
 from tclearn.ledger.storage.durability import flush_tree, open_regular, read_regular
 from tclearn.ledger.storage.frames import StoredRecord
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE
@@ -39,7 +39,7 @@ from tclearn.ledger.storage.segments import (
     read_records,
     segment_path,
 )
-from tclearn.osutil.directories import ResultDirectory
+from tclearn.osutil.directories import LOCK_FILE, ResultDirectory
 
 from ...engine.findings import Invariant
 from .results import RunResult, load_run
@@ -123,7 +123,7 @@ def share_run(
         if not BlobStore(run / BLOBS_FOLDER).encrypted or not (run / KEY_FILE).exists():
             raise StoreError(f"--files-key: {run} has no encrypted files, or no {KEY_FILE}")
         files.append(run / KEY_FILE)
-    size_bytes = _write_copy(result, files, directory)
+    sizes = _write_copy(result, files, directory)
     locked = BlobStore(out / BLOBS_FOLDER).locked
     warnings = list(_list_warnings(genesis, exposed, consent=consent, locked=locked))
     if result.scenario.encrypts_updates and genesis.keys == KEYS_FROM_SEED:
@@ -134,8 +134,8 @@ def share_run(
         warnings.append(leak)
     return SharedCopy(
         path=out,
-        file_count=len(files) + 2,  # with the summary and .gitattributes
-        size_bytes=size_bytes,
+        file_count=len(sizes),
+        size_bytes=sum(sizes),
         report=audit_run(out, AuditOptions(level=Level.L2 if locked else Level.L3)),
         warnings=tuple(warnings),
     )
@@ -168,8 +168,7 @@ def _list_public_files(run: Path) -> Iterator[Path]:
         yield from list_checkpoint_files(replica)
         names.update(_list_named_blobs(replica))
     store = BlobStore(run / BLOBS_FOLDER)
-    blobs = (run / BLOBS_FOLDER / ENCRYPTED_MARKER, *map(store.path, sorted(names)))
-    yield from filter(Path.exists, blobs)
+    yield from filter(Path.exists, map(store.path, sorted(names)))
     try:
         yield from filter(_is_evidence, list_evidence_files(run))
     except OSError as error:  # no block names this evidence, so no audit would miss it
@@ -227,31 +226,40 @@ def _list_record_lists(run: Path, genesis: Genesis) -> list[Path]:
     return lists
 
 
-def _write_copy(result: RunResult, files: list[Path], directory: ResultDirectory) -> int:
-    """Write all files or none, and return their bytes."""
+def _write_copy(result: RunResult, files: list[Path], directory: ResultDirectory) -> list[int]:
+    """Write all files or none, and return the bytes of each."""
     run, out = result.path, directory.path
     for path in files:
         if path.resolve() != run.resolve() / path.relative_to(run):
             raise StoreError(f"{path} is behind a link, and may be private; replace it by a copy")
-    is_new = not out.exists()
-    try:
-        with directory.writing():
-            out.mkdir(parents=True, exist_ok=True)
-        for path in files:
-            _copy_file(path, out / path.relative_to(run))
-        summary = json.dumps(_public_summary(result), indent=2) + "\n"
-        directory.write(SUMMARY_FILE, summary.encode())
-        directory.write(".gitattributes", _GIT_ATTRIBUTES)
-        with directory.writing():
-            flush_tree(out)
-            return sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
-    except BaseException:
-        with suppress(OSError):
-            for path in out.iterdir():  # it was empty
-                shutil.rmtree(path) if path.is_dir() else path.unlink()
-            if is_new:
-                out.rmdir()
-        raise
+    is_new = not out.resolve().exists()
+    with directory:
+        # A failure empties the folder, so it must be free while no other call can write to it.
+        directory.lock()
+        directory.check_free()
+        try:
+            _write_files(result, files, directory)
+        except BaseException:
+            with suppress(OSError):
+                for path in set(out.iterdir()) - {out / LOCK_FILE}:
+                    shutil.rmtree(path) if path.is_dir() else path.unlink()
+                directory.release()
+                if is_new:
+                    out.rmdir()
+            raise
+    return [path.stat().st_size for path in out.rglob("*") if path.is_file()]
+
+
+def _write_files(result: RunResult, files: list[Path], directory: ResultDirectory) -> None:
+    for path in files:
+        _copy_file(path, directory.path / path.relative_to(result.path))
+    if BlobStore(result.path / BLOBS_FOLDER).encrypted:
+        directory.write(f"{BLOBS_FOLDER}/{ENCRYPTED_MARKER}", MARKER_CONTENT)
+    summary = json.dumps(_public_summary(result), indent=2) + "\n"
+    directory.write(SUMMARY_FILE, summary.encode())
+    directory.write(".gitattributes", _GIT_ATTRIBUTES)
+    with directory.writing():
+        flush_tree(directory.path)
 
 
 def _copy_file(source: Path, target: Path) -> None:
