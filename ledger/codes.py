@@ -17,7 +17,7 @@ class Cause(StrEnum):
     FORK = "fork"
     """Replicas have different certified blocks at one height."""
     ANCHOR = "anchor"
-    """The ledger does not fit an anchor, a witness policy or an earlier report."""
+    """The ledger does not fit an anchor, a kept copy, a witness policy or an earlier report."""
     MISCONDUCT = "misconduct"
     """A hospital's own signatures convict it."""
     STEP_LIMIT = "step-limit"
@@ -160,6 +160,7 @@ class Code(StrEnum):
     ANCHOR_MALFORMED = "ANCHOR_MALFORMED", Cause.ANCHOR
     GENESIS_REPLACED = "GENESIS_REPLACED", Cause.ANCHOR
     REPLICA_MISSING = "REPLICA_MISSING", Cause.ANCHOR
+    EVIDENCE_MISSING = "EVIDENCE_MISSING", Cause.ANCHOR
     WITNESS_POLICY = "WITNESS_POLICY", Cause.ANCHOR
 
     # Only in evidence that a run has recorded

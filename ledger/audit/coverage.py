@@ -5,23 +5,19 @@ checkpoint, an anchor or a policy fixes a log up to its size. Every remaining ga
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
-from ..errors import StoreError, Violation
-from ..format.checkpoint import log_origin
 from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
 from ..storage.folder_names import replica_name
-from ..storage.segments import WITNESS_STATE_FILE
-from ..storage.sign_state import read_cosigned_sizes
 from ..transparency.anchor import Anchor
-from ..transparency.policy import Policy, default_policy
+from ..transparency.policy import Policy
 from .chains import Chains
 from .compare import find_policy_violation
 from .finding import Coverage, Level, ReplicaReport
 from .options import AuditOptions
+from .other_files import find_denied
 from .reading import ReplicaScan
 from .replica import ReplicaAudit
 from .summary import ALL_RESULTS, describe_stated
@@ -60,7 +56,7 @@ _NO_FILES = (
     "The model, proof and evidence files are not next to this replica and were not checked. Audit"
     " the whole run, or use --level L2."
 )
-_LOCKED = (
+LOCKED = (
     "The model, proof and evidence files are encrypted and were not checked. Ask a member for"
     " files.key."
 )
@@ -113,7 +109,7 @@ def measure_coverage(
     """The number of a replica's blocks that each source covers; a contradiction is a finding."""
     if level < Level.L1:
         return Coverage()
-    checkpoint_size = 0 if replica.latest is None else replica.latest.note.checkpoint.size
+    checkpoint_size = replica.signed_size
     anchor_size = None
     if anchor is not None:
         sizes = (head.size for head in anchor.replicas if head.replica == replica.name)
@@ -142,7 +138,7 @@ def describe_gaps(
         locked: Whether they are present but encrypted.
     """
     if without_files:
-        yield _LOCKED if locked else _NO_FILES
+        yield LOCKED if locked else _NO_FILES
     if missing:
         yield (
             f"There is no replica of {', '.join(missing)}. A fork in a missing replica would not be"
@@ -215,6 +211,8 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
         yield _NOT_CHECKED[level]
     names_by_height: dict[int, list[str]] = {}
     for replica in scan.replicas:
+        if find_denied(replica.directory) is not None:
+            continue  # its end is unknown, and another sentence says why
         if replica.torn is not None:
             kind = "a damaged" if replica.torn.damaged else "an unfinished"
             yield (
@@ -233,56 +231,21 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
 
 
 def _report_few_witnesses(replicas: Sequence[ReplicaAudit], level: Level) -> Iterator[str]:
-    """If only some members are witnesses, name them, and the logs that too few of them cosigned.
+    """Name the witnesses if they are only some members, and the logs that too few have cosigned.
 
     That changes no verdict: witnesses may be offline, and an owner cannot make them sign.
     """
     states = (replica.state for replica in replicas if replica.state is not None)
     state = max(states, key=lambda state: state.height, default=None)
-    if state is None or len(state.witnesses) == len(state.members.nodes):
-        return
-    yield (
-        f"The genesis limits the witnesses to {len(state.witnesses)} of "
-        f"{len(state.members.nodes)} members: {', '.join(state.witnesses)}. With their help, a "
-        "hospital could have shown different logs, or removed checkpoints."
-    )
-    owners = [
-        replica.name
-        for replica in (replicas if level >= Level.L2 else ())
-        if replica.state is not None
-        and find_policy_violation(replica, default_policy(replica.state))
-    ]
-    if owners:
+    if state is not None and len(state.witnesses) < len(state.members.nodes):
+        yield (
+            f"The genesis limits the witnesses to {len(state.witnesses)} of "
+            f"{len(state.members.nodes)} members: {', '.join(state.witnesses)}. With their help, a "
+            "hospital could have shown different logs, or removed checkpoints."
+        )
+    owners = [log.name for log in replicas if log.cosigners and not log.is_witnessed]
+    if owners and level >= Level.L2:
         yield (
             f"Too few witnesses cosigned the newest checkpoint of {', '.join(owners)} to rule "
             "out a second log; that takes more than two thirds of them."
-        )
-
-
-def report_withheld_checkpoints(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
-    """Yield a sentence for each log whose witnesses cosigned a later checkpoint than it has.
-
-    An owner stores a checkpoint before it asks for cosignatures, and a witness notes what it
-    cosigns. That note is unsigned, so it makes an audit incomplete and convicts no hospital.
-    """
-    heads: dict[str, tuple[NodeId, int]] = {}
-    for replica in replicas:
-        if replica.state is not None:
-            origin = log_origin(replica.state.chain_id, replica.owner)
-            size = 0 if replica.latest is None else replica.latest.note.checkpoint.size
-            heads[origin] = replica.owner, max(size, heads.get(origin, (replica.owner, 0))[1])
-
-    later_sizes: dict[str, dict[NodeId, int]] = {}
-    for replica in replicas:
-        with suppress(StoreError, Violation):  # it is absent, or its damage is a finding
-            for origin, size in read_cosigned_sizes(replica.directory / WITNESS_STATE_FILE).items():
-                if origin in heads and size > heads[origin][1]:
-                    later_sizes.setdefault(origin, {})[replica.owner] = size
-
-    for origin, sizes in sorted(later_sizes.items()):
-        owner, size = heads[origin]
-        yield (
-            f"The newest checkpoint of {owner} covers {size} blocks, but "
-            f"{', '.join(sorted(sizes, key=natural_sort_key))} noted cosigning one of "
-            f"{max(sizes.values())}. Later checkpoints may have been removed."
         )

@@ -12,6 +12,9 @@ from ..evidence.verify import Conviction
 from ..format.norm import NormRule
 from ..storage.folder_names import unescape
 
+ACCEPT_ROUNDING = ("--level", "L5", "--tolerance", "0.1%")
+"""The options of an audit that separate rounding from cheating, if the training is stable."""
+
 
 class Level(IntEnum):
     """How far an audit goes; each level includes those below."""
@@ -171,6 +174,8 @@ class ReplicaReport:
     """RFC 9162 root of the log over the exact bytes of its records, in hexadecimal."""
     covered: Coverage
     """The number of its blocks that a checkpoint, the anchor and the policy each cover."""
+    content: str | None = None
+    """The digest of its content, in hexadecimal, if resuming may sign its blocks again."""
 
 
 class EvidenceSource(StrEnum):
@@ -336,6 +341,12 @@ class AuditReport:
     """The replicas that are damaged or altered."""
     branches: tuple[Branch, ...] = field(default=(), kw_only=True)
     """The other replicas, by their blocks: a single branch if they agree, and none at level L0."""
+    semantics: int | None = field(default=None, kw_only=True)
+    """The number of the rules that the genesis names; None without a chain."""
+    writer: str | None = field(default=None, kw_only=True)
+    """The version of tclearn that the launch names."""
+    may_be_rounding: bool = field(default=False, kw_only=True)
+    """Whether a tolerance may accept what was not reproduced."""
 
     @property
     def incomplete_because(self) -> tuple[str, ...]:

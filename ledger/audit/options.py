@@ -21,6 +21,10 @@ class Resume:
     """Root of the log over them."""
     source: str
     """The report of that audit."""
+    chain_head: Digest | None = None
+    """The core hash of the last of those records."""
+    content: Digest | None = None
+    """The digest of their content, if the run could still be resumed."""
 
 
 @dataclass(frozen=True, slots=True)

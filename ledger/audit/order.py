@@ -17,6 +17,10 @@ class Rank(NamedTuple):
     """The height of its last block."""
     is_intact: bool
     """Whether all its seals and checkpoints verify. The last certificate covers neither."""
+    signed_size: int = 0
+    """The number of records in its newest checkpoint. Later ones can lose verdicts unnoticed."""
+    is_witnessed: bool = False
+    """Whether so many witnesses cosigned that checkpoint that its owner cannot have replaced it."""
 
 
 def choose_best(ranks: Mapping[_Replica, Rank]) -> _Replica:

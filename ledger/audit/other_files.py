@@ -10,18 +10,25 @@ from ..codes import Code
 from ..errors import StoreError, Violation
 from ..format.block import Core, decode_block
 from ..state import ChainState
+from ..storage.durability import is_denied
 from ..storage.frames import ReadError, StoredRecord, read_frames
-from ..storage.segments import GUARD_FILES, contents
+from ..storage.segments import CHECKPOINTS_FOLDER, GUARD_FILES, contents
 
 
 def find_damaged_guards(directory: Path) -> Iterator[tuple[Path, ReadError]]:
     """Yield the damaged files of an owner's double-signing protection."""
     for path in (directory / name for name in GUARD_FILES):
-        if os.path.lexists(path):
+        if os.path.lexists(path) and not is_denied(path):  # only its owner may read it
             try:
                 deque(read_frames(path), maxlen=0)  # reads all frames, and keeps none
             except ReadError as error:
                 yield path, error
+
+
+def find_denied(directory: Path) -> Path | None:
+    """The first folder or segment of a replica that this account may not read."""
+    paths = directory, directory / CHECKPOINTS_FOLDER, *sorted(directory.glob("*.seg"))
+    return next(filter(is_denied, paths), None)
 
 
 def find_renamed_segments(

@@ -25,6 +25,20 @@ class KnownRoot:
     """The file that recorded it, relative to the run if it is part of it."""
     level: str = "LA"
     """The audit level that uses it: L1 for the replica's own checkpoints."""
+    chain_head: Digest | None = None
+    """The core hash of the last of those records, if the source states it."""
+    content: Digest | None = None
+    """The digest of their content, if the source states it: see `ledger.audit.continuations`."""
+
+    def describe_rewrite(self, root: Digest) -> Violation:
+        """The violation of a log that has another root at this size."""
+        expected = f"root {self.root.hex()} at {self.size} blocks, kept in {self.source}"
+        return Violation(Code.REWRITTEN, expected, root.hex())
+
+    def describe_rollback(self, size: int) -> Violation:
+        """The violation of a log that ends at a smaller size."""
+        expected = f"at least {self.size} blocks, as kept in {self.source}"
+        return Violation(Code.ROLLED_BACK, expected, f"{size} records")
 
 
 class KnownRoots:
@@ -51,8 +65,7 @@ class KnownRoots:
             # A root of size 0 is only reached after the first record.
             actual = root if pin.size else EMPTY_ROOT
             if pin.root != actual:
-                expected = f"root {pin.root.hex()} at {pin.size} blocks, kept in {pin.source}"
-                wrong.append((pin, Violation(Code.REWRITTEN, expected, actual.hex())))
+                wrong.append((pin, pin.describe_rewrite(actual)))
         self._has_differed |= bool(wrong)
         if root is not None and not self._has_differed:
             self.matched_size = tree.size
@@ -60,14 +73,4 @@ class KnownRoots:
 
     def missing(self, size: int) -> list[tuple[KnownRoot, Violation]]:
         """A violation for each known root that the log, which ends at `size`, has not reached."""
-        return [
-            (
-                pin,
-                Violation(
-                    Code.ROLLED_BACK,
-                    f"at least {pin.size} blocks, as kept in {pin.source}",
-                    f"{size} records",
-                ),
-            )
-            for pin in reversed(self._ahead)
-        ]
+        return [(pin, pin.describe_rollback(size)) for pin in reversed(self._ahead)]

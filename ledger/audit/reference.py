@@ -191,9 +191,16 @@ def _audit_branches(run: Path, ends: dict[Path, _End]) -> list[ReplicaAudit]:
                 batch = [ReplicaAudit(folder.name, folder, context) for folder in folders]
                 read_in_lockstep(batch)
                 audits |= {audit.directory: audit for audit in batch}
-                if end.head is not None and not all(audit.findings for audit in batch):
+                if end.head is not None and any(map(_is_confirmed, batch)):
                     break
     return [audits[folder] for folder in ends if folder in audits]
+
+
+def _is_confirmed(audit: ReplicaAudit) -> bool:
+    """Whether a replica is intact, and witnesses vouch for it, so that no other is better."""
+    has_ended = audit.state is not None and audit.state.ended
+    lacks_last_checkpoint = has_ended and audit.signed_size < audit.block_count
+    return not audit.findings and audit.is_witnessed and not lacks_last_checkpoint
 
 
 def _is_prefix(head: Digest, audits: Sequence[ReplicaAudit]) -> bool:

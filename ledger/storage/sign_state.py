@@ -31,6 +31,7 @@ from tclearn.crypto.encoding import Value
 
 from ..codes import Code
 from ..errors import LedgerError, StoreError, Violation
+from ..format.checkpoint import Checkpoint
 from ..format.codec import codec
 from ..format.scalars import INTEGER, INTEGER_MAX, SIGNATURE, TEXT, integer
 from ..format.statement import STATEMENT, check_recordable
@@ -479,8 +480,8 @@ class WitnessState(Guard):
         self._heads[head.origin] = head
 
 
-def read_cosigned_sizes(path: Path) -> Mapping[str, int]:
-    """The size of the last checkpoint of each log that a witness cosigned, from its guard.
+def read_cosigned(path: Path) -> Mapping[str, Checkpoint]:
+    """By origin, the last checkpoint of each log that a witness cosigned, from its guard.
 
     The file is unsigned, so it convicts no hospital.
 
@@ -488,12 +489,12 @@ def read_cosigned_sizes(path: Path) -> Mapping[str, int]:
         StoreError: It cannot be read.
         Violation: It is damaged.
     """
-    sizes: dict[str, int] = {}
+    heads: dict[str, Checkpoint] = {}
     for record in islice(read_frames(path), 1, None):
         if isinstance(record, StoredRecord):
             head = _COSIGNED_HEAD.read(decode_journal_record(record.payload))
-            sizes[head.origin] = head.size
-    return sizes
+            heads[head.origin] = Checkpoint(head.origin, head.size, head.root)
+    return heads
 
 
 def _find_conflict(earlier: Statement, statement: Statement) -> str | None:

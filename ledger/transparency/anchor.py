@@ -7,8 +7,9 @@ since. It says nothing of what came before it. The file is JSON:
     {"format": "tclearn-anchor/v1", "chain_id": hex,
      "replicas": [{"replica", "size", "root": hex, "chain_head": hex, "note"}, ...]}
 
-with the replicas sorted, each once. `ledger.transparency.policy` decides whether the signatures of
-a note suffice. Source: docs/spec/ledger-format.md.
+with the replicas sorted, each once. The keys "accused" and, for a replica, "content" are present
+only if they have a value. `ledger.transparency.policy` decides whether the signatures of a note
+suffice. Source: docs/spec/ledger-format.md.
 """
 
 import json
@@ -59,6 +60,8 @@ class AnchoredReplica:
     """The core hash of the last of them."""
     note: Note
     """The checkpoint of that log, with its signatures."""
+    content: Digest | None = None
+    """The digest of its content, if resuming may sign it again: `ledger.audit.continuations`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +72,8 @@ class Anchor:
     """The core hash of its genesis block."""
     replicas: tuple[AnchoredReplica, ...]
     """Its replicas, sorted by name."""
+    accused: tuple[str, ...] = ()
+    """The hospitals that its evidence convicts. No root covers evidence that reached no block."""
 
 
 def check_note(anchored: AnchoredReplica) -> None:
@@ -100,9 +105,11 @@ def format_anchor(anchor: Anchor) -> bytes:
                 "root": anchored.root.hex(),
                 "chain_head": anchored.chain_head.hex(),
                 "note": format_note(anchored.note).decode(),
+                **({} if anchored.content is None else {"content": anchored.content.hex()}),
             }
             for anchored in replicas
         ],
+        **({"accused": sorted(anchor.accused)} if anchor.accused else {}),
     }
     data = (json.dumps(value, ensure_ascii=False, indent=2) + "\n").encode()
     _check_size(data)
@@ -124,7 +131,7 @@ def parse_anchor(data: bytes) -> Anchor:
 
 
 def _read_anchor(value: Any, read_note: _ReadNote) -> Anchor:
-    top = _read_map(value, "the anchor", _ANCHOR_KEYS)
+    top = _read_map(value, "the anchor", _ANCHOR_KEYS, optional="accused")
     if top["format"] != _FORMAT:
         raise _mismatch(f"the format {_FORMAT}", top["format"])
     chain_id = _read_digest(top["chain_id"], "chain_id")
@@ -135,14 +142,21 @@ def _read_anchor(value: Any, read_note: _ReadNote) -> Anchor:
     names = [anchored.replica for anchored in replicas]
     if names != sorted(set(names)):
         raise _mismatch("replicas sorted by name, each once", ", ".join(names))
-    return Anchor(chain_id, replicas)
+    accused = top.get("accused", [])
+    if type(accused) is not list or len(accused) > REPLICAS_MAX or not all(map(_is_name, accused)):
+        raise _mismatch("a list of hospitals as accused", accused)
+    return Anchor(chain_id, replicas, tuple(accused))
+
+
+def _is_name(value: Any) -> bool:
+    return type(value) is str and _REPLICA.fullmatch(value) is not None
 
 
 def _read_replica(value: Any, chain_id: Digest, read_note: _ReadNote) -> AnchoredReplica:
-    entry = _read_map(value, "a replica", _REPLICA_KEYS)
+    entry = _read_map(value, "a replica", _REPLICA_KEYS, optional="content")
     name = entry["replica"]
     size = entry["size"]
-    if type(name) is not str or _REPLICA.fullmatch(name) is None:
+    if not _is_name(name):
         raise _mismatch("the name of a replica", name)
     if type(size) is not int or not 1 <= size <= LEAVES_MAX:
         raise _mismatch(f"a size of {name} of 1 to {LEAVES_MAX}", size)
@@ -152,7 +166,10 @@ def _read_replica(value: Any, chain_id: Digest, read_note: _ReadNote) -> Anchore
         raise _mismatch(f"a note of the log {origin}", note.checkpoint.origin)
     root = _read_digest(entry["root"], f"the root of {name}")
     chain_head = _read_digest(entry["chain_head"], f"the chain_head of {name}")
-    return AnchoredReplica(name, size, root, chain_head, note)
+    content = None
+    if "content" in entry:
+        content = _read_digest(entry["content"], f"the content of {name}")
+    return AnchoredReplica(name, size, root, chain_head, note, content)
 
 
 def _read_note(value: Any, name: str) -> Note:
@@ -188,8 +205,8 @@ def _reject_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return mapping
 
 
-def _read_map(value: Any, where: str, keys: tuple[str, ...]) -> dict[str, Any]:
-    if type(value) is not dict or value.keys() != set(keys):
+def _read_map(value: Any, where: str, keys: tuple[str, ...], optional: str) -> dict[str, Any]:
+    if type(value) is not dict or value.keys() - {optional} != set(keys):
         actual = ", ".join(value) if type(value) is dict else value
         raise _mismatch(f"a map with the keys {', '.join(keys)} as {where}", actual)
     return value

@@ -147,11 +147,12 @@ def test_other_versions_replay_a_run_and_a_difference_is_then_not_reproduced(
     (run / "run.json").write_text(json.dumps(summary | digest), "utf-8")
     status, found = replayed(run)
     assert (status, found["verdict"], found["differences"]) == (3, "incomplete", [])
-    assert ["ENVIRONMENT_DIFFERS" in each for each in found["unchecked"]] == [True, True]
+    assert ["ENVIRONMENT_DIFFERS" in each for each in found["unchecked"]] == [True]
 
 
-def test_a_run_of_another_processor_is_not_reproduced_and_not_invalid(small: Path) -> None:
+def test_a_run_of_another_processor_is_not_reproduced_and_not_invalid(tmp_path: Path) -> None:
     """As on a machine without AVX: other kernels round otherwise, and nobody has lied."""
+    small = recorded(tmp_path, "training.precision=float32")
     kernels = {"ATEN_CPU_CAPABILITY": "default", "MKL_CBWR": "COMPATIBLE"}
     words = ("audit", small, "--level", "L5", "--json")
     done = in_a_process(*words, cwd=small, variables=kernels)  # they are chosen as it loads

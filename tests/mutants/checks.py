@@ -30,6 +30,27 @@ class Check:
 
 CHECKS = (
     Check(
+        "ledger/audit/continuations:read_prefix: tree.append(leaf_hash(payload))",
+        "tests/cli/test_histories.py::"
+        "test_only_a_file_of_an_earlier_release_is_outdated_by_resuming",
+    ),
+    Check(
+        "ledger/audit/witnesses:_compare_roots: {witness.owner for witness in dissenters if "
+        "_name_execution(witness) == execution} without _name_execution(witness) == execution",
+        "tests/cli/test_histories.py::test_witnesses_of_another_continuation_show_no_rewrite",
+    ),
+    Check(
+        "ledger/audit/witnesses:_report_unread_journals: [witness for witness in without_journal "
+        "if witness.owner in missing] without witness.owner in missing",
+        "tests/cli/test_histories.py::"
+        "test_no_honest_history_is_invalid_at_any_level[another account]",
+    ),
+    Check(
+        "ledger/audit/witnesses:compare_with_copies: log.add_rewrite(pin.level, violation, "
+        "min(pin.size - 1, log.tree.size))",
+        "tests/cli/test_histories.py::test_resuming_is_no_excuse_for_a_lost_verdict",
+    ),
+    Check(
         "ledger/audit/agreement:_list_ancestors: if state is None or state.head != "
         "replica.core_hash(replica.block_count - 1) without state is None",
         "tests/ledger/test_audit_agreement.py::"
@@ -115,18 +136,14 @@ CHECKS = (
         "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
     ),
     Check(
-        "ledger/audit/coverage:_report_few_witnesses: [replica.name for replica in (replicas if "
-        "level >= Level.L2 else ()) if replica.state is not None and "
-        "find_policy_violation(replica, default_policy(replica.state))] without replica.state is"
-        " not None",
+        "ledger/audit/coverage:_report_few_witnesses: [log.name for log in replicas if "
+        "log.cosigners and (not log.is_witnessed)] without log.cosigners",
         "tests/cli/test_witnesses.py::"
         "test_a_replica_without_a_genesis_does_not_count_as_unwitnessed",
     ),
     Check(
-        "ledger/audit/coverage:_report_few_witnesses: [replica.name for replica in (replicas if "
-        "level >= Level.L2 else ()) if replica.state is not None and "
-        "find_policy_violation(replica, default_policy(replica.state))] without "
-        "find_policy_violation(replica, default_policy(replica.state))",
+        "ledger/audit/coverage:_report_few_witnesses: [log.name for log in replicas if "
+        "log.cosigners and (not log.is_witnessed)] without not log.is_witnessed",
         "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
     ),
     Check(
@@ -147,15 +164,14 @@ CHECKS = (
         "test_the_audit_warns_of_salts_that_derive_from_the_seed",
     ),
     Check(
-        "ledger/audit/coverage:describe_gaps: yield (_LOCKED if locked else _NO_FILES)",
+        "ledger/audit/coverage:describe_gaps: yield (LOCKED if locked else _NO_FILES)",
         "tests/ledger/test_attack_equivocation.py::"
         "test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go",
     ),
     Check(
-        'ledger/audit/coverage:report_withheld_checkpoints: yield f"The newest checkpoint of '
-        "{owner} covers {size} blocks, but {', '.join(sorted(sizes, key=natural_sort_key))} "
-        "noted cosigning one of {max(sizes.values())}. Later checkpoints may have been "
-        'removed."',
+        "ledger/audit/witnesses:_report_withheld: yield f'The newest checkpoint of "
+        "{logs[0].owner} covers {size} blocks, but {_join(sizes)} noted cosigning one of "
+        "{max(sizes.values())}. Later checkpoints may have been removed.'",
         "tests/cli/test_ledger.py::"
         "test_the_newest_head_is_not_replaced_by_an_older_one_without_a_word",
     ),

@@ -3,8 +3,11 @@
 import shutil
 from dataclasses import replace
 
+from tclearn.crypto.merkle import MerkleTree, leaf_hash
 from tclearn.ledger.format.block import Block, decode_block, encode_block
+from tclearn.ledger.format.checkpoint import Note, cosign, format_note, parse_note
 from tclearn.ledger.storage.segments import read_records, segment_path
+from tclearn.simulation.coalition.keys import witness_key
 from tests.corpus.attacks import write_segment
 
 HEIGHT = 3
@@ -45,6 +48,23 @@ def drop_verdict(replica):
     _rewrite(replica, HEIGHT, change)
 
 
+def sign_alone(replica, seed):
+    """Replace all checkpoints by one of the present log, which only its owner has signed."""
+    tree = MerkleTree()
+    for record in read_records(replica):
+        tree.append(leaf_hash(record.payload))
+    old = parse_note((replica / "checkpoint").read_bytes()).checkpoint
+    head = replace(old, size=tree.size, root=tree.root())
+    line = cosign(witness_key(seed, replica.name), head.origin, head, 9)
+    shutil.rmtree(replica / "checkpoints", ignore_errors=True)
+    (replica / "checkpoint").write_bytes(format_note(Note(head, (line,))))
+
+
+def remove_checkpoints(replica):
+    (replica / "checkpoint").unlink()
+    shutil.rmtree(replica / "checkpoints")
+
+
 def alter_core(replica):
     def change(block):
         return Block(replace(block.core, time_us=block.core.time_us + 1), block.seal)
@@ -81,8 +101,7 @@ def cut_off(replica):
 
 def cut_off_with_checkpoints(replica):
     cut_off(replica)
-    (replica / "checkpoint").unlink()
-    shutil.rmtree(replica / "checkpoints")
+    remove_checkpoints(replica)
 
 
 def alter_checkpoint(replica):

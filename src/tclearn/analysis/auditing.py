@@ -1,13 +1,21 @@
 """An audit at any level, from the arguments of ``tclearn audit`` or of `tclearn.audit`."""
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
+from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS, SEMANTICS_OF_RELEASES
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
-from tclearn.ledger.audit.target import AuditTarget, identify_target, ledger_size
+from tclearn.ledger.audit.target import (
+    LEDGER_FOLDER,
+    AuditTarget,
+    identify_target,
+    ledger_size,
+    replica_directories,
+)
 from tclearn.ledger.errors import LedgerError, StoreError
+from tclearn.ledger.storage.segments import list_own_files
 from tclearn.ledger.transparency.anchor import parse_anchor
 from tclearn.ledger.transparency.policy import parse_policy
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
@@ -42,6 +50,7 @@ class PlannedAudit:
 
         advance(0)
         report = audit_run(self.directory, self.options, advance)
+        report = replace(report, not_ruled_out=(*report.not_ruled_out, *_note_old_rules(report)))
         if self.options.level < Level.L4:
             return report
 
@@ -78,7 +87,7 @@ def plan_audit(
     options = AuditOptions(
         level=Level[level.upper()],
         thread_count=thread_count,
-        copies=tuple(copies),
+        copies=tuple(replica for path in copies for replica in _find_copies(path)),
         anchor=None if anchor is None else parse_input(parse_anchor, anchor),
         anchor_source=str(anchor),
         policy=None if policy is None else parse_input(parse_policy, policy),
@@ -93,9 +102,6 @@ def plan_audit(
         raise LedgerError("workers repeat the training; add --level L5, or use --threads")
 
     # A wrong path is the user's mistake, and must not become a finding against the run.
-    for path in copies:
-        if not path.is_dir():
-            raise StoreError(f"{path} is not the directory of a replica")
     if directory.suffix.lower() in (".yaml", ".yml") and not directory.is_dir():
         command = command_line(["tclearn", "run", str(directory)])
         raise StoreError(f"{directory} is a scenario; audit the folder of its run: {command}")
@@ -115,6 +121,31 @@ def plan_audit(
         engine=engine,
         words=tuple(_list_words(options, files)),
     )
+
+
+def _find_copies(path: Path) -> Sequence[Path]:
+    """The replicas that a user means by a path: a single one, or all of a run that was kept."""
+    if (path / LEDGER_FOLDER).is_dir():
+        return replica_directories(path)
+    if not path.is_dir() or not list_own_files(path):
+        raise StoreError(f"{path} is not the directory of a replica")
+    return [path.resolve() if path.name in ("", "..") else path]  # its name tells the owner
+
+
+def _note_old_rules(report: AuditReport) -> Iterator[str]:
+    """An audit applies the rules that a run names, and older ones have fewer defences."""
+    rules = SEMANTICS.get(report.semantics or 0)
+    if rules is None:
+        return
+    release = (report.writer or "").partition(".dev")[0]
+    usual = SEMANTICS_OF_RELEASES.get(release, CURRENT_SEMANTICS.number)
+    flaws = []
+    if report.writer is not None and rules.number < usual:
+        flaws.append(f"are older than those of the version that wrote it ({usual})")
+    if not rules.limits_steps:  # whatever version the run claims
+        flaws.append("have no step limit, even if the scenario lists the check `step`")
+    if flaws:
+        yield f"The rules of this run (data.semantics {rules.number}) {', and '.join(flaws)}."
 
 
 def _list_words(options: AuditOptions, files: Sequence[tuple[str, Path | None]]) -> Iterator[str]:

@@ -602,8 +602,12 @@ def test_equal_results_are_valid_under_any_version(
     monkeypatch.setattr(replay_inputs, "provenance", lambda: here)
     report = audit_by_replay(small, "L5")
     assert_sound(report)
-    assert (report.counters.trainings, report.counters.blocks) == (3, 0)
-    assert any("simulation was not repeated" in each for each in report.limits)
+    assert (report.counters.trainings, report.counters.blocks) == (
+        3,
+        0 if here is OTHER_SOURCES else 24,
+    )
+    is_noted = any("simulation was not repeated" in each for each in report.limits)
+    assert is_noted is (here is OTHER_SOURCES)
 
 
 def test_a_false_score_differs_under_other_sources_and_not_under_other_libraries(

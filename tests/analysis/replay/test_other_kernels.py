@@ -262,6 +262,21 @@ def test_under_the_same_kernels_a_false_baseline_is_a_finding(tmp_path):
     edited = edit_summary(run, "edited", lambda stated: stated["test_score"].update(pooled=1))
     assert (audit(run)[0], audit(edited)[0]) == (0, 1)
 
+    def claim_other_kernels(stated):
+        stated["environment"]["baseline kernels"] = "others"
+        stated["performance"]["scores"][0]["baselines"]["pooled"] = 1
+
+    excused = edit_summary(edited, "excused", claim_other_kernels)
+    assert tclearn("replay", excused).returncode == 3
+
+    def forge(stated):
+        stated["test_score"]["coalition"] = 1
+        stated["dimensions"] = None
+
+    _, report = audit(edit_summary(excused, "forged", forge))
+    places = {finding["expected"].split()[0] for finding in report["findings"]}
+    assert places == {"test_score.coalition", "dimensions", "row"}  # the table lacks the edit
+
 
 def test_a_key_that_another_version_did_not_write_is_passed_over(tmp_path, monkeypatch):
     def remove_keys(stated):

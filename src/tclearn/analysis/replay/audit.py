@@ -15,7 +15,7 @@ from tclearn.fl.errors import FlError, WeightsError
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.consent import NEED_DATA
-from tclearn.ledger.audit.coverage import NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
+from tclearn.ledger.audit.coverage import LOCKED, NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
 from tclearn.ledger.audit.finding import Finding, ModelDistance, worst
 from tclearn.ledger.audit.summary import ALL_RESULTS, describe_stated
 from tclearn.ledger.audit.target import BLOBS_FOLDER, replica_directories
@@ -87,6 +87,9 @@ def audit_by_replay(
             run, group, builder, data, alone=len(groups) == 1, tolerance_ppm=tolerance_ppm
         )
         if inputs is None:
+            continue
+        if BlobStore(run / BLOBS_FOLDER).locked:
+            builder.leave(LOCKED)
             continue
         try:
             _recompute(
@@ -258,6 +261,7 @@ def add_replay_findings(
     if replay.findings:
         judgements.append(Judgement.INVALID)
 
+    gaps = [gap for gap in replay.unchecked if gap not in report.gaps]
     counts = asdict(replay.counters)
     for name in ("trainings", "trainings_skipped"):
         if not counts[name]:
@@ -269,8 +273,9 @@ def add_replay_findings(
         replayed=counts,
         distances=replay.distances,
         tolerance_ppm=options.tolerance_ppm,
-        not_ruled_out=(*_lift_limits(report, replay), *replay.limits, *replay.unchecked),
-        gaps=(*report.gaps, *replay.unchecked),
+        not_ruled_out=(*_lift_limits(report, replay), *replay.limits, *gaps),
+        gaps=(*report.gaps, *gaps),
+        may_be_rounding=replay.may_be_rounding,
     )
 
 

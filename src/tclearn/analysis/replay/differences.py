@@ -5,7 +5,7 @@ A difference *names* its signer, as this auditor's finding, only if all of these
 1. The inputs open their commitments, and libraries and kernels are those of the run.
 2. Only built-in code on the CPU computed the value.
 3. Control: all statements of that kind by some other hospital are reproduced exactly.
-4. The difference exceeds rounding, and what one row can cause.
+4. The difference exceeds rounding (`rounding`, `grid_steps`), and what one row can cause.
 
 Any other difference is *not reproduced*, which blames and clears nobody. One other hospital is the
 control, because unanimity would let two liars cover each other, and a majority would protect a
@@ -38,6 +38,10 @@ _NAMES_MAX: Final = 10
 _OWN_CODE: Final = (
     "the run has own code or a GPU, and commits neither to what that code imports or reads nor to "
     "its randomness"
+)
+_OTHER_MACHINE: Final = (
+    "this machine has other hardware or libraries than the run had, and may round differently: "
+    "ENVIRONMENT_DIFFERS ({})"
 )
 _NO_CONTROL: Final = "kernels of this machine, since no other hospital's were all reproduced"
 ROUNDING: Final = "rounding"
@@ -74,8 +78,13 @@ def innocent_causes(inputs: RunInputs) -> list[str]:
     """The known reasons why this auditor may compute other values than honest hospitals did."""
     causes = [*inputs.unopened, *inputs.uncommitted]
     if inputs.other_environment:
-        causes.append(f"ENVIRONMENT_DIFFERS ({', '.join(inputs.other_environment)})")
+        causes.append(_OTHER_MACHINE.format(", ".join(inputs.other_environment)))
     return causes if is_built_in_on_cpu(inputs.scenario) else [*causes, _OWN_CODE]
+
+
+def may_round_otherwise(inputs: RunInputs) -> bool:
+    """Whether this machine is known not to compute exactly as the hospitals did."""
+    return bool(inputs.other_environment) or inputs.scenario.training.device != "cpu"
 
 
 def simulation_causes(inputs: RunInputs) -> list[str]:
@@ -103,6 +112,7 @@ class Comparisons:
         """For each block whose updates or mean differ, the distance of its model as a share of the
         step; None if it has no model."""
         self._tolerance_ppm = tolerance_ppm
+        self._may_round_otherwise = may_round_otherwise(inputs)
         self._causes = innocent_causes(inputs)
         self._sources = ["other sources of tclearn"] * inputs.other_sources
         self._reproduced: set[tuple[Kind, NodeId]] = set()
@@ -121,9 +131,17 @@ class Comparisons:
         )
         return has_control or not self._causes or self._tolerance_ppm is not None
 
-    def tolerates(self, distance: float) -> bool:
-        """Whether a model may be this far from ours, because this machine rounds otherwise."""
-        if self._tolerance_ppm is None or not self._causes:
+    @property
+    def has_tolerance(self) -> bool:
+        """Whether the auditor accepts rounding."""
+        return self._tolerance_ppm is not None
+
+    def tolerates(self, distance: float, *, is_near: bool) -> bool:
+        """Whether a model may be this far from ours, because this machine rounds otherwise.
+
+        Any machine may, if the model `is_near`: within a few steps of the grid.
+        """
+        if self._tolerance_ppm is None or not (self._causes or is_near):
             return False
         return distance <= self._tolerance_ppm / _MILLION
 
@@ -167,6 +185,7 @@ class Comparisons:
             if unexplained:
                 rounding = [ROUNDING] if may_be_rounding else []
                 what = _describe(kind, unexplained)
+                tally.may_be_rounding |= may_be_rounding or self._may_round_otherwise
                 tally.not_reproduced(what, [*causes, *rounding, *self._sources])
         if self._tolerance_ppm is not None and self._differing:
             tally.note_tolerated()

@@ -25,6 +25,7 @@ from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate, rea
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
 
 from .distance import measure_distance
+from .grid_steps import are_models_near
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +42,8 @@ class Rebuilt:
     """If only the weights or the guide's length differ from ours, by what share of the step."""
     guided_step: GuidedStep | None = None
     """The guided step as it is computed here."""
+    is_near: bool = False
+    """Whether its only flaw is that weights differ from ours by a few steps of the grid."""
 
 
 def rebuild(
@@ -111,7 +114,10 @@ def _compare(
             distance = measure_distance(plan.model, base, built.file, file, is_guided=is_guided)
             length_error = _measure_length_error(built.guided_step, candidate.guide)
             return Rebuilt(
-                flaw, distance=max(distance, length_error), guided_step=built.guided_step
+                flaw,
+                distance=max(distance, length_error),
+                guided_step=built.guided_step,
+                is_near=not length_error and are_models_near(plan.model, built.file, file),
             )
     return Rebuilt(flaw, guided_step=built.guided_step)
 

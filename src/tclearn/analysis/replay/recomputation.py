@@ -37,14 +37,21 @@ class Recomputation:
     """By height and leader, the rejected proposals that are false here too, in words."""
     ends: dict[str, ChainState] = field(default_factory=dict)
     """By replica, its chain after the last sound block."""
+    tolerated_models: set[int] = field(default_factory=set)
+    """The heights of the models that follow from their updates only within the tolerance."""
 
     @property
     def obstacle(self) -> str | None:
         """Why a simulation need not give the recorded run, as far as is known; None if it must."""
-        if self.inputs.other_sources or self.inputs.other_environment:
-            return "other sources or libraries made the run"
-        if self.inputs.unopened or not self.comparisons.all_reproduced:
+        inputs = self.inputs
+        if inputs.other_sources:
+            return "other sources of tclearn made the run"
+        if inputs.unopened or not self.comparisons.all_reproduced or self.tolerated_models:
             return "not everything before it was reproduced"
+        # No tolerance applies to a simulation, so it must not undo what the auditor has accepted.
+        is_exact = inputs.coalition.plan.model.is_portable and not self.tally.tolerated
+        if inputs.other_environment and self.comparisons.has_tolerance and not is_exact:
+            return "this machine may round differently, and no tolerance applies to a simulation"
         return None
 
     @property

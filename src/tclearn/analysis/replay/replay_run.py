@@ -7,12 +7,14 @@ difference is only not reproduced.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
-from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.audit.finding import ACCEPT_ROUNDING, Finding
+from tclearn.ledger.audit.permissions import DENIED
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER, replica_directories
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
@@ -76,6 +78,8 @@ class Replay:
     """Whether the replay had to be equal: it had the sources, libraries and inputs of the run."""
     limits: tuple[str, ...] = ()
     """What is only stated by the run; it does not change the exit status."""
+    rounding_command: str | None = None
+    """The audit that accepts rounding, if that may be why the run was not reproduced."""
 
     @property
     def differences(self) -> tuple[str, ...]:
@@ -129,7 +133,12 @@ def replay(
     inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
     if group is None or inputs is None or not can_simulate(inputs, tally):
         return _not_replayed(run, directories, tally)
-    return _replay(run, directories, group.replicas, inputs, tally, progress, timeline)
+    result = _replay(run, directories, group.replicas, inputs, tally, progress, timeline)
+    if not tally.may_be_rounding or result.differences:
+        return result
+    words = ["tclearn", "audit", str(run), *ACCEPT_ROUNDING]
+    words += [] if data is None else ["--data", str(data)]
+    return replace(result, rounding_command=command_line(words))
 
 
 def _replay(
@@ -181,7 +190,7 @@ def _replay(
         elif has_same_blocks and is_cut_short(stated):
             check_test_scores(run, [each for each in states.values() if each], inputs, tally)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
-    causes = simulation_causes(inputs)
+    causes = simulation_causes(inputs) if has_same_blocks else tally.causes
     if causes and trace is not None and trace.parting is not None:
         tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes)
     if status not in frozenset(Ending):
@@ -209,6 +218,9 @@ def _check_files(run: Path, tally: ReplayReportBuilder) -> None:
     if BlobStore(run / BLOBS_FOLDER).locked:
         tally.leave(f"the models are encrypted, and the run has no {KEY_FILE}")
     report = audit_run(run)
+    for gap in report.gaps:
+        if gap.startswith(DENIED):
+            tally.leave(gap)
     damaged = {damage.replica for damage in report.damaged}
     for finding in report.findings:
         # A hospital's own lie is a finding too, but no difference: the replay repeats it.

@@ -31,6 +31,7 @@ from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.format.verdict_scores import format_score
 from tclearn.ledger.reputation import REFUSED
 from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.durability import is_denied
 from tclearn.simulation.coalition.hospital.validation import (
     DIRECTION_REASON,
     END_REASON,
@@ -140,7 +141,8 @@ class _Replica:
             return Gap.LARGE
         if recorded.accept and cache.is_too_far(before, candidate):
             return Gap.PUBLIC
-        if rebuilt.flaw is not None and not self._work.comparisons.tolerates(rebuilt.distance):
+        is_tolerated = self._work.comparisons.tolerates(rebuilt.distance, is_near=rebuilt.is_near)
+        if rebuilt.flaw is not None and not (rebuilt.is_near or is_tolerated):
             return Gap.LARGE
         claim_gap = Gap.ROUNDING
         if recorded.reason != Reason.GLOBAL_CLAIM:
@@ -182,6 +184,9 @@ class _Replica:
         except BlobError as error:
             work.skipped.update(seal.node for seal in step.block.seal.verdicts)
             path = work.blobs.path(candidate.model.file)
+            if is_denied(path):
+                work.tally.leave("some models were not validated again: they cannot be read")
+                return False
             expected = f"the model in {path.relative_to(work.run).as_posix()}"
             actual = str(error) if path.exists() else "nothing"
             violation = Violation(Code.CANDIDATE_UNREADABLE, expected, actual)
@@ -236,11 +241,12 @@ class _Replica:
         if rebuilt.flaw is None:
             work.comparisons.add_equal(Kind.MODELS, leader)
             return
-        if work.comparisons.tolerates(rebuilt.distance):
+        if work.comparisons.tolerates(rebuilt.distance, is_near=rebuilt.is_near):
+            work.tolerated_models.add(core.height)
             return
 
         answers = signers.answers(leader, Proposal)
-        gap = Gap.SMALL if rebuilt.distance <= _SMALL_DISTANCE else Gap.LARGE
+        gap = Gap.SMALL if rebuilt.is_near or rebuilt.distance <= _SMALL_DISTANCE else Gap.LARGE
         if core.type is RecordType.ACCEPTED:
             violation = _describe_false_model(kind, leader, candidate, rebuilt)
             finding = finding_at("L4", violation, work.run, step, self._name)

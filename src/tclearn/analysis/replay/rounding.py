@@ -43,7 +43,7 @@ class Gap(IntEnum):
     ROUNDING = 1
     """Rounding explains it, so a tolerance excuses it."""
     SMALL = 2
-    """One row could cause it. It is too small to name a signer, and is never excused."""
+    """One row or a step of the grid could cause it. It names nobody, and excuses no score."""
     LARGE = 3
     PUBLIC = 4
     """The public files alone show it, so neither inputs nor kernels can explain it."""

@@ -10,6 +10,7 @@ result must follow from the run's inputs alone.
 Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import fields, replace
 from itertools import groupby
@@ -36,13 +37,11 @@ from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.stored.preprocessing_file import PREPROCESSING_FILE, parse_content
 from tclearn.simulation.runs.summary import (
     FAILED,
-    PARTS,
     RUNNING,
     Summary,
     read_summary_json,
     read_summary_or_unknown,
 )
-from tclearn.simulation.runs.summary_parts.part import SummaryPart
 from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
 from tclearn.simulation.runs.writing.baseline_kernels import find_other_kernels
 from tclearn.simulation.runs.writing.measuring import begin_summary, write_results
@@ -78,10 +77,14 @@ _SKIPPED: Final = frozenset(
     }
 )
 """The entries of a run that have checks of their own, or only serve to resume it."""
-_AFTER_BASELINES: Final = frozenset(
-    {SCORES_FILE, *(part.field for part in PARTS if isinstance(part, SummaryPart) and part.measure)}
-)
-"""The files and summary keys that are measured after the baselines, and so may depend on them."""
+_OF_BASELINES: Final = {
+    SUMMARY_FILE: re.compile(
+        r"(warnings|gain|trigger_control|trigger_at_cut_off\.1)\b"
+        r"|test_score\.(?!coalition)|performance\.scores\.\d+\.baselines\."
+    ),
+    SCORES_FILE: re.compile(r"row \d+, (baseline|own)_"),
+}
+"""By file, the beginnings of the places whose values depend on the baselines."""
 _KEYS_MAX: Final = 10
 """The most keys that a sentence names."""
 
@@ -122,9 +125,13 @@ def compare_results(
         tally.stated = ", ".join((*places, tally.stated))
     kernels = find_other_kernels(stated, scenario, coalition, workers)
 
-    def report(file: str, subject: str, mismatches: Iterable[Mismatch]) -> None:
-        causes = kernels if subject in _AFTER_BASELINES else ()
-        report_mismatches(file, mismatches, inputs, tally, causes)
+    def report(file: str, mismatches: Iterable[Mismatch]) -> None:
+        if kernels and file in _OF_BASELINES:
+            listed = list(mismatches)
+            excusable = [each for each in listed if _OF_BASELINES[file].match(each.place)]
+            report_mismatches(file, excusable, inputs, tally, kernels)
+            mismatches = [each for each in listed if not _OF_BASELINES[file].match(each.place)]
+        report_mismatches(file, mismatches, inputs, tally)
 
     try:
         mismatches = compare_json("", ours, read_summary_json(run))
@@ -133,14 +140,14 @@ def compare_results(
     else:
         results = [each for each in mismatches if each.place not in unrepeatable]
         kept = _pass_over_absent(SUMMARY_FILE, results, inputs, tally)
-        for key, of_one_key in groupby(kept, lambda each: each.place.partition(".")[0]):
-            report(SUMMARY_FILE, key, of_one_key)
+        for _, of_one_key in groupby(kept, lambda each: each.place.partition(".")[0]):
+            report(SUMMARY_FILE, of_one_key)
     for name in _list_results(scratch.path):
         if name == PREPROCESSING_FILE and not (run / name).exists():
             continue  # it states nothing, because the preprocessing is then fitted again
         try:
             mismatches = _compare_file(scratch.path / name, run / name)
-            report(name, name, _pass_over_absent(name, mismatches, inputs, tally))
+            report(name, _pass_over_absent(name, mismatches, inputs, tally))
         except OSError as error:
             tally.leave(describe_unread(name, error))
 
@@ -183,6 +190,8 @@ def report_mismatches(
             continue
         if causes := [*simulation_causes(inputs), *own_causes]:
             tally.not_reproduced(f"{each.place} of {file}", causes)
+            if not inputs.coalition.plan.model.is_portable:
+                tally.may_be_rounding |= bool(inputs.other_environment)
         else:
             tally.add(make_finding(file, each))
         return

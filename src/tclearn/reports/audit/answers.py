@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from tclearn.formatting.humanize import join_names
+from tclearn.formatting.humanize import join_names, plural
 from tclearn.ledger.audit import AuditReport, Judgement, Level
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.finding import EvidenceSource
@@ -28,6 +28,11 @@ _SIGNED: Final[Mapping[Misconduct, str]] = {
 
 def list_answers(report: AuditReport) -> Iterator[str]:
     """Say whether the copies agree, who cheated, and whether the model has their updates."""
+    files = {finding.file for finding in report.findings if finding.code.startswith("BLOB_")}
+    if files:
+        verb = "is" if len(files) == 1 else "are"
+        count = plural(len(files), "file")
+        yield f"{count} of models, proofs or evidence {verb} missing or altered."
     yield from describe_copies(report)
     if report.level < Level.L2:
         return  # only signatures tell who did what

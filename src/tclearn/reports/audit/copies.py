@@ -6,7 +6,7 @@ from typing import Final
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, join_names
 from tclearn.ledger.audit import AuditReport, Level
-from tclearn.ledger.audit.causes import find_cause, list_causes
+from tclearn.ledger.audit.causes import find_cause
 from tclearn.ledger.audit.finding import Branch, Damage
 from tclearn.ledger.codes import Cause
 
@@ -17,6 +17,9 @@ _PLACES_MAX: Final = 5
 
 def describe_copies(report: AuditReport) -> Iterator[str]:
     """Say which copies are damaged or missing, and on which blocks the others agree."""
+    if misfits := list_misfits(report):
+        subject = _name_copies(misfits, "does", "do")
+        yield f"{subject} not fit your anchor, kept copy, policy or earlier report."
     yield from _describe_damage(report.damaged)
     if report.missing:
         yield f"{_name_copies(report.missing, 'is', 'are')} missing."
@@ -26,9 +29,7 @@ def describe_copies(report: AuditReport) -> Iterator[str]:
         yield from _describe_agreement(report, report.branches[0])
     elif report.damaged and report.level >= Level.L1:
         yield "No copy is intact."
-    if Cause.ANCHOR in list_causes(report):
-        yield from _describe_anchor(report)
-    elif report.replicas[0].covered.anchor and not report.findings and not report.gaps:
+    if report.replicas[0].covered.anchor and not report.findings and not report.gaps:
         yield "The ledger matches your anchor."
 
 
@@ -55,7 +56,8 @@ def _describe_agreement(report: AuditReport, branch: Branch) -> Iterator[str]:
     if behind:
         ends = sorted({branch.heights[name] for name in behind})
         where = f"block {ends[0]}" if len(ends) == 1 else f"blocks {ends[0]} to {ends[-1]}"
-        yield f"{_name_copies(behind, 'ends', 'end')} early, at {where}, without a contradiction."
+        harmless = ", without a contradiction" if list_misfits(report).isdisjoint(behind) else ""
+        yield f"{_name_copies(behind, 'ends', 'end')} early, at {where}{harmless}."
     if len(longest) == 1:
         copies = f"{_name_copies(longest, 'holds', 'hold')}" if has_others else "The copy holds"
     elif has_others:
@@ -83,15 +85,13 @@ def _describe_branches(branches: Sequence[Branch]) -> Iterator[str]:
         yield f"There are {len(branches)} branches in all."
 
 
-def _describe_anchor(report: AuditReport) -> Iterator[str]:
-    """Name the copies that contradict what the auditor has brought along."""
-    names = {
+def list_misfits(report: AuditReport) -> set[str]:
+    """The copies that contradict what the auditor has brought along."""
+    return {
         finding.node
         for finding in report.findings
         if finding.node is not None and find_cause(finding) is Cause.ANCHOR
     }
-    if names:
-        yield f"{_name_copies(names, 'does', 'do')} not fit your anchor, policy or earlier report."
 
 
 def _name_copies(names: Iterable[str], singular: str, plural: str) -> str:

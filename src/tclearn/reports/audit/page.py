@@ -12,6 +12,7 @@ from tclearn.ledger.audit.target import identify_target
 from ..page.parts import KeyNumber, Page, PageSection, Verdict
 from .answers import list_answers
 from .contributors import contributor_table
+from .copies import list_misfits
 from .report import (
     MEANINGS,
     ReportPaths,
@@ -47,6 +48,7 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
             PageSection("repeat", "Repeating this audit", "", (), place.repeat()),
         ),
         repeat=(),
+        opens_with_verdict=True,
         has_scripts=False,
     )
 
@@ -86,9 +88,12 @@ def _as_section(table: Table) -> PageSection:
 
 
 def _list_numbers(report: AuditReport) -> Iterator[KeyNumber]:
-    intact_count = len(report.replicas) - len(report.damaged)
+    unsound = {damage.replica for damage in report.damaged} | list_misfits(report)
+    intact_count = sum(
+        replica.size > 0 and replica.node not in unsound for replica in report.replicas
+    )
     total = len(report.replicas) + len(report.missing)
-    role: Role | None = "rejected" if report.damaged or report.missing else None
+    role: Role | None = "rejected" if intact_count < total else None
     yield KeyNumber("Intact copies", f"{intact_count} of {total}", role=role)
     if len(report.branches) > 1:
         yield KeyNumber("Conflicting branches", str(len(report.branches)), role="rejected")

@@ -25,7 +25,7 @@ from tclearn.ledger.audit.attribution import (
     group_by_cause,
     list_proven_faults,
 )
-from tclearn.ledger.audit.finding import Coverage, EvidenceSource
+from tclearn.ledger.audit.finding import ACCEPT_ROUNDING, Coverage, EvidenceSource
 from tclearn.ledger.audit.target import LEDGER_FOLDER, AuditTarget
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.osutil.unpacked import restore_paths
@@ -184,8 +184,15 @@ def _describe_distances(report: AuditReport) -> str:
     )
     if report.tolerance_ppm is not None:
         return f"{sentence}; the tolerance is {format_fraction(report.tolerance_ppm)}"
-    is_open = report.judgement is Judgement.INCOMPLETE
-    return f"{sentence}; --tolerance accepts small distances" if is_open else sentence
+    return sentence
+
+
+def advise_tolerance(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
+    """Yield the command that accepts rounding, if that may be why an audit is incomplete."""
+    if report.may_be_rounding and report.incomplete_because and report.tolerance_ppm is None:
+        others = [word for word in place.options if word not in ("--level", report.level.name)]
+        yield "To accept small differences of rounding:"
+        yield Span(replace(place, options=others).repeat(*ACCEPT_ROUNDING), code=True)
 
 
 def _format_share(share: float) -> str:
@@ -251,7 +258,10 @@ def list_details(report: AuditReport, place: ReportPaths) -> Iterator[Table]:
         ("excluded", "Excluded by a quorum, without proof"): _list_exclusions(report, place),
         ("findings", "Findings"): group_findings(report, place),
         ("open", "Not ruled out by this audit"): report.limits,
-        ("gaps", "Incomplete because"): report.incomplete_because,
+        ("gaps", "Incomplete because"): (
+            *report.incomplete_because,
+            *advise_tolerance(report, place),
+        ),
     }
     for (key, title), items in lists.items():
         if rows := [(item,) for item in items]:

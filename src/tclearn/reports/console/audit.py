@@ -23,6 +23,7 @@ from tclearn.ledger.transparency.anchor import Anchor
 from ..audit.answers import are_replicas_equal, list_answers
 from ..audit.report import (
     ReportPaths,
+    advise_tolerance,
     colour_result,
     describe_extra_checks,
     group_findings,
@@ -62,6 +63,7 @@ def _as_json(report: AuditReport, paths: ReportPaths) -> dict[str, Any]:
                 "chain_head": replica.chain_head,
                 "size": replica.size,
                 "root": replica.root,
+                "content": replica.content,
                 "covered": asdict(replica.covered),
             }
             for replica in report.replicas
@@ -120,6 +122,7 @@ def _brief_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
         if sentences:
             yield bold(title)
             yield from (Paragraph(sentence, "  - ") for sentence in sentences)
+    yield from advise_tolerance(report, paths)
 
 
 def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:

@@ -120,6 +120,9 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
         yield f"and {hidden} more: see --json"
     for each in replay.unchecked:
         yield unsure("not compared"), f" {each}"
+    if replay.rounding_command is not None:
+        yield "To accept small differences of rounding:"
+        yield Span(replay.rounding_command, code=True)
     yield from map(Paragraph, replay.limits)
     yield from ("", _VERDICTS[replay.exit_status])
 

@@ -127,10 +127,13 @@ def _file(name: str) -> str:
 
 def _header(page: Page) -> Markup:
     story = tag("p", _typeset(page.story), class_="story") if page.story else None
+    verdict = None
+    if page.verdict is not None and page.verdict.state != "none":
+        verdict = _verdict(page.verdict)
     words = (
         _quotation(page.quotation) if page.quotation else None,
         tag("p", page.description, class_="lead") if page.description else None,
-        None if page.verdict is None or page.verdict.state == "none" else _verdict(page.verdict),
+        None if page.opens_with_verdict else verdict,
     )
     match page.picture:
         case None:
@@ -147,6 +150,7 @@ def _header(page: Page) -> Markup:
         "header",
         tag("p", page.kicker, class_="kicker"),
         tag("h1", page.title),
+        verdict if page.opens_with_verdict else None,
         tag("dl", *map(_key_number, page.numbers), class_="numbers") if page.numbers else None,
         opening,
         tag("dl", *facts, class_="facts") if page.facts else None,

@@ -142,6 +142,8 @@ class Page:
     """Further rows like those of `repeat`, which are marked as stated by the run."""
     numbers: tuple[KeyNumber, ...] = ()
     """The main results, which stand directly below the title."""
+    opens_with_verdict: bool = False
+    """Whether the verdict stands even above the numbers, because it overrules them."""
     has_scripts: bool = True
     """Whether it may have scripts; a page of text and plain tables needs none."""
 

@@ -6,18 +6,14 @@ This serves only to show a stored replication. A repeated study gets all correct
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
-from typing import Final
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.semantics import SEMANTICS
+from tclearn.fl.semantics import SEMANTICS, SEMANTICS_OF_RELEASES
 
 from ..definition.earlier_releases import is_early_study
 from ..execution.task import CellTask
 from ..faults.placement import find_smallest, purpose_of, sets_of
 from .store import StudyDirectory
-
-_SEMANTICS_OF_RELEASES: Final = {"0.2.0": 1, "0.3.0": 2, "0.4.0": 3, "0.5.0": 4, "0.6.0": 5}
-"""The default of `data.semantics` in the releases that did not record it."""
 
 
 def restore_task(task: CellTask, directory: Path) -> CellTask:
@@ -42,7 +38,7 @@ def _restore_semantics(task: CellTask, directory: Path) -> CellTask:
     record = StudyDirectory(directory).summary() or {}
     environment = record.get("environment")
     release = environment.get("tclearn") if isinstance(environment, dict) else None
-    number = record.get("semantics", _SEMANTICS_OF_RELEASES.get(str(release)))
+    number = record.get("semantics", SEMANTICS_OF_RELEASES.get(str(release)))
     is_known = isinstance(number, int) and number in SEMANTICS
     if not is_known or "semantics" in task.scenario.data.model_fields_set:
         return task

@@ -4,17 +4,19 @@ A run writes one when it ends. It is useful only outside the run, because an att
 rewrite the ledger can also rewrite a file next to it.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest
+from tclearn.ledger.audit.continuations import hash_resumable_content
 from tclearn.ledger.audit.cosigned import read_notes
 from tclearn.ledger.audit.target import LEDGER_FOLDER, replica_directories
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
 from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
 from tclearn.ledger.keyring import follow
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.durability import create_file, read_regular
 from tclearn.ledger.storage.folder_names import unescape
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE, read_records
@@ -30,6 +32,9 @@ ANCHORS_FOLDER: Final = "anchors"
 ANCHORS_MAX: Final = 1000
 """The most anchors of one name, each of an earlier run in the same place."""
 
+_End = tuple[Digest, Digest | None]
+"""The `chain_head` and the `content` of an anchored replica."""
+
 
 def write_run_anchor(run: Path, facts: Summary) -> Path | None:
     """Write the anchor of a run that has just ended; None where there cannot be one.
@@ -38,17 +43,16 @@ def write_run_anchor(run: Path, facts: Summary) -> Path | None:
     """
     ends = facts.replicas or {}
 
-    def head_of(directory: Path, height: int) -> Digest:
+    def read_end(directory: Path, height: int) -> _End:
         end = ends.get(unescape(directory.name))
         if end is None or end.height != height:
-            return _head_at(directory, height)
-        return Digest(bytes.fromhex(end.chain_head))
+            return _read_end(directory, height)
+        return Digest(bytes.fromhex(end.chain_head)), None
 
     with suppress(LedgerError, OSError):
         chain_id = Digest(bytes.fromhex(facts.chain_id or ""))
-        content = format_anchor(
-            Anchor(chain_id, tuple(_anchor_replicas(run, head_of, _last_written)))
-        )
+        replicas = tuple(_anchor_replicas(run, read_end, _last_written))
+        content = format_anchor(Anchor(chain_id, replicas, tuple(facts.accused or ())))
         for path in _candidate_paths(run):
             with suppress(FileExistsError):
                 create_file(path, content)
@@ -67,36 +71,42 @@ def _candidate_paths(run: Path) -> Iterator[Path]:
         yield folder / f"{place.name}.{number}{ANCHOR_SUFFIX}"
 
 
-def build_anchor(run: Path) -> Anchor:
+def build_anchor(run: Path, accused: Iterable[str] = ()) -> Anchor:
     """The anchor of a run that has passed its audit: the newest checkpoints of its replicas.
 
     Raises:
         StoreError: When there is none, or it cannot be read.
     """
-    replicas = tuple(_anchor_replicas(run, _head_at, _newest))
+    replicas = tuple(_anchor_replicas(run, _read_end, _newest))
     if not replicas:
         raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
     # The audit has shown that all replicas have one genesis.
-    return Anchor(_head_at(run / LEDGER_FOLDER / replicas[0].replica, 0), replicas)
+    chain_id = _state_at(run / LEDGER_FOLDER / replicas[0].replica, 0).head
+    return Anchor(chain_id, replicas, tuple(sorted(accused)))
 
 
-def _head_at(directory: Path, height: int) -> Digest:
+def _read_end(directory: Path, height: int) -> _End:
+    state = _state_at(directory, height)
+    return state.head, hash_resumable_content(directory, state)
+
+
+def _state_at(directory: Path, height: int) -> ChainState:
     for state, _ in follow(read_records(directory)):
         if state.height == height:
-            return state.head
+            return state
     raise StoreError(f"{directory} has no block at height {height}")
 
 
 def _anchor_replicas(
-    run: Path, head_of: Callable[[Path, int], Digest], newest: Callable[[Path], Note | None]
+    run: Path, read_end: Callable[[Path, int], _End], newest: Callable[[Path], Note | None]
 ) -> Iterator[AnchoredReplica]:
     """The newest checkpoint of each replica that has one."""
     for directory in replica_directories(run):
         note = newest(directory)
         if note is not None:
             head = note.checkpoint
-            chain_head = head_of(directory, head.size - 1)
-            yield AnchoredReplica(directory.name, head.size, head.root, chain_head, note)
+            chain_head, content = read_end(directory, head.size - 1)
+            yield AnchoredReplica(directory.name, head.size, head.root, chain_head, note, content)
 
 
 def _last_written(directory: Path) -> Note | None:

@@ -3,9 +3,11 @@
 import json
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, Resume, audit_run
+from tclearn.ledger.audit.continuations import SIGNED_AGAIN
 from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.files import encode_evidence
@@ -33,13 +35,22 @@ def resume_points(path: Path) -> Mapping[str, Resume]:
         if report["verdict"] == Judgement.INVALID.value or report["level"] < Level.L2:
             raise StoreError(f"{path}: expected a report of level L2 or above, without findings")
         return {
-            each["node"]: Resume(each["size"], _parse_digest(each["root"]), str(path))
+            each["node"]: _parse_end(each, str(path))
             for each in report["replicas"]
             # A copy that was kept elsewhere has no coverage, and is no replica of the run.
             if "covered" not in each or each["covered"]["checkpoint"] is not None
         }
     except (ValueError, KeyError, TypeError, RecursionError):
         raise StoreError(f"{path} is not the JSON report of an audit") from None
+
+
+def _parse_end(replica: Mapping[str, Any], source: str) -> Resume:
+    size = replica["size"]
+    if type(size) is not int:
+        raise TypeError(size)
+    keys = filter(replica.get, ("chain_head", "content"))
+    digests = {key: _parse_digest(replica[key]) for key in keys}
+    return Resume(size, _parse_digest(replica["root"]), source, **digests)
 
 
 def _parse_digest(text: str) -> Digest:
@@ -82,7 +93,9 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     if damage:
         other = "" if earlier is None else f"; if {path} is of another run, give another --out"
         raise StoreError(f"{run} is invalid and cannot be anchored: {damage[0]}{other}")
-    anchor = build_anchor(run)
+    if (doubt := SIGNED_AGAIN.format(path)) in report.gaps:
+        raise StoreError(f"{doubt} Keep it, and give another --out")
+    anchor = build_anchor(run, {fault.node for fault in report.recorded})
     if earlier is None:
         write_new({path: format_anchor(anchor)})
     else:

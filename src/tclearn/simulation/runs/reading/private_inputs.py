@@ -12,6 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.storage.durability import is_denied
 from tclearn.ledger.storage.folder_names import private_file
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
@@ -68,7 +69,7 @@ class PrivateInputs:
         changed = {}
         for node in nodes:
             files = [file for owner, file in self._lists.values() if owner == node]
-            if node in self._without_secrets or not all((self._run / e).is_file() for e in files):
+            if node in self._without_secrets or not all(map(self._is_at_hand, files)):
                 continue
             files += [private_file(self._run, node, SALTS_FILE)] * (self.secrets is not None)
             if files:
@@ -76,6 +77,9 @@ class PrivateInputs:
                 actual = f"a change in {' or '.join(files)}"
                 changed[files[0]] = Violation(Code.WITHDRAWALS_DIFFER, expected, actual)
         return changed
+
+    def _is_at_hand(self, file: str) -> bool:
+        return not is_denied(self._run / file) and (self._run / file).is_file()
 
     def _read_secrets(self) -> Mapping[NodeId, SaltSecrets]:
         secrets = dict(draw_secrets(self.scenario.hospitals))

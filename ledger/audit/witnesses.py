@@ -1,0 +1,155 @@
+"""Compares each log with what others have seen of it: its witnesses, and copies kept elsewhere.
+
+An owner can drop verdicts from its seals, and sign a new checkpoint alone. Its blocks then still
+agree with all other replicas, and only an earlier root of its log shows the change.
+
+A witness notes the last root that it cosigned in a journal. Nobody signs that file, so it convicts
+no hospital, and the word of a minority only makes an audit incomplete.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+
+from ..codes import Code
+from ..errors import LedgerError, Violation
+from ..format.checkpoint import Checkpoint, log_origin
+from ..state import ChainState
+from ..storage.durability import is_denied
+from ..storage.segments import WITNESS_STATE_FILE
+from ..storage.sign_state import read_cosigned
+from .compare import find_divergence
+from .continuations import hash_content, read_prefix
+from .pins import KnownRoot
+from .replica import ReplicaAudit, block_at
+
+
+def compare_with_witnesses(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
+    """Add a finding to each signed log that most members saw otherwise; yield other doubts."""
+    journals = {}
+    logs_by_origin: dict[str, list[ReplicaAudit]] = {}  # twins have two logs of one origin
+    for replica in replicas:
+        with suppress(LedgerError):  # it is not at hand, or is damaged
+            journals[replica] = read_cosigned(replica.directory / WITNESS_STATE_FILE)
+        if replica.state is not None:
+            origin = log_origin(replica.state.chain_id, replica.owner)
+            logs_by_origin.setdefault(origin, []).append(replica)
+
+    without_journal = [replica for replica in replicas if replica not in journals]
+    for origin, logs in sorted(logs_by_origin.items()):
+        noted = {witness: heads[origin] for witness, heads in journals.items() if origin in heads}
+        yield from _report_withheld(logs, noted)
+        state = logs[0].state
+        if state is not None and not any(log.findings for log in logs):
+            yield from _compare_roots(logs, state, noted)
+            yield from _report_unread_journals(logs, state, without_journal)
+
+
+def _report_withheld(
+    logs: Sequence[ReplicaAudit], noted: Mapping[ReplicaAudit, Checkpoint]
+) -> Iterator[str]:
+    """An owner stores a checkpoint before it asks for cosignatures, so it cannot lack one."""
+    size = max(log.signed_size for log in logs)
+    sizes = {witness.owner: head.size for witness, head in noted.items() if head.size > size}
+    if sizes:
+        yield (
+            f"The newest checkpoint of {logs[0].owner} covers {size} blocks, but {_join(sizes)} "
+            f"noted cosigning one of {max(sizes.values())}. Later checkpoints may have been "
+            "removed."
+        )
+
+
+def _compare_roots(
+    logs: Sequence[ReplicaAudit], state: ChainState, noted: Mapping[ReplicaAudit, Checkpoint]
+) -> Iterator[str]:
+    sizes = {head.size for head in noted.values()}
+    roots = {size: {_find_root(log, size) for log in logs} - {None} for size in sizes}
+    dissenters = [
+        witness
+        for witness, head in noted.items()
+        if roots[head.size] and head.root not in roots[head.size]
+    ]
+    if not dissenters:
+        return
+
+    # The cosignature of a witness outweighs its journal. So does a replica of another execution.
+    log = logs[0]
+    execution = _name_execution(log)
+    credible = {witness.owner for witness in dissenters if _name_execution(witness) == execution}
+    credible = (credible & set(state.witnesses)) - log.cosigners
+    if log.signed_size and 2 * len(credible) > len(state.members.nodes):
+        size = max(noted[witness].size for witness in dissenters)
+        expected = f"the log that {_join(credible)} noted cosigning"
+        log.add_rewrite("L2", Violation(Code.REWRITTEN, expected, "another root"), size - 1)
+    else:
+        yield (
+            f"{_join({witness.owner for witness in dissenters})} noted cosigning another log of "
+            f"{log.owner} than this one. Either that unsigned note or the log was changed."
+        )
+
+
+def _report_unread_journals(
+    logs: Sequence[ReplicaAudit], state: ChainState, without_journal: Sequence[ReplicaAudit]
+) -> Iterator[str]:
+    """Without the journal of a witness, only its cosignature confirms a finished log."""
+    owner = logs[0].owner
+    cosigners = {node for log in logs for node in log.cosigners} - {owner}
+    missing = set(state.witnesses) - cosigners - {owner}
+    unheard = [witness for witness in without_journal if witness.owner in missing]
+    is_closed = any(is_denied(witness.directory / WITNESS_STATE_FILE) for witness in unheard)
+    # A shared copy has no journals, and an owner that nobody hears gets no cosignatures. But an
+    # owner that has cosigned the last checkpoint of a witness was in touch with it.
+    in_touch = [witness for witness in unheard if owner in witness.cosigners]
+    if state.ended and logs[0].signed_size and (is_closed or len(in_touch) > len(cosigners)):
+        yield (
+            f"The newest checkpoint of {owner} is not cosigned by "
+            f"{_join({witness.owner for witness in unheard})}, whose journals cannot be read here. "
+            "They may have been slow or unwilling, or the log was rewritten."
+        )
+
+
+def compare_with_copies(replicas: Sequence[ReplicaAudit], copies: Sequence[ReplicaAudit]) -> None:
+    """Add a finding to each log that does not extend a checkpoint which its owner gave away."""
+    by_name = {replica.name: replica for replica in replicas}
+    for copy in copies:
+        log = by_name.get(copy.directory.name)
+        # Anybody can write a copy, so only one with valid signatures says anything.
+        if log is None or log.findings or copy.findings or copy.latest is None:
+            continue
+        head = copy.latest.note.checkpoint
+        pin = KnownRoot(head.size, head.root, str(copy.latest.path))
+        if violation := _find_contradiction(log, copy, pin):
+            log.add_rewrite(pin.level, violation, min(pin.size - 1, log.tree.size))
+
+
+def _find_contradiction(log: ReplicaAudit, copy: ReplicaAudit, pin: KnownRoot) -> Violation | None:
+    size = min(pin.size, log.block_count)
+    prefix = read_prefix(log.directory, size)
+    if prefix is None:
+        return pin.describe_rollback(size)
+    if log.keys.launch_id != copy.keys.launch_id or find_divergence(log, copy) is not None:
+        return None  # the comparison of blocks reports it
+    if prefix.last.seal.nonce != block_at(copy.directory, size - 1).seal.nonce:
+        is_same = hash_content(log.directory, size) == hash_content(copy.directory, size)
+        return None if is_same else pin.describe_rewrite(prefix.root)
+    if size < pin.size:
+        return pin.describe_rollback(size)
+    return None if prefix.root == pin.root else pin.describe_rewrite(prefix.root)
+
+
+def _find_root(log: ReplicaAudit, size: int) -> Digest | None:
+    if size == log.tree.size:  # as in a finished run, which is then not read again
+        return log.tree.root()
+    prefix = read_prefix(log.directory, size)
+    return None if prefix is None else prefix.root
+
+
+def _name_execution(replica: ReplicaAudit) -> tuple[Digest, Digest | None] | None:
+    state = replica.state
+    return None if state is None else (state.launch_id, state.restart_nonce)
+
+
+def _join(nodes: Iterable[NodeId]) -> str:
+    return ", ".join(sorted(nodes, key=natural_sort_key))

@@ -1,0 +1,56 @@
+"""Recognises the rare difference that rounding leaves between two processors in a portable run.
+
+A weight that lies almost on a cut of the grid (`fl.precision`) can round either way, even under
+equal fingerprints. That hits one hospital, and so looks like cheating. It must name nobody, and it
+never counts as equal. Source: docs/spec/recomputation.md.
+"""
+
+from typing import Final
+
+import torch
+
+from tclearn.fl.aggregation.chain import UPDATE_WEIGHTS
+from tclearn.fl.errors import UpdateError, WeightsError
+from tclearn.fl.models.model import ModelSpec, flatten, from_bytes, read_with_extras
+from tclearn.fl.precision import GRID_STEP
+from tclearn.fl.update import delta_from_bytes
+
+_STEPS_MAX: Final = 4
+"""An update, its mean and the sum with the base each round once."""
+
+
+def are_models_near(spec: ModelSpec, ours: bytes, theirs: bytes) -> bool:
+    """Whether two files hold portable models that are at most a few steps apart in each value."""
+    if not spec.is_portable:
+        return False
+    try:
+        first, second = _read_tensors(spec, ours), _read_tensors(spec, theirs)
+    except WeightsError:
+        return False
+    if first.keys() != second.keys():
+        return False
+    return all(_are_near(first[name], second[name]) for name in first.keys() - {UPDATE_WEIGHTS})
+
+
+def are_updates_near(spec: ModelSpec, base: bytes, ours: bytes, theirs: bytes) -> bool:
+    """Whether two deltas move a portable model to weights that are at most a few steps apart."""
+    if not spec.is_portable:
+        return False
+    try:
+        start = flatten(from_bytes(spec, base)).double()
+        first, second = delta_from_bytes(spec, ours), delta_from_bytes(spec, theirs)
+    except (UpdateError, WeightsError):
+        return False
+    return _are_near(start + first, start + second)
+
+
+def _read_tensors(spec: ModelSpec, file: bytes) -> dict[str, torch.Tensor]:
+    weights, extras = read_with_extras(spec, file)
+    return {**weights, **extras}
+
+
+def _are_near(ours: torch.Tensor, theirs: torch.Tensor) -> bool:
+    if ours.shape != theirs.shape:
+        return False
+    error = _STEPS_MAX * GRID_STEP  # it is relative too, because float32 is coarser above 1
+    return torch.allclose(theirs.double(), ours.double(), rtol=error, atol=error, equal_nan=True)
