@@ -135,6 +135,30 @@ def read_npz(
     return replace(_join_parts(name, parts, sites, semantics), remarks=tuple(remarks))
 
 
+def settle_axes(dataset: Dataset, size: tuple[int, ...] | None) -> Dataset:
+    """Tell images of many channels from volumes by `data.image_size`, or remark on the doubt.
+
+    Raises:
+        DataError: The arrays do not have that size.
+    """
+    shape = dataset.image_shape
+    is_ambiguous = len(shape) == 4 and shape[0] == 1 and not dataset.has_masks
+    if is_ambiguous and size == shape[2:]:
+        return replace(dataset, image_shape=shape[1:])
+    if size not in (None, shape[1:]):
+        raise DataError(
+            f"data.image_size: arrays are not resized, and those of {dataset.name} have the sides "
+            f"{list(shape[1:])}; correct it, or remove it"
+        )
+    if size or not is_ambiguous or shape[1] == shape[2]:
+        return dataset
+    remark = (
+        f"the arrays are read as volumes of {shape[1]} slices: if those are channels, set "
+        f"data.image_size: {list(shape[2:])}, and otherwise {list(shape[1:])}"
+    )
+    return replace(dataset, remarks=(*dataset.remarks, remark))
+
+
 def _read_sites(
     path: Path, places: Sequence[_Array], merge: Mapping[str, Sequence[str]], semantics: Semantics
 ) -> Names:
@@ -314,9 +338,15 @@ def _rows(
         raise DataError(f"{path}: {name} are not rows of numbers; save them as an array")
     if values.ndim == 2:
         return values, ()
+    has_flat_masks = targets is not None and targets.shape[1:] in (
+        values.shape[2:],
+        (1, *values.shape[2:]),
+    )
     first, last = values.shape[1] <= CHANNELS_MAX, values.shape[-1] <= CHANNELS_MAX
     is_like_mask = targets is not None and targets.shape == values.shape and values.shape[1] > 1
-    if values.ndim == 3 or (values.ndim == 4 and (is_like_mask or not (first or last))):
+    if values.ndim == 3 or (
+        values.ndim == 4 and (is_like_mask or not (first or last or has_flat_masks))
+    ):
         values = values[:, None]
     elif last and not (first and name == "features"):
         values = np.moveaxis(values, -1, 1)

@@ -45,17 +45,16 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         DataError: One sentence with the file, the line and the column of the first problem.
     """
     first = next(iter(tables.values()))
-    column_spec = replace(spec, public={}) if names_files(tables, spec) else spec
-    for column, what in column_spec.named():
-        if column not in spec.drop or not any(column in each.names for each in tables.values()):
-            first.check(column, what)
+    check_named(tables, spec)
     for table in tables.values():
         _check_alike(first, table, spec)
-    read_count = sum(map(len, tables.values()))
+    whole = list(tables.values())
     tables = {site: drop_incomplete_rows(table, spec) for site, table in tables.items()}
     each = list(tables.values())
     features = () if spec.image else list_features(each[0], spec)
     count = sum(map(len, each))
+    if count < ROW_COUNT_MIN:
+        check_complete_rows(whole, spec)
     check_length(first.path, count)
     measurements = np.empty((count, len(features)))
     categories: dict[int, tuple[str, ...]] = {}
@@ -100,7 +99,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         remarks=(*_remarks(each), *merges, *unknown, *odd_days, *overlaps),
         rules=rules,
         days=days,
-        dropped_rows=read_count - count,
+        dropped_rows=sum(map(len, whole)) - count,
         file_options={key: value for key, value in options.items() if value is not None},
     )
 
@@ -123,6 +122,38 @@ def _read_days(
             "and the column to data.missing.drop_rows"
         )
     return days, tuple(remarks)
+
+
+def check_named(tables: Mapping[str, Table], spec: TableSpec) -> None:
+    """Raise `DataError` if a table lacks a declared column; one to drop may be in any of them."""
+    column_spec = replace(spec, public={}) if names_files(tables, spec) else spec
+    for column, what in column_spec.named():
+        if column not in spec.drop or not any(column in table.names for table in tables.values()):
+            for table in tables.values():
+                table.check(column, what)
+
+
+def check_complete_rows(tables: Sequence[Table], spec: TableSpec) -> None:
+    """Raise `DataError` with the cause if `data.missing.drop_rows` leaves too few rows."""
+    filled = {
+        name: ~np.concatenate([find_missing(table, name, spec) for table in tables])
+        for name in spec.drop_rows
+    }
+    total = sum(map(len, tables))
+    count = np.all(list(filled.values()), axis=0).sum() if filled else total
+    if count >= min(total, ROW_COUNT_MIN):
+        return
+    for name, rows in filled.items():
+        if rows.sum() < min(total, ROW_COUNT_MIN):
+            raise DataError(
+                f"{tables[0].path}: {rows.sum()} of {total} rows have a value in {name!r}, which "
+                "is too few; fill it in, or name another column"
+            )
+    raise DataError(
+        f"{tables[0].path}: {' and '.join(map(repr, filled))} are filled in different rows, as "
+        f"with REDCap's events and repeating forms, so {count} of {total} rows are complete; "
+        "join the rows of each patient into one"
+    )
 
 
 def check_length(path: Path, count: int) -> None:

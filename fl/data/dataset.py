@@ -234,10 +234,10 @@ class Dataset:
 
     @property
     def hospital_sites(self) -> tuple[str, ...]:
-        """The names of the sites that can be hospitals: all that do not lie wholly in G."""
+        """The names of the sites that can be hospitals: all with a row outside G and T."""
         if self.sites is None or self.reserved is None:
             return self.site_names
-        private_sites = np.unique(self.sites[self.reserved != FOR_G])
+        private_sites = np.unique(self.sites[self.reserved == FREE])
         return tuple(self.site_names[site] for site in private_sites)
 
     @property

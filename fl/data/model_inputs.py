@@ -6,7 +6,7 @@ A run stores it, so that predictions and exports need no training data, and deci
 import itertools
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 import numpy as np
@@ -39,11 +39,33 @@ class ModelInputs:
     """By column, how many rare categories the description names, as up to semantics 4."""
     task: Task
     """What the outputs mean, with its constants from G."""
+    has_image_files: bool = False
+    """Whether the run read image files. Nothing says how a file would become another array."""
+    image_column: str | None = None
+    """The column with the paths of those files, if a table listed them."""
 
     @property
     def feature_count(self) -> int:
         """The number of values that the model takes for one row."""
         return len(self.description["features"] or self.columns)
+
+
+def with_image_files(inputs: ModelInputs, column: str | None) -> ModelInputs:
+    """Return the inputs of a run on image files, which state what an array must be instead."""
+    _, *sides = inputs.description["image_shape"]
+    size = " x ".join(map(str, sides))
+    if len(sides) == 3:
+        layout = (
+            "a volume is [channels, x, y, z] in the orientation RAS, as nibabel's "
+            f"as_closest_canonical turns it, cropped or padded with NaN around its centre to {size}"
+        )
+    else:
+        layout = (
+            "a picture is [channels, height, width], upright by its EXIF tag, with colours as RGB "
+            f"and values of 0 to {inputs.description['divide_by']}, resized bilinearly to {size}"
+        )
+    description = {**inputs.description, "layout": layout}
+    return replace(inputs, description=description, has_image_files=True, image_column=column)
 
 
 def extract_inputs(fitted: FittedPreprocessing) -> ModelInputs:

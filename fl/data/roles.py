@@ -33,6 +33,7 @@ from ..readers.text import fold_text, group_spellings, quote_cell
 from .dataset import Labels, Measurements
 from .merged_sites import name_sites
 from .spec import TableSpec
+from .targets import read_values
 from .traits import COLUMNS_MAX, restart_at_each_site
 
 CLASS_COUNT_MAX: Final = 256
@@ -72,7 +73,7 @@ def read_classes(
     if len(outcomes.texts) < 2:
         raise DataError(
             f"{where}: every row has the class {quote_cell(outcomes.texts[0])}; "
-            "give at least two classes"
+            f"give at least two classes{_advise_on_empty(spec, outcomes.texts)}"
         )
     if len(outcomes.texts) > CLASS_COUNT_MAX:
         raise DataError(
@@ -80,6 +81,13 @@ def read_classes(
             "name a column of classes, or predict numbers with task: regression and data.targets"
         )
     return outcomes.codes, outcomes.texts
+
+
+def _advise_on_empty(spec: TableSpec, positive: Sequence[str]) -> str:
+    """Name the setting for a flag that is `Y` or empty, if rows without a label were left out."""
+    label = f'{{column: {spec.label!r}, positive: {list(positive)}, negative: [""]}}'
+    advice = f"; if an empty cell means no, set data.label: {label}"
+    return advice if spec.label in spec.drop_rows else ""
 
 
 def read_sites(
@@ -231,7 +239,7 @@ def _read_required(
         sure: Names that are none of the usual words for a missing one, whatever they look like.
     """
     gaps = spec.gaps(name)
-    parts = [read_names(table.cells(name), gaps) for table in tables]
+    parts = [read_values(table, name, spec) for table in tables]
     names = concatenate_names(parts)
     words = any(as_number(text) is None and not spec.looks_missing(text) for text in names.texts)
     suspect = [
@@ -282,7 +290,8 @@ def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tup
     labels = of_texts[outcomes.codes].astype(np.int64)
     if labels.all() or not labels.any():
         which = "every row" if labels.all() else "no row"
-        raise DataError(f"{where}: {which} is positive; correct data.label.positive")
+        advice = _advise_on_empty(spec, spec.positive) if labels.all() else ""
+        raise DataError(f"{where}: {which} is positive; correct data.label.positive{advice}")
     others = {text: count for text, count in outcomes.counts().items() if text not in positive}
     unclear = {text: count for text, count in others.items() if text not in negative}
     sure = not spec.negative and (len(others) == 1 or _are_degrees(outcomes.texts, positive))

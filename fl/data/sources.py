@@ -11,12 +11,13 @@ from ..errors import DataError, EncodingError, SheetError
 from ..readers.suffixes import (
     ARRAYS_SUFFIX,
     HEART_SUFFIX,
+    STATISTICAL_FORMATS,
     TABLE_SUFFIXES,
     WORKBOOK_SUFFIXES,
     suffix_of,
 )
 from ..semantics import CURRENT_SEMANTICS, Semantics
-from .arrays import read_npz
+from .arrays import read_npz, settle_axes
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
 from .images.sources import read_folders, with_comparisons, with_listed_images
@@ -67,6 +68,11 @@ def read_described(
     return dataset, tables, spec
 
 
+def name_dataset(paths: Sequence[Path]) -> str:
+    """Name a data set after its file, or after the folder of several."""
+    return paths[0].stem if len(paths) == 1 else paths[0].parent.name or "data"
+
+
 def _read_by_suffix(
     files: Mapping[str, Path],
     spec: TableSpec | None,
@@ -75,27 +81,36 @@ def _read_by_suffix(
     time_series: bool,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     paths = list(files.values())
-    name = paths[0].stem if len(paths) == 1 else paths[0].parent.name or "data"
+    name = name_dataset(paths)
     suffixes = set(map(suffix_of, paths))
     merge = {} if spec is None else spec.merge
     if all(map(os.path.isdir, paths)) and not (spec and spec.label):
         return read_folders(files, name, merge, image_size, semantics), (), None
     if ARRAYS_SUFFIX in suffixes:
-        return read_npz(files, name, merge, time_series=time_series, semantics=semantics), (), None
+        dataset = read_npz(files, name, merge, time_series=time_series, semantics=semantics)
+        return settle_axes(dataset, image_size), (), None
     if suffixes == {HEART_SUFFIX}:
         spec = HEART if spec is None else replace(HEART, merge=spec.merge, public=spec.public)
     if spec is None:
         raise DataError(f"{paths[0]}: name the label column")
     from .columns import build_dataset  # loads Arrow, which only tables need
+    from .harmonising import harmonise
 
-    tables = {site: read_table(path, spec) for site, path in files.items()}
+    tables = harmonise({site: read_stored_table(path, spec) for site, path in files.items()}, spec)
     dataset = build_dataset(name, tables, spec)
     dataset = with_listed_images(dataset, list(tables.values()), spec, image_size, semantics)
     return dataset, list(tables.values()), spec
 
 
 def read_table(path: Path, spec: TableSpec) -> "Table":
-    """Read one table; of what is said of its columns, the label and the signs are needed.
+    """Read a table by itself, as a run would; raises like `read_described`."""
+    from .harmonising import harmonise
+
+    return harmonise({"": read_stored_table(path, spec)}, spec)[""]
+
+
+def read_stored_table(path: Path, spec: TableSpec, *, keeps_empty: bool = False) -> "Table":
+    """Read the cells of a table as they are stored; with `keeps_empty`, also its empty rows.
 
     Raises:
         DataError: See `read_described`.
@@ -107,13 +122,26 @@ def read_table(path: Path, spec: TableSpec) -> "Table":
         from ..readers.parquet import read_parquet
 
         return replace(read_parquet(path), decimal=spec.decimal)
+    if suffix in STATISTICAL_FORMATS:
+        from ..readers.statistical import read_statistical
+
+        return replace(read_statistical(path, spec.encoding), decimal=spec.decimal)
     if suffix in WORKBOOK_SUFFIXES:
         from ..readers.workbook import read_workbook
 
         fills_merged = spec.semantics.fills_merged_cells
-        return read_workbook(path, outcome, spec.decimal, spec.sheet, fills_merged=fills_merged)
+        return read_workbook(
+            path,
+            outcome,
+            spec.decimal,
+            spec.sheet,
+            fills_merged=fills_merged,
+            keeps_empty=keeps_empty,
+        )
     names = HEART_COLUMNS if suffix == HEART_SUFFIX else ()
-    return read_delimited(path, outcome, names, encoding=spec.encoding, decimal=spec.decimal)
+    return read_delimited(
+        path, outcome, names, encoding=spec.encoding, decimal=spec.decimal, keeps_empty=keeps_empty
+    )
 
 
 def read_new_table(path: Path, column: str, options: Mapping[str, str]) -> "Table":
@@ -143,10 +171,10 @@ def read_new_table(path: Path, column: str, options: Mapping[str, str]) -> "Tabl
 
 def _read_with_fallback(path: Path, column: str, options: Mapping[str, str]) -> "Table":
     try:
-        return read_table(path, TableSpec(column))
+        return read_stored_table(path, TableSpec(column), keeps_empty=True)
     except (EncodingError, SheetError):
         spec = TableSpec(column, encoding=options.get("encoding"), sheet=options.get("sheet"))
-        return read_table(path, spec)
+        return read_stored_table(path, spec, keeps_empty=True)
 
 
 def from_csv(path: Path | str, spec: str | TableSpec) -> Dataset:

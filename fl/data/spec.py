@@ -88,6 +88,11 @@ class TableSpec:
         markers = (*self.missing, *self.missing_where.get(name, ()))
         return MissingValues(markers, keeps_zeros=self.semantics.obeys_cell_rules)
 
+    def has_empty_class(self, name: str) -> bool:
+        """Whether a column is the label, and its empty cells are declared to be a class."""
+        is_declared = name == self.label and "" in (*self.positive, *self.negative)
+        return is_declared and self.semantics.reads_files_as_meant
+
     def looks_missing(self, text: str) -> bool:
         """Whether a text is a usual marker of a missing value, declared or not."""
         return is_missing_marker(text, lettered=self.semantics.knows_lettered_missing)

@@ -59,11 +59,21 @@ def read_targets(
     return targets
 
 
+def read_values(table: Table, name: str, spec: TableSpec) -> Names:
+    """Return the names in a column, among them the empty one if it is a declared class."""
+    names = read_names(table.cells(name), spec.gaps(name))
+    if "" not in names.missing or not spec.has_empty_class(name):
+        return names
+    is_empty = read_names(table.cells(name), frozenset()).codes < 0
+    codes = np.where(is_empty, len(names.texts), names.codes)
+    return Names(codes, (*names.texts, ""), tuple(filter(None, names.missing)))
+
+
 def find_missing(table: Table, name: str, spec: TableSpec) -> BoolArray:
     """Return the rows that lack a value in a column, and would need one."""
     if _has_declared_flags(name, spec):
         return np.isnan(read_flags(table, name, spec))
-    missing = read_names(table.cells(name), spec.gaps(name)).codes < 0
+    missing = read_values(table, name, spec).codes < 0
     if spec.semantics.obeys_cell_rules:
         missing |= _find_marked_dates(table, name, spec)
     if spec.censoring_time and spec.targets and name in (spec.targets[0], spec.censoring_time):

@@ -1,7 +1,7 @@
 """A trained model together with its preprocessing: it takes patients as they were measured."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
 from pathlib import Path
 from types import MappingProxyType
@@ -13,19 +13,25 @@ from numpy.typing import NDArray
 from torch import nn
 
 from ..data import FittedPreprocessing
+from ..data.images.new_images import list_images, read_new_image, restore_mask
+from ..data.images.pixels import Channels
+from ..data.images.sources import read_paths
 from ..data.model_inputs import ModelInputs, extract_inputs
 from ..data.normalisation import CONSTANT_BELOW
+from ..data.sources import read_new_table
+from ..data.spec import TableSpec
 from ..errors import DataError
 from ..readers.missing_values import MissingValues
 from ..readers.rules import ColumnRule
+from ..readers.suffixes import TABLE_SUFFIXES, suffix_of
 
 if TYPE_CHECKING:
     from ..readers.table import Table
 
 _NAN: Final = float("nan")
 
-Patients = Mapping[str, Any] | str | PathLike[str]
-"""A data frame, the values of one patient by column, or the path of a table."""
+Patients = Mapping[str, Any] | str | PathLike[str] | Iterable[str | PathLike[str]]
+"""A data frame, the values of one patient by column, the path of a table, or those of images."""
 
 
 def _own_moments(values: torch.Tensor, present: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
@@ -83,6 +89,8 @@ class PreprocessingModel(nn.Module):
     mean: torch.Tensor
     deviation: torch.Tensor
     _file_options: Mapping[str, str] = MappingProxyType({})  # earlier releases pickled none
+    _has_image_files = False
+    _image_column: str | None = None
 
     def __init__(self, fitted: ModelInputs | FittedPreprocessing, model: nn.Module) -> None:
         super().__init__()
@@ -108,6 +116,8 @@ class PreprocessingModel(nn.Module):
         }
         self._task = inputs.task
         self._file_options = inputs.file_options
+        self._has_image_files = inputs.has_image_files
+        self._image_column = inputs.image_column
         self._rules, self._all_categories = inputs.rules, inputs.categories
         codes = [columns[each["column"]].get("missing", []) for each in features]
         most = max([1, *map(len, codes)])
@@ -147,12 +157,16 @@ class PreprocessingModel(nn.Module):
         scores: torch.Tensor = self.model(prepare(measured.flatten(1)))
         return scores
 
-    def predict(self, measured: torch.Tensor | NDArray[Any] | Patients) -> torch.Tensor:
+    def predict(self, measured: torch.Tensor | NDArray[Any] | Patients) -> Any:
         """Return probabilities, risks, masks, or values in their own unit, as the task has it.
 
-        It takes the input of the model, or whatever `tensor` takes. The result has a row for each
-        patient.
+        It takes the input of the model, or whatever `tensor` takes. The result is a tensor with a
+        row for each patient. The mask of an image file has that file's size and orientation, so
+        masks of different sizes come as a list of tensors.
         """
+        if images := self._list_images(measured):
+            rows = [self._predict_image(files) for files in images]
+            return torch.stack(rows) if len({row.shape for row in rows}) == 1 else rows
         # A data frame is not registered as a Mapping.
         if isinstance(measured, str | PathLike) or hasattr(measured, "keys"):
             measured = self.tensor(cast("Patients", measured))
@@ -165,6 +179,35 @@ class PreprocessingModel(nn.Module):
             raise DataError(f"expected {expected}: {error}") from None
         with torch.no_grad():
             return self._task.predict(self(values))
+
+    def _list_images(self, given: Any) -> list[Channels]:
+        """Return the image files that are given, by themselves or in the column of a table."""
+        if not self._has_image_files:
+            return []
+        column = self._image_column
+        if (
+            column
+            and isinstance(given, str | PathLike)
+            and suffix_of(Path(given)) in TABLE_SUFFIXES
+        ):
+            table = read_new_table(Path(given), column, self._file_options)
+            given = read_paths(table, column, TableSpec(""))
+        elif column and hasattr(given, "keys") and column in given:
+            given = given[column]
+        # Only in a folder of images and masks can each channel have a file of its own.
+        may_be_split = not (column or self.classes)
+        return list_images(given, self.preprocessing["image_shape"][0] if may_be_split else 1)
+
+    def _read_image(self, files: Channels) -> torch.Tensor:
+        shape, pixel_max = self.preprocessing["image_shape"], self.preprocessing["divide_by"]
+        return torch.from_numpy(read_new_image(files, shape, pixel_max).astype(np.float32))
+
+    def _predict_image(self, files: Channels) -> torch.Tensor:
+        image = self._read_image(files)
+        prediction: torch.Tensor = self.predict(image[None])[0]
+        if prediction.shape != image.shape[1:]:
+            return prediction
+        return torch.from_numpy(restore_mask(prediction.numpy(), files[0]))
 
     def _standardise(self, images: torch.Tensor) -> torch.Tensor:
         """Do what `ImageScaling` does, in torch, so that it can be exported."""
@@ -219,7 +262,7 @@ class PreprocessingModel(nn.Module):
         return values
 
     def tensor(self, frame: Patients) -> torch.Tensor:
-        """Return the input for a data frame, one patient, or the path of a table.
+        """Return the input for a data frame, one patient, the path of a table, or image files.
 
         One patient is a mapping from columns to values. Columns are found by their names, and each
         cell is read by itself, as the training data were.
@@ -230,20 +273,25 @@ class PreprocessingModel(nn.Module):
         """
         from ..readers.frames import NewRows, read_new_categories, read_new_numbers  # loads Arrow
 
+        if images := self._list_images(frame):
+            return torch.stack([self._read_image(files) for files in images])
         if isinstance(frame, str | PathLike):
             rows = NewRows.of_table(self._read_table(Path(frame)))
         else:
-            rows = NewRows.of_frame(frame)
+            rows = NewRows.of_frame(cast("Mapping[str, Any]", frame))
+        features = self.preprocessing["features"]
+        typical = {each["column"]: each["impute"] for each in features if "impute" in each}
         columns = []
         for index, name in enumerate(self.columns):
             rule = self._rules.get(index, ColumnRule(MissingValues(())))
+            heading = rows.find(name, self.columns)
             if name in self.categories:
                 known, pools = self._all_categories[index], index in self._other_codes
-                matched = read_new_categories(rows, name, known, rule, pools=pools)
+                matched = read_new_categories(rows, heading, known, rule, pools=pools)
                 codes, other = self.categories[name], self._other_codes.get(index, _NAN)
                 columns.append([codes.get(each, other) if each else _NAN for each in matched])
             else:
-                values = read_new_numbers(rows, name, rule)
+                values = read_new_numbers(rows, heading, rule, typical.get(index, 0))
                 markers = list(rule.gaps.numbers) if rule.limits else []
                 columns.append(_avoid_markers(values, markers))
         if len(set(map(len, columns))) > 1:
@@ -253,8 +301,8 @@ class PreprocessingModel(nn.Module):
         return torch.tensor(columns, dtype=torch.float64).T
 
     def _read_table(self, path: Path) -> "Table":
-        from ..data.sources import read_new_table
-
         if self.preprocessing["image_shape"]:
-            raise DataError(f"{path}: this model takes images or series; give them as an array")
+            raise DataError(
+                f"{path}: the model was trained on arrays, not on image files; give it an array"
+            )
         return read_new_table(path, self.columns[0], self._file_options)

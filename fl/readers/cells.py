@@ -1,6 +1,7 @@
 """Converts the cells of a column to names, indices and integers."""
 
 from collections.abc import Mapping, Sequence, Set
+from datetime import date, time
 
 import numpy as np
 import pyarrow as arrow
@@ -11,6 +12,7 @@ from .codes import plain_code
 from .missing_values import NUMBER_CHARACTERS_MAX, MissingValues
 from .names import Codes, Names
 from .table import BoolArray, Column, fill_nulls, is_text, map_texts
+from .text import normalise_text, unescape_cell
 
 
 def read_names(column: Column, gaps: MissingValues | Set[str]) -> Names:
@@ -91,6 +93,13 @@ def as_text(column: Column) -> Column:
         if (integers := _as_integers(column)) is not None:  # Arrow would write 1.2e+10
             column = integers
     return column.cast(arrow.string())
+
+
+def spell_cell(cell: object) -> str:
+    """Return a Python value as `as_text` spells it in a table."""
+    if isinstance(cell, bool | float | np.bool_ | np.float32 | date | time):
+        return text_at(arrow.array([cell]), 0)
+    return normalise_text(unescape_cell(str(cell)))
 
 
 def as_text_with_unit(column: Column) -> Column:

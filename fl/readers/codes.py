@@ -18,12 +18,20 @@ from .text import fold_text, format_names, quote_cell
 _WHOLE: Final = re.compile(r"[+-]?\d+(\.0)?", re.ASCII)
 _DIGITS: Final = re.compile(r"\d+(\.\d+)?", re.ASCII)
 _ZERO_DECIMALS: Final = re.compile(r"\.0*$")
+_SECOND_FRACTION: Final = re.compile(r"(?<=:\d\d)\.\d+")
+_LONG_FRACTION: Final = re.compile(r"-?\d{1,7}\.\d{7,}", re.ASCII)
 _TRUTHS: Final = {"true": "1", "yes": "1", "1": "1", "false": "0", "no": "0", "0": "0"}
 
 
 def plain_code(text: str) -> str:
     """Return `N` for `N.0`, and any other text as it is."""
     return text[:-2] if text.endswith(".0") and _WHOLE.fullmatch(text) else text
+
+
+def plain_time(text: str) -> str:
+    """Return a date or time without the zeros that the precision of its type has added."""
+    short = _SECOND_FRACTION.sub(lambda fraction: fraction[0].rstrip("0").rstrip("."), text)
+    return short.removesuffix(" 00:00:00")
 
 
 def code_as_number(text: str) -> str:
@@ -156,7 +164,8 @@ def _find_candidates(
 ) -> Mapping[str, list[str]]:
     """The categories that equal each text under the strictest comparison that finds any."""
     candidates: dict[str, list[str]] = {}
-    for key in (plain_code if exact else code_as_number, fold_text, code_as_number, _truth):
+    strictest = plain_code if exact else code_as_number
+    for key in (strictest, fold_text, code_as_number, _truth, plain_time, _narrow_float):
         by_key = defaultdict(list)
         for category in categories:
             by_key[key(category)].append(category)
@@ -169,3 +178,9 @@ def _find_candidates(
 
 def _truth(text: str) -> str:
     return _TRUTHS.get(fold_text(plain_code(text)), text)
+
+
+def _narrow_float(text: str) -> str:
+    """Return 1.1 for 1.100000023841858: pandas widens a float32 when it hands out one cell."""
+    is_widened = _LONG_FRACTION.fullmatch(text) and float(np.float32(text)) == float(text)
+    return str(np.float32(text)) if is_widened else text

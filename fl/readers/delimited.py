@@ -39,11 +39,13 @@ def read_delimited(
     *,
     encoding: str | None = None,
     decimal: DecimalSeparator | None = None,
+    keeps_empty: bool = False,
 ) -> Table:
     """Read a text file.
 
     The `label` column, if given, identifies header and separator. `names` are the columns of a file
-    without a header. `encoding` and `decimal` are those that the scenario declares.
+    without a header. `encoding` and `decimal` are those that the scenario declares. `keeps_empty`
+    is that of `drop_non_data`.
 
     Raises:
         DataError: One sentence with the file and the line of the first problem.
@@ -74,7 +76,7 @@ def read_delimited(
         separator=body.separator,
         remarks=remarks,
     )
-    return drop_non_data(table)
+    return drop_non_data(table, keeps_empty=keeps_empty)
 
 
 class _Body(TextRows):

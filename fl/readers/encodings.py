@@ -17,7 +17,7 @@ _MARKS: Final = (  # of UTF-32 first: its mark begins with that of UTF-16
 )
 _NOT_TEXT: Final = {
     b"PK\x03\x04": "a workbook or ZIP archive; name it .xlsx, or unpack it",
-    b"\xd0\xcf\x11\xe0": "an old or encrypted Excel workbook; save it as .xlsx or CSV",
+    b"\xd0\xcf\x11\xe0": "an old or encrypted Excel workbook; name it .xls, or save it as CSV",
     b"\x1f\x8b": "a gzip archive; unpack it",
 }
 _HEAD_BYTES: Final = 1000

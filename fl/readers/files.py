@@ -1,7 +1,13 @@
-"""The bytes of a data file."""
+"""The bytes of a data file, and the optional libraries that read some formats."""
 
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
+
+from tclearn.installing import pip_install
 
 from ..errors import DataError
 
@@ -24,3 +30,21 @@ def read_bytes(path: Path, size_max: int = FILE_BYTES_MAX) -> bytes:
     except (OSError, ValueError) as error:  # ValueError: a zero byte in the path
         reason = ((isinstance(error, OSError) and error.strerror) or str(error)).lower()
         raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from error
+
+
+@contextmanager
+def using_engine(module: str, path: Path, program: str) -> Iterator[None]:
+    """Turn the lack of a library, or whatever it raises for a damaged file, into `DataError`."""
+    if find_spec(module) is None:
+        command = pip_install("pyreadstat", "xlrd")
+        raise DataError(f"{path}: this {program} file needs the extra tclearn[formats]: {command}")
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            yield
+    except (DataError, ImportError, MemoryError):
+        raise
+    except Exception as error:
+        reason = str(error).partition("\n")[0] or "it is damaged"
+        raise DataError(
+            f"{path}: not a readable {program} file ({reason}); fetch it again, or save it as CSV"
+        ) from None

@@ -1,7 +1,7 @@
 """Reads the cells of new patients, in a frame or a file, as a model's training data were read."""
 
 import warnings
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final, cast
@@ -10,19 +10,23 @@ import numpy as np
 import pyarrow as arrow
 
 from ..errors import DataError
+from .cells import as_text, spell_cell
 from .codes import match_categories
 from .header import clean_column_name
 from .measurements import read_measurements
 from .missing_values import MissingValues
 from .parquet import typed_table
 from .rules import ColumnRule, Separators
-from .table import Column, Table
-from .text import format_float, format_names, normalise_text, unescape_cell
+from .table import Column, Table, is_text
+from .text import fold_text, format_float, format_names, normalise_text
+from .value_labels import read_codes, read_labels
 
 _NULLS: Final = ("None", "<NA>", "nan", "NaN", "NaT")
 """The missing values of a data frame, as text."""
 _READ_AS_NULL: Final = frozenset({"None", "NA", "N/A", "n/a", "NULL", "null", "#N/A", "<NA>"})
 """Words that `pandas.read_csv` turns into NaN."""
+_PERCENT_MIN: Final = 5
+"""Percentages that are typically so large are hardly all below 1."""
 _TRUTH_VALUES: Final = {"false": "0", "true": "1"}
 """A boolean column is numeric, and these words are all that a text file keeps of its type."""
 
@@ -55,11 +59,24 @@ class NewRows:
         """The file or the frame, for a message."""
         return "frame" if self.table is None else str(self.table.path)
 
-    def cells(self, name: str) -> list[object]:
-        """Return the cells of a column, or raise `DataError` if there is none."""
-        if name not in self.columns:
+    def find(self, name: str, needed: Container[str]) -> str:
+        """Return a column's heading, given all that a model needs; or raise `DataError`."""
+        if name in self.columns:
+            return name
+        unused = (other for other in self.columns if other not in needed)
+        spellings = [other for other in unused if fold_text(other) == fold_text(name)]
+        if len(spellings) != 1:
             owner = "the frame" if self.table is None else self.source
             raise DataError(f"{owner} has no column {name!r}, which the model needs")
+        return spellings[0]
+
+    def cells(self, name: str) -> list[object]:
+        """Return the cells of a column, or raise `DataError` if they have no order."""
+        if isinstance(self.columns[name], Mapping | Set):
+            raise DataError(
+                f"column {name!r}: expected a value or a list, found a "
+                f'{type(self.columns[name]).__name__}; give the frame itself, or to_dict("list")'
+            )
         return list(self.columns[name])
 
 
@@ -76,13 +93,15 @@ def _iter_cells(column: Column) -> Iterator[object]:
     yield from ("" if cell is None else cell for cell in column.to_pylist())
 
 
-def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule) -> list[float]:
+def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float = 0) -> list[float]:
     """Return the measurements in a column, NaN where one is missing.
+
+    A `typical` value of the training data shows whether fractions stand in for percentages.
 
     Raises:
         DataError: A cell is not a number.
     """
-    cells = rows.cells(name)
+    cells = _choose_numbers(rows, name, rule, typical)
     if rule.dates is None and set(map(type, cells)) == {float}:  # quick, since nothing is parsed
         column = arrow.array(cells, arrow.float64())
     else:
@@ -96,6 +115,50 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule) -> list[float]:
     rule = replace(rule, gaps=gaps, separators=separators)
     values: list[float] = read_measurements(table, name, rule, lambda: None).tolist()
     return values
+
+
+def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) -> list[object]:
+    """Return the cells of a measurement: percentages as in training, and no value labels."""
+    table = rows.table
+    if table is not None and name in table.labels:
+        return list(_iter_cells(read_codes(table, name)))
+    shown = None if table is None else table.percentages.get(name)
+    if shown is not None and rule.unit == "%":
+        return list(_iter_cells(shown))
+    cells = rows.cells(name)
+    if typical >= _PERCENT_MIN and (shown is not None or rule.unit == "%"):
+        numbers = [cell for cell in cells if isinstance(cell, float) and cell > 0]
+        if numbers and max(numbers) <= 1:
+            warnings.warn(
+                f"{rows.source}, column {name!r}: the numbers are at most 1, but about "
+                f"{typical:.0f} in training; if 0.4 is Excel's 40%, give it as the number 40",
+                stacklevel=4,
+            )
+    return cells
+
+
+def _spell_categories(
+    rows: NewRows, name: str, categories: Sequence[str], gaps: MissingValues
+) -> tuple[list[str | None], bool]:
+    """Return cells as training spells them, with None for a frame's NaN, and if they were text."""
+    table = rows.table
+    if table is None:
+        cells = rows.cells(name)
+        by_text = {(type(cell), str(cell)): cell for cell in cells}
+        spellings = {
+            key: None if key[1] in _NULLS and not isinstance(cell, str) else spell_cell(cell)
+            for key, cell in by_text.items()
+        }
+        has_text = any(isinstance(cell, str) and cell for cell in cells)
+        return [spellings[type(cell), str(cell)] for cell in cells], has_text
+    forms = [table.cells(name)]
+    if name in table.labels:
+        forms = [read_labels(table, name, gaps), read_codes(table, name)]
+    if name in table.percentages:
+        forms.append(table.percentages[name])
+    # The model knows one of the forms, depending on the files that it was trained on.
+    column = max(forms, key=lambda form: len({*categories} & {*as_text(form).to_pylist()}))
+    return [text or "" for text in as_text(column).to_pylist()], is_text(column)
 
 
 def read_new_categories(
@@ -113,8 +176,8 @@ def read_new_categories(
     Raises:
         DataError: No cell is one of the categories, or a cell may be several.
     """
-    cells = rows.cells(name)
-    where, texts = f"{rows.source}, column {name!r}", list(map(_format_category, cells))
+    where = f"{rows.source}, column {name!r}"
+    texts, has_text = _spell_categories(rows, name, categories, rule.gaps)
     distinct = dict.fromkeys(texts)
     if None in distinct and (lost := sorted(_READ_AS_NULL & {*categories} - distinct.keys())):
         raise DataError(
@@ -122,7 +185,7 @@ def read_new_categories(
             'keep_default_na=False, and write a missing value as ""'
         )
     written = [text for text in distinct if text]
-    exact = not rule.codes_as_numbers and any(isinstance(cell, str) and cell for cell in cells)
+    exact = has_text and not rule.codes_as_numbers
     matches = match_categories(where, written, categories, rule.gaps, exact=exact, pools=pools)
     if new := [text for text in written if text not in matches and text not in rule.gaps]:
         fate = (
@@ -139,9 +202,3 @@ def _format_number(cell: object) -> str:
         return format_float(cell)
     text = normalise_text(str(cell))
     return _TRUTH_VALUES.get(text.lower(), text)
-
-
-def _format_category(cell: object) -> str | None:
-    if isinstance(cell, str):
-        return normalise_text(unescape_cell(cell))
-    return None if str(cell) in _NULLS else normalise_text(str(cell))

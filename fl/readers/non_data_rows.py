@@ -40,15 +40,17 @@ _VALUE: Final = re.compile(r"[<>≤≥]=?\s*\d|\d[\d.,]*\s*[^\W\d]")
 """The start of a measurement such as `<0.1` or `73 kg`; the unit `10^9/l` does not match."""
 
 
-def drop_non_data(table: Table, numbers: Sequence[int] = ()) -> Table:
+def drop_non_data(table: Table, numbers: Sequence[int] = (), *, keeps_empty: bool = False) -> Table:
     """Return a table without the rows and columns that are not data.
 
-    `numbers` are those of its columns in the file, if some are left out already.
+    `numbers` are those of its columns in the file, if some are left out already. With
+    `keeps_empty`, an empty row above the last one stays, so that the others keep their places.
 
     Raises:
         DataError: A column with data has no name.
     """
-    table = _drop_empty_rows(table)
+    whole = table
+    table = _drop_empty_rows(whole)
     is_data, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
     skipped: dict[str, list[int]] = {}
     for row, what in _rows_without_data(table):
@@ -57,7 +59,16 @@ def drop_non_data(table: Table, numbers: Sequence[int] = ()) -> Table:
         is_data[rows] = False
         fate = f"contains {what} and is" if len(rows) == 1 else f"contain {what} and are"
         remarks.append(f"{_list_places(table, np.sort(rows))} {fate} skipped")
-    table = table.keep(is_data)
+    if keeps_empty and len(table) < len(whole):
+        data_rows = table.rows[is_data]
+        is_empty = ~np.isin(whole.rows, table.rows)
+        stays = is_empty & (whole.rows < data_rows.max(initial=-1))
+        for chosen, fate in ((stays, "count as patients"), (is_empty & ~stays, "are skipped")):
+            if chosen.any():
+                remarks.append(f"empty rows {fate}: {_list_places(whole, np.flatnonzero(chosen))}")
+        table = whole.keep(stays | np.isin(whole.rows, data_rows))
+    else:
+        table = table.keep(is_data)
     table = replace(table, remarks=(*remarks, *remark_on_repeats(table)))
     return mark_index_columns(_drop_unnamed(table, numbers or range(1, len(table.names) + 1)))
 

@@ -29,7 +29,10 @@ def read_parquet(path: Path, rows_max: int = ROW_COUNT_MAX) -> Table:
     """
     try:
         with parquet.ParquetFile(path) as file:
-            _check_size(path, file.metadata, rows_max)
+            footer = file.metadata
+            groups = map(footer.row_group, range(footer.num_row_groups))
+            size_bytes = sum(group.total_byte_size for group in groups)
+            check_size(path, footer.num_rows, footer.num_columns, rows_max, size_bytes)
             arrow_table = file.read(use_threads=False)
     except (OSError, arrow.ArrowException) as error:
         raise_if_out_of_memory(error)
@@ -103,11 +106,10 @@ def _simplify_column(path: Path, name: str, column: Column) -> Column:
     raise DataError(f"{path}, column {name!r}: contains {kind}, not single values; remove it")
 
 
-def _check_size(path: Path, stated: Any, rows_max: int) -> None:
-    """Refuse a file by what its footer says, before it is unpacked."""
-    groups = map(stated.row_group, range(stated.num_row_groups))
-    row_count, column_count = stated.num_rows, stated.num_columns
-    size_bytes = sum(group.total_byte_size for group in groups)
+def check_size(
+    path: Path, row_count: int, column_count: int, rows_max: int, size_bytes: int = 0
+) -> None:
+    """Raise `DataError` if a file states too large a size to be unpacked."""
     for actual, limit, what in (
         (row_count, rows_max, "rows"),
         (column_count, COLUMN_COUNT_MAX, "columns"),

@@ -11,7 +11,8 @@ from typing import Final
 
 from ..errors import DataError
 from .encodings import as_utf8
-from .suffixes import WORKBOOK_SUFFIXES, suffix_of
+from .missing_values import MissingValues
+from .suffixes import STATISTICAL_FORMATS, WORKBOOK_SUFFIXES, suffix_of
 from .text import format_names, normalise_text, unescape_cell
 from .text_rows import Row, TextRows
 
@@ -35,8 +36,8 @@ def read_rows(
     """
     if suffix_of(path) in WORKBOOK_SUFFIXES:
         return _read_sheet(path, rate_header, rows_max)
-    if suffix_of(path) == ".parquet":
-        return _read_parquet(path, rows_max)
+    if suffix_of(path) in (".parquet", *STATISTICAL_FORMATS):
+        return _read_typed(path, rows_max)
     try:
         data = as_utf8(path, content, None)
     except DataError:  # it quotes a word, and advises a key that only data tables have
@@ -84,11 +85,16 @@ def _read_sheet(path: Path, rate_header: RateHeader, rows_max: int) -> list[Row]
     return sheets[titles[0]]
 
 
-def _read_parquet(path: Path, rows_max: int) -> list[Row]:
+def _read_typed(path: Path, rows_max: int) -> list[Row]:
     from .cells import as_text_with_unit  # loads Arrow
     from .parquet import read_parquet
+    from .statistical import read_statistical
+    from .value_labels import read_labels
 
-    table = read_parquet(path, rows_max)
+    read = read_statistical if suffix_of(path) in STATISTICAL_FORMATS else read_parquet
+    table = read(path, rows_max=rows_max)
+    for name in table.labels:
+        table = table.with_cells(name, read_labels(table, name, MissingValues(())))
     # pandas stores the index last, and it names the rows of a matrix.
     names = sorted(table.names, key=lambda name: name not in table.index)
     columns = ([name, *as_text_with_unit(table.cells(name)).to_pylist()] for name in names)

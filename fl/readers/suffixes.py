@@ -6,9 +6,18 @@ from typing import Final
 TEXT_SUFFIXES: Final = (".csv", ".tsv", ".tab", ".txt")
 """Of delimited text files."""
 
-WORKBOOK_SUFFIXES: Final = (".xlsx", ".xlsm")
+WORKBOOK_SUFFIXES: Final = (".xlsx", ".xlsm", ".xls")
 
-TABLE_SUFFIXES: Final = (*TEXT_SUFFIXES, *WORKBOOK_SUFFIXES, ".parquet")
+STATISTICAL_FORMATS: Final = {
+    ".dta": ("Stata", "read_dta"),
+    ".sas7bdat": ("SAS", "read_sas7bdat"),
+    ".xpt": ("SAS", "read_xport"),
+    ".sav": ("SPSS", "read_sav"),
+    ".zsav": ("SPSS", "read_sav"),
+}
+"""By suffix, the program that writes such files, and the function of pyreadstat that reads them."""
+
+TABLE_SUFFIXES: Final = (*TEXT_SUFFIXES, *WORKBOOK_SUFFIXES, ".parquet", *STATISTICAL_FORMATS)
 """Of tables whose columns have names."""
 
 HEART_SUFFIX: Final = ".data"
@@ -29,7 +38,7 @@ VOLUME_SUFFIXES: Final = (".nii", ".nii.gz")
 IMAGE_SUFFIXES: Final = (".png", ".jpg", ".jpeg", *VOLUME_SUFFIXES)
 
 UNREAD_SUFFIXES: Final = (
-    *(".xls", ".xlsb", ".ods", ".numbers", ".sav", ".dta", ".sas7bdat", ".rds", ".feather"),
+    *(".xlsb", ".ods", ".numbers", ".por", ".sas7bcat", ".rds", ".rda", ".rdata", ".feather"),
     *(".pkl", ".npy", ".h5", ".gz", ".zip"),
 )
 """Of data files that must be converted first."""

@@ -5,8 +5,8 @@ keep their types.
 """
 
 import difflib
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -54,6 +54,22 @@ class Table:
     """Columns that hold categories, as the file itself says."""
     remarks: tuple[str, ...] = ()
     """Remarks on skipped content, a sentence each."""
+    labels: Mapping[str, Column] = field(default_factory=dict)
+    """For each column with value labels, the label of each cell; empty where it has none."""
+    percentages: Mapping[str, Column] = field(default_factory=dict)
+    """For each column with Excel's percent format, its cells as they are shown: `40%` for 0.4."""
+    parts: Mapping[str, "Table"] = field(default_factory=dict)
+    """By site, the tables whose rows it stacks; empty if it is one file."""
+
+    @property
+    def by_site(self) -> Mapping[str, "Table"]:
+        """The table of each file; of a single one the key says nothing."""
+        return self.parts or {"": self}
+
+    @property
+    def files(self) -> list["Table"]:
+        """The table of each file, in the order of the rows."""
+        return list(self.by_site.values())
 
     def __len__(self) -> int:
         return len(self.rows)
@@ -64,11 +80,24 @@ class Table:
 
     def at(self, row: int, name: str) -> str:
         """Say where a cell is, for a message."""
+        for part in self.parts.values():
+            if row < len(part):
+                return part.at(row, name)
+            row -= len(part)
         return f"{self.path}, {self.place(row)}, column {name!r}"
 
     def cells(self, name: str) -> Column:
         """Return the cells of a column."""
         return self.columns[self.names.index(name)]
+
+    def with_cells(self, name: str, cells: Column) -> "Table":
+        """Return the table with other cells in a column."""
+        at = self.names.index(name)
+        return replace(self, columns=(*self.columns[:at], cells, *self.columns[at + 1 :]))
+
+    def with_remark(self, remark: str) -> "Table":
+        """Return the table with one more remark."""
+        return replace(self, remarks=(*self.remarks, remark))
 
     def check(self, name: str, what: str) -> None:
         """Check that there is a column.
@@ -82,6 +111,8 @@ class Table:
         """
         if name in self.names:
             return
+        for part in self.parts.values():
+            part.check(name, what)
         by_folded = {fold_text(each): each for each in self.names}
         near = [
             by_folded[each] for each in difflib.get_close_matches(fold_text(name), by_folded, n=1)
@@ -97,9 +128,16 @@ class Table:
         if rows.all():
             return self
         mask = mask_array(rows)
-        columns = tuple(each.filter(mask) for each in self.columns)
-        remarks = (*self.remarks, remark) if remark else self.remarks
-        return replace(self, columns=columns, rows=self.rows[rows], remarks=remarks)
+        of_parts = np.split(rows, np.cumsum([len(part) for part in self.files]))
+        parts = zip(self.parts.items(), of_parts, strict=False)
+        return replace(
+            self.with_remark(remark) if remark else self,
+            columns=tuple(cells.filter(mask) for cells in self.columns),
+            rows=self.rows[rows],
+            labels={name: cells.filter(mask) for name, cells in self.labels.items()},
+            percentages={name: cells.filter(mask) for name, cells in self.percentages.items()},
+            parts={site: part.keep(kept) for (site, part), kept in parts},
+        )
 
 
 def is_text(column: Column) -> bool:

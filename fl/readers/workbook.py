@@ -1,28 +1,23 @@
 """Reading the one sheet of an Excel workbook that holds the table."""
 
-import warnings
-import zipfile
-import zlib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from itertools import islice
 from pathlib import Path
-from typing import Any, Final
-from xml.etree.ElementTree import ParseError
+from typing import Any, Final, NamedTuple
 
 import numpy as np
-import openpyxl
 import pyarrow as arrow
-from openpyxl.utils.exceptions import InvalidFileException
 from openpyxl.worksheet.cell_range import CellRange
 
 from ..errors import DataError, SheetError
-from .files import FILE_BYTES_MAX
 from .header import ROWS_ABOVE_MAX, clean_column_name, read_header
-from .merged_cells import fill_merged_cells, read_merged_ranges
+from .merged_cells import fill_merged_cells
 from .non_data_rows import drop_non_data
 from .rules import DecimalSeparator
+from .sheets import Cell, Sheet, open_sheets
 from .table import Column, Table, normalise_column
 from .text import format_float, format_names, normalise_text
 from .text_rows import Row
@@ -33,14 +28,16 @@ _ROWS_MIN: Final = 10
 _BARE_DAYS_MAX: Final = 0.01
 """The longest duration, in days, that is recognised without a format of time: 14 minutes."""
 
-_DAMAGED: Final = (
-    *(zipfile.BadZipFile, zlib.error, EOFError, RuntimeError),
-    *(InvalidFileException, ParseError, LookupError, TypeError, ValueError),
-)
-"""The errors of zipfile and openpyxl for a damaged file."""
+_LITERAL: Final = re.compile(r'"[^"]*"|[\\_*].|\[[^]]*]')
+"""The parts of a number format in which a percent sign does not multiply by 100."""
 
 Cells = Sequence[Any]
-_ReadRows = Callable[[Any], Iterable[tuple[int, Cells]]]
+
+
+class _Percentage(NamedTuple):
+    """A number in a percent format: Excel stores a typed `40%` as 0.4."""
+
+    stored: float
 
 
 def read_workbook(
@@ -50,20 +47,23 @@ def read_workbook(
     sheet: str | None = None,
     *,
     fills_merged: bool = True,
+    keeps_empty: bool = False,
 ) -> Table:
     """Read a workbook; numbers, booleans and dates keep their types.
 
     Unless a `sheet` is named, the `label` column identifies it. `decimal` is the declared separator
     for numbers saved as text. With `fills_merged`, a merged cell holds for all that it covers.
+    `keeps_empty` is that of `drop_non_data`.
 
     Raises:
         DataError: It is no workbook, or several of its sheets may be meant.
     """
-    sheets = _read_sheets(path, sheet, _rows)
-    title = _choose_sheet(path, sheets, label)
-    with _as_data_error(path):
-        merged = read_merged_ranges(path, title) if fills_merged else []
-    return _table(path, sheets[title], label, decimal, merged)
+    with open_sheets(path) as book:
+        sheets = {each.title: each for each in _eligible(path, book, sheet)}
+        rows = {title: list(_rows(each, _read_with_percent)) for title, each in sheets.items()}
+        title = _choose_sheet(path, rows, label)
+        merged = sheets[title].list_merged() if fills_merged else []
+    return _table(path, rows[title], label, decimal, merged, keeps_empty=keeps_empty)
 
 
 def read_sheets_as_text(path: Path, row_count: int) -> dict[str, list[Row]]:
@@ -74,14 +74,13 @@ def read_sheets_as_text(path: Path, row_count: int) -> dict[str, list[Row]]:
     Raises:
         DataError: It is no workbook.
     """
-
-    def read_rows(sheet: Any) -> Iterable[tuple[int, Cells]]:
-        return islice(_rows(sheet, with_units=True), row_count)
-
+    with open_sheets(path) as book:
+        contents = [
+            (sheet.title, [*islice(_rows(sheet, _read_with_unit), row_count)], sheet.list_merged())
+            for sheet in _eligible(path, book, None)
+        ]
     sheets = {}
-    for title, rows in _read_sheets(path, None, read_rows).items():
-        with _as_data_error(path):
-            merged = read_merged_ranges(path, title)
+    for title, rows, merged in contents:
         filled = _fill_rows(rows, merged) if merged else rows
         margin = min(_find_used_columns(rows), default=0)
         sheets[title] = [
@@ -112,53 +111,24 @@ def _find_used_columns(rows: Sequence[tuple[int, Cells]]) -> set[int]:
     return {at for _, cells in rows for at, cell in enumerate(cells) if cell is not None}
 
 
-def _read_sheets(
-    path: Path, sheet: str | None, read_rows: _ReadRows
-) -> dict[str, list[tuple[int, Cells]]]:
-    with _as_data_error(path):
-        with zipfile.ZipFile(path) as archive:
-            size_bytes = sum(each.file_size for each in archive.infolist())
-        if size_bytes > FILE_BYTES_MAX:
-            raise DataError(
-                f"{path}: {size_bytes} bytes unpacked, over the limit of {FILE_BYTES_MAX}; save it "
-                f"as CSV"
-            )
-        # openpyxl warns about styles that it does not support.
-        with warnings.catch_warnings(action="ignore"), path.open("rb") as file:
-            book = openpyxl.load_workbook(file, read_only=True, data_only=True)
-            return {each.title: list(read_rows(each)) for each in _eligible(path, book, sheet)}
-
-
-@contextmanager
-def _as_data_error(path: Path) -> Iterator[None]:
-    try:
-        yield
-    except _DAMAGED as error:
-        raise DataError(f"{path}: not a readable workbook ({error}); save it as CSV") from None
-    except OSError as error:
-        reason = (error.strerror or str(error)).lower()
-        raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
-
-
-def _eligible(path: Path, book: Any, name: str | None) -> list[Any]:
+def _eligible(path: Path, book: Sequence[Sheet], name: str | None) -> list[Sheet]:
     """Return the sheet of this name, in any case as in Excel; without a name, the visible ones."""
     if name is None:
-        return [each for each in book.worksheets if each.sheet_state == "visible"]
+        return [each for each in book if each.is_visible]
     wanted = normalise_text(name).casefold()
-    named = [each for each in book.worksheets if normalise_text(each.title).casefold() == wanted]
+    named = [each for each in book if normalise_text(each.title).casefold() == wanted]
     if not named:
-        titles = format_names([each.title for each in book.worksheets])
+        titles = format_names([each.title for each in book])
         raise SheetError(f"{path}: there is no sheet {name!r}; set data.sheet to one of {titles}")
-    if next(iter(_rows(named[0])), None) is None:
+    if next(iter(_rows(named[0], _read_with_percent)), None) is None:
         raise SheetError(f"{path}: the sheet {name!r} is empty; correct data.sheet")
     return named
 
 
-def _rows(sheet: Any, *, with_units: bool = False) -> Iterable[tuple[int, Cells]]:
+def _rows(sheet: Sheet, read_cell: Callable[[Cell], Any]) -> Iterable[tuple[int, Cells]]:
     """Yield the rows of a sheet that hold something, each with its number."""
-    sheet.reset_dimensions()  # some programs state a wrong size, which would cut off rows
-    for line, row in enumerate(sheet.iter_rows(values_only=not with_units), 1):
-        cells = [*map(_read_with_unit, row)] if with_units else row
+    for line, row in enumerate(sheet.iter_rows(), 1):
+        cells = [*map(read_cell, row)]
         end = len(cells)
         while end and _is_blank(cells[end - 1]):
             end -= 1
@@ -166,8 +136,18 @@ def _rows(sheet: Any, *, with_units: bool = False) -> Iterable[tuple[int, Cells]
             yield line, cells[:end]
 
 
-def _read_with_unit(cell: Any) -> Any:
-    """Return the value of an openpyxl cell; a duration becomes text such as `20000 us`.
+def _read_with_percent(cell: Cell) -> Any:
+    """Return the value of a cell, marked if it is shown as a percentage."""
+    try:
+        number_format = cell.number_format if type(cell.value) in (int, float) else ""
+    except IndexError:  # some programs refer to styles that they do not write
+        return cell.value
+    is_percent = "%" in number_format and "%" in _LITERAL.sub("", number_format)
+    return _Percentage(cell.value) if is_percent else cell.value
+
+
+def _read_with_unit(cell: Cell) -> Any:
+    """Return the value of a cell; a duration becomes text such as `20000 us`.
 
     openpyxl reads Excel's formats of time only to the millisecond.
     """
@@ -216,30 +196,45 @@ def _table(
     label: str,
     decimal: DecimalSeparator | None,
     merged: Sequence[CellRange],
+    *,
+    keeps_empty: bool,
 ) -> Table:
     places = _column_places(rows)
-    columns = [_take_column(rows, at) for at in places]
+    head = rows[:ROWS_ABOVE_MAX]
+    columns = [_take_column(head, at) for at in places]
     beginning = [
-        Row(line, 0, [_format_cell(column[index]) for column in columns])
-        for index, (line, _) in enumerate(islice(rows, ROWS_ABOVE_MAX))
+        Row(line, 0, [_format_cell(_as_stored(column[index])) for column in columns])
+        for index, (line, _) in enumerate(head)
     ]
     names, last, remarks = read_header(path, beginning, label)
-    lines = [line for line, _ in rows[last + 1 :]]
-    body = [cells[last + 1 :] for cells in columns]
+    below = rows[last + 1 :]
+    if keeps_empty:
+        by_line = dict(below)
+        below = [
+            (line, by_line.get(line, ())) for line in range(rows[last][0] + 1, rows[-1][0] + 1)
+        ]
+    lines = [line for line, _ in below]
+    body = [_take_column(below, at) for at in places]
     named = {at + 1: cells for at, name, cells in zip(places, names, body, strict=False) if name}
     fill_merged_cells(named, lines, merged)
     return drop_non_data(
         Table(
             path=path,
             names=names,
-            columns=tuple(map(_column, body)),
+            columns=tuple(_column([*map(_as_stored, cells)]) for cells in body),
             line_of=lines.__getitem__,
             rows=np.arange(len(lines)),
             header_line=beginning[last].line,
             decimal=decimal,
             remarks=remarks,
+            percentages={
+                name: _column(cells)
+                for name, cells in zip(names, body, strict=False)
+                if _Percentage in map(type, cells)
+            },
         ),
         [at + 1 for at in places],
+        keeps_empty=keeps_empty,
     )
 
 
@@ -247,6 +242,10 @@ def _column_places(rows: Sequence[tuple[int, Cells]]) -> list[int]:
     """The columns in use, and one of each run of empty ones: a stray cell may be 16,000 away."""
     used = _find_used_columns(rows)
     return sorted(used | {at - 1 for at in used if at})
+
+
+def _as_stored(cell: Any) -> Any:
+    return cell.stored if isinstance(cell, _Percentage) else cell
 
 
 def _column(cells: Cells) -> Column:
@@ -262,6 +261,8 @@ def _format_cell(cell: Any) -> str:
     """Return a cell as text in which a number can mean one thing only."""
     if cell is None:
         return ""
+    if isinstance(cell, _Percentage):
+        return format_float(f"{100 * cell.stored:.15g}") + "%"  # Excel keeps 15 digits
     if isinstance(cell, bool):
         return str(int(cell))
     return format_float(cell) if isinstance(cell, float) else str(cell)

@@ -74,7 +74,7 @@ def test_a_realistic_table_is_divided_by_patient(tmp_path: Path) -> None:
         (("source: breast-cancer",), "the data have no site column; name the col"),
         (("source: absent.csv", "label: x"), "data.source: expected a file, found none at"),
         (("source: clinics.csv",), "data.label: missing; name the label column of the file"),
-        (("source: {a: b.sav}",), "expected a file that ends in .csv, .tsv, .tab, .txt, .xlsx"),
+        (("source: {a: b.rds}",), "expected a file that ends in .csv, .tsv, .tab, .txt, .xlsx"),
         (("site: x",), "data.site: applies to a table (.csv, .xlsx, .parquet) only; remove it"),
         (("wards: 2",), "data.wards: requires partition 'by-site', found 'iid'"),
         (("prepare: {fit: federated}",), "cannot compute a median from per-hospital sums"),

@@ -124,7 +124,7 @@ def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> 
     frame["outcome"] = CHANCE.integers(0, 2, COUNT)
     frame["seen"] = pd.Timestamp("2024-01-05")
     frame["marker"] = CHANCE.normal(size=COUNT).round(3).astype(str)
-    frame["flag"] = pd.array([True, False, None] * (COUNT // 3), dtype="boolean")
+    frame["flag"] = pd.array(np.repeat([True, False, None], COUNT // 3), dtype="boolean")
     seen = tclearn.check(frame, site="site")
     assert seen.columns.loc["marker", "kind"] == "numbers"
     assert seen.columns.loc["flag", "missing"] == COUNT // 3
@@ -244,7 +244,7 @@ def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
     frame = clinics()
     frame["mixed"] = [1.5, "n/a", 2] * (COUNT // 3)
     frame["band"] = pd.cut(frame["stage"], 2)
-    frame["=risk"] = ["=1+1", "@home", "-3"] * (COUNT // 3)
+    frame["=risk"] = np.repeat(["=1+1", "@home", "-3"], COUNT // 3)
     call = tclearn.check(frame).scenario.replace("settings=[", "settings=['rounds=1', ")
     model = eval(call, {"tclearn": tclearn, "frame": frame}).model()  # noqa: S307 (our own text)
     assert model.categories.keys() == {"ward", "smoker", "band", "=risk"}

@@ -177,9 +177,27 @@ def test_a_scenario_from_windows_with_settings_typed_by_hand(tmp_path):
         ("rounds:\u00a03", "found a no-break space"),
         ("protocol: {vote_timeout: 1,5 s}", "write a decimal point"),
         ("data: {source: clinics, label: y}", "unknown data set 'clinics'"),
-        ("data: {source: {a: a.xls}, label: y}", "save it as .csv"),
+        ("data: {source: {a: a.ods}, label: y}", "save it as .csv"),
     ],
 )
 def test_a_typing_error_is_reported_by_its_cause_alone(line, cause):
     with pytest.raises(ScenarioError, match=rf"^x.yaml:2: .*{re.escape(cause)}.*\Z"):
         parse(f"scenario: x\n{line}\nseed: 1\n", "x.yaml")
+
+
+def test_a_hospital_that_a_latency_matrix_spells_otherwise_is_named(tmp_path):
+    sites = ["Melbourne", "Paris", "Rome", "NewYork"]
+    rows = [",".join(["ms", *sites]), *(f"{site},9,9,9,9" for site in sites)]
+    (tmp_path / "m.csv").write_text("\n".join(rows))
+    keys = "hospitals: [paris, rome, new-york]\nnetwork: {latencies: m.csv}"
+    (tmp_path / "s.yaml").write_text(f"scenario: s\n{keys}")
+    status, _, error = called("run", tmp_path / "s.yaml", "--out", tmp_path / "run")
+    assert (status, "'newyork'" in error, "Melbourne" in error) == (2, True, False)
+
+
+def test_a_rule_that_gets_too_few_updates_names_the_sampling(tmp_path):
+    keys = "training: {scheme: fedavg, fraction: 50%}\n"
+    keys += "combination: {rules: [krum], declared_faulty: 2}"
+    (tmp_path / "s.yaml").write_text(f"scenario: s\nhospitals: 10\n{keys}")
+    _, _, error = called("run", tmp_path / "s.yaml", "--out", tmp_path / "run")
+    assert "training.fraction samples 5 of the 10" in error

@@ -299,8 +299,8 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"data": {"source": "brest-cancer"}},
         (
             "data.source: unknown data set 'brest-cancer'; did you mean 'breast-cancer'? "
-            "(the path of a file ends in .csv, .tsv, .tab, .txt, .xlsx, .xlsm, .parquet, .npz, "
-            ".data)"
+            "(the path of a file ends in .csv, .tsv, .tab, .txt, .xlsx, .xlsm, .xls, .parquet, "
+            ".dta, .sas7bdat, .xpt, .sav, .zsav, .npz, .data)"
         ),
     ),
     ({"data": {"source": "a\x07b"}}, "data.source: expected one line of printable text"),
@@ -469,7 +469,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         latency("empirical", file="ping.dat"),
         (
             "network.latency.file: expected a path that ends in one of .csv, .tsv, .tab, .txt, "
-            ".xlsx, .xlsm, .parquet, found 'ping.dat'"
+            ".xlsx, .xlsm, .xls, .parquet, .dta, .sas7bdat, .xpt, .sav, .zsav, found 'ping.dat'"
         ),
     ),
     ({"network": {"los": "1 %"}}, "network.los: unknown key; did you mean 'loss'?"),

@@ -20,13 +20,13 @@ from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.rules import ColumnRule
 from tests.support.campaign import thinned
+from tests.support.formats import FORMATS, save_table
 
 pytestmark = pytest.mark.slow
 
 ROWS = 24
 ALONE = thinned(range(ROWS), (0, 1, 2, 3, 9, 20, 21, 22, 23))
 """The rows that are also read one by one. Among them is every cell that a test has chosen."""
-FORMATS = ("csv", "xlsx", "parquet")
 SWAP = str.maketrans(",.", ".,")
 MARKER, MARKED_DAY = 999, datetime(1900, 3, 1)  # noqa: DTZ001 (a workbook has no time zones)
 
@@ -44,11 +44,7 @@ def spell(value, sign):
 
 def save(folder, suffix, columns):
     frame = pd.DataFrame({**columns, "y": np.arange(ROWS) % 2})
-    path = folder / f"t.{suffix}"
-    {"csv": frame.to_csv, "xlsx": frame.to_excel, "parquet": frame.to_parquet}[suffix](
-        path, index=False
-    )
-    return frame, path
+    return frame, save_table(frame, folder / f"t.{suffix}")
 
 
 def check_every_way(frame, path, spec, truth):
@@ -63,7 +59,7 @@ def check_every_way(frame, path, spec, truth):
     for way, values in ways.items():
         np.testing.assert_allclose(np.asarray(values)[:, 0], truth, rtol=1e-6, err_msg=way)
     patients = frame.to_dict("records")
-    for row in ALONE:
+    for row in ALONE if path.suffix in (".csv", ".xlsx", ".parquet") else ():  # the frames repeat
         for way, given in {"row": frame[row : row + 1], "patient": patients[row]}.items():
             (values,) = np.asarray(model.tensor(given))
             np.testing.assert_allclose(values[0], truth[row], rtol=1e-6, err_msg=f"{way} {row}")
@@ -77,7 +73,7 @@ def test_numbers_come_back_alike(tmp_path, suffix, kind):
     for is_typed, sign, is_declared, has_limits in itertools.product(
         (False, True), ".,", (False, True), (False, True)
     ):
-        if is_typed and (suffix == "csv" or (has_limits and suffix == "parquet")):
+        if is_typed and (suffix == "csv" or (has_limits and suffix not in ("xlsx", "xls"))):
             continue
         truth = draw(kind)
         cells = [value if is_typed else spell(value, sign) for value in truth.tolist()]

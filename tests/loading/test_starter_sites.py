@@ -114,10 +114,11 @@ def test_a_small_site_of_any_name_can_be_merged(site):
     assert (scenario.data.partition, len(scenario.hospitals)) == ("by-site", 3)
 
 
-def test_a_site_that_is_held_out_is_merged_with_a_remark():
+def test_a_site_that_is_held_out_is_no_hospital():
     write("table.csv", LARGE | {"west": 70})
-    check, _ = start("table.csv", "data.site=site", "data.test={site: west}")
+    check, scenario = start("table.csv", "data.site=site", "data.test={site: west}")
     assert has_remark(check, "all rows of 'west' are in T")
+    assert (set(scenario.hospitals), scenario.data.merge) == (set(LARGE), {})
 
 
 def test_sites_are_ignored_only_with_a_remark():

@@ -5,11 +5,11 @@ a column that the reader refuses is dropped, with the reason.
 """
 
 import re
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
+from statistics import mode
 from typing import Final
 
 import numpy as np
@@ -23,13 +23,14 @@ from ...readers.measurements import are_measurements, parse_unit
 from ...readers.missing_values import is_likely_missing, is_missing_marker
 from ...readers.numbers import infer_decimal_separator
 from ...readers.redcap import find_bookkeeping
-from ...readers.rules import DecimalSeparator
 from ...readers.table import Column, Table, is_text, to_mask
 from ...readers.text import fold_text, format_names
 from ...tasks import TASKS
 from ..columns import (
     build_dataset,
+    check_complete_rows,
     check_length,
+    check_named,
     drop_if_incomplete,
     drop_incomplete_rows,
     encode_categories,
@@ -42,6 +43,7 @@ from ..partition import SAMPLES_MIN
 from ..positive_class import with_positive_class
 from ..roles import read_classes, read_patients, read_sites
 from ..spec import TableSpec
+from ..targets import Separator
 from .column_meanings import (
     find_test_values,
     may_be_fold,
@@ -51,9 +53,13 @@ from .column_meanings import (
     rank_outcomes,
 )
 from .column_warnings import find_row_counters
+from .endpoint_names import names_event
+from .intervals import INTERVALS, ends_with_events
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .reading import with_doubts
 from .role_names import find_patient_columns, find_site_columns
+from .site_inference import find_site_traits
+from .stacking import find_unshared_columns
 from .target_inference import (
     CLASSES_MAX,
     SAMPLE_ROWS,
@@ -72,6 +78,10 @@ VALUES_MIN: Final = 30
 _NO_LABEL: Final = (
     "No label column was found; name one with --set data.label=COLUMN, or name a number to "
     "predict by regression with --set data.targets=COLUMN"
+)
+_NO_INTERVALS: Final = "No scenario is generated for intervals of follow-up; see the advice above"
+_OF_THE_SITE: Final = (
+    "it describes the site, and would distort the predictions of an averaged model"
 )
 _PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
 
@@ -101,7 +111,7 @@ def infer_columns(
     """Propose what the columns of a table are.
 
     Args:
-        table: The table.
+        table: The table, which may stack those of several sites.
         name: The name of the data set.
         declared: The declarations so far; a label without a name is searched for.
         task: The built-in task that the user named, if any.
@@ -110,11 +120,11 @@ def infer_columns(
     Raises:
         DataError: Nothing is left to learn from, or the table does not fit the named task.
     """
-    for column, what in declared.named():
-        table.check(column, what)
+    check_named(table.by_site, declared)
     check_length(table.path, len(table))
     spec = _with_markers(table, declared)
     remarks: list[str] = []
+    spec = _leave_out(spec, find_unshared_columns(table, declared), remarks)
     spec = _leave_out_bookkeeping(table, spec, remarks)
     proposal = propose_for_frame(table, spec) if only_label else propose_targets(table, spec, task)
     spec = proposal.spec
@@ -126,10 +136,8 @@ def infer_columns(
         spec = _leave_out(spec, find_named_endpoints(table, spec, declared, proposal.task), remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
     spec = spec if spec.test else _infer_test_fold(table, spec, remarks)
-    sign, complete = (
-        cache(partial(infer_decimal_separator, table)),
-        drop_incomplete_rows(table, spec),
-    )
+    signs = [cache(partial(infer_decimal_separator, file)) for file in table.files]
+    complete = drop_incomplete_rows(table, spec)
     for column in table.names:
         roles = (
             *spec.outcomes,
@@ -142,28 +150,36 @@ def infer_columns(
         )
         if column in roles or column in table.index or column == spec.censoring_time:
             continue
-        spec, reason = _infer_feature(complete, column, spec, sign)
+        spec, reason = _infer_feature(complete, column, spec, signs)
         if reason:
             remarks.append(f"{column!r} is left out: {reason}")
         else:
             remarks += _remark_on_possible_fold(complete, column, spec)
-    dataset = build_dataset(name, {"": table}, spec)
-    counters = [
-        column for column in find_row_counters(dataset) if column not in dict(declared.named())
-    ]
-    if 0 < len(counters) < len(dataset.feature_names):
-        spec = _leave_out(spec, dict.fromkeys(counters, "it seems to number the rows"), remarks)
-        dataset = build_dataset(name, {"": table}, spec)
+    dataset = build_dataset(name, table.by_site, spec)
+    found = dict.fromkeys(find_site_traits(dataset), _OF_THE_SITE)
+    found |= dict.fromkeys(find_row_counters(dataset), "it seems to number the rows")
+    reasons = {column: why for column, why in found.items() if column not in dict(declared.named())}
+    if 0 < len(reasons) < len(dataset.feature_names):
+        spec = _leave_out(spec, reasons, remarks)
+        dataset = build_dataset(name, table.by_site, spec)
     if proposal.task == "survival" and (hidden := find_hidden_endpoints(dataset, declared)):
         spec = _leave_out(spec, hidden, remarks)
-        dataset = build_dataset(name, {"": table}, spec)
+        dataset = build_dataset(name, table.by_site, spec)
     unused = set(spec.drop) - set(declared.missing_where)
     markers = {name: texts for name, texts in spec.missing_where.items() if name not in unused}
     spec = replace(spec, missing_where=markers)
     if spec.positive_class is not None:
         dataset = with_positive_class(dataset, spec.positive_class)
-    dataset = with_doubts(dataset, [table], spec).with_task(TASKS[proposal.task])
+    dataset = with_doubts(dataset, table.files, spec).with_task(TASKS[proposal.task])
     obstacle = proposal.obstacle or ("" if spec.outcomes else _NO_LABEL)
+
+    # If no name shows the time of the intervals, their event has been taken for a class.
+    is_event = not (declared.label or task) and names_event(spec.label)
+    if is_event and ends_with_events(dataset.patients, dataset.labels):
+        remarks.append(f"{INTERVALS}; --set data.label=COLUMN classifies the rows as they are")
+        obstacle = _NO_INTERVALS
+    elif proposal.task == "survival" and INTERVALS in dataset.remarks:
+        obstacle = _NO_INTERVALS
     return InferredTable(spec, dataset, tuple(remarks), obstacle)
 
 
@@ -191,8 +207,8 @@ def infer_image_roles(table: Table, declared: TableSpec, task: str | None = None
     Raises:
         DataError: The table does not fit the task that the user named.
     """
-    for column, what in declared.named():
-        table.check(column, what)
+    check_named(table.by_site, declared)
+    declared = _leave_out(declared, find_unshared_columns(table, declared), [])
     paths = tuple(name for name in (declared.image, declared.mask) if name)
     spec = replace(_with_markers(table, declared), drop=(*declared.drop, *paths))
     for name in paths:
@@ -279,7 +295,7 @@ def _infer_test_fold(table: Table, spec: TableSpec, remarks: list[str]) -> Table
         texts = read_names(complete.cells(name), spec.gaps(name)).texts
         if may_be_fold(name, texts) and (values := find_test_values(texts)):
             try:
-                whose, _ = read_patients([complete], spec, *read_sites({"": complete}, spec))
+                whose, _ = read_patients(complete.files, spec, *read_sites(complete.by_site, spec))
                 read_test_fold([complete], name, values, whose, spec.semantics)
             except DataError as error:
                 remarks.append(f"{name!r} cannot give the test fold: {state_reason(table, error)}")
@@ -339,8 +355,22 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
     """Find the columns of site and patient by their names."""
     assigned = (*spec.outcomes, spec.site, spec.patient, *spec.drop, *spec.categories)
     free = [name for name in table.names if name not in assigned]
+    check_complete_rows(table.files, spec)
+    for file in drop_incomplete_rows(table, spec).parts.values():
+        if not len(file):
+            raise DataError(f"{file.path}: no row has an outcome; fill it in, or omit the file")
     for name in find_site_columns(free) if spec.site is None else (spec.site,):
+        if table.parts and spec.site is None:
+            spec = _leave_out(spec, {name: "each file is a site, unless data.site is set"}, remarks)
+            continue
         tried = drop_if_incomplete(table, replace(spec, site=name), name)
+        try:
+            check_complete_rows(table.files, tried)
+        except DataError as error:
+            if name == spec.site:
+                raise
+            spec = _leave_out(spec, {name: state_reason(table, error)}, remarks)
+            continue
         with suppress(DataError):
             _, names = read_sites({"": drop_incomplete_rows(table, tried)}, tried)
             if name == spec.site or 1 < len(names) <= len(table) / SAMPLES_MIN:
@@ -351,7 +381,7 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
                     f"{name!r} may name the sites, but {len(names)} sites are too many for "
                     f"{len(table)} rows: drop it, or set data.site and join them with data.merge"
                 )
-    if spec.merge and spec.site is None:  # reading then reports the name that does not occur
+    if spec.merge and spec.site is None and not table.parts:  # reading reports an unknown name
         spec = replace(spec, site=next(iter(find_site_columns(free)), None))
     unrepeated = None
     for name in _rank_patient_columns(table, free, spec) if spec.patient is None else ():
@@ -359,7 +389,7 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
             break
         tried, complete = replace(spec, patient=name), drop_incomplete_rows(table, spec)
         try:
-            whose, _ = read_patients([complete], tried, *read_sites({"": complete}, tried))
+            whose, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
         except DataError as error:
             remarks.append(f"{name!r} is left out: {state_reason(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
@@ -388,15 +418,16 @@ def _rank_patient_columns(table: Table, names: Sequence[str], spec: TableSpec) -
 
 
 def _infer_feature(
-    table: Table, name: str, spec: TableSpec, sign: Callable[[], DecimalSeparator | None]
+    table: Table, name: str, spec: TableSpec, signs: Sequence[Separator]
 ) -> tuple[TableSpec, str]:
     """Find the type of a feature; if none fits, drop the column and return the reason."""
     sample = read_names(table.cells(name)[:SAMPLE_ROWS], spec.gaps(name))
     if reason := non_feature_reason(name, sample.texts, int((sample.codes >= 0).sum())):
         return replace(spec, drop=(*spec.drop, name)), reason
-    if name in table.categories:
+    is_labelled = any(name in file.labels for file in table.files)
+    if name in table.categories and not is_labelled:
         return spec, ""
-    if _are_codes(sample.texts):
+    if name in table.categories or _are_codes(sample.texts):
         candidates: Iterable[TableSpec] = [replace(spec, categories=(*spec.categories, name))]
     else:
         candidates = _candidate_rules(table, name, spec)
@@ -404,9 +435,9 @@ def _infer_feature(
         names: Sequence[str] = ()
         try:
             if name in tried.categories:
-                values, names, _ = encode_categories([table], name, tried)
+                values, names, _ = encode_categories(table.files, name, tried)
             else:
-                values, _ = read_numbers([table], name, tried, [sign])
+                values, _ = read_numbers(table.files, name, tried, signs)
         except DataError as error:
             reason = state_reason(table, error)
             continue
@@ -434,7 +465,7 @@ def _candidate_rules(table: Table, name: str, spec: TableSpec) -> Iterator[Table
     if not is_text(column):
         return
     texts = [text for text in column.unique().to_pylist() if text not in gaps]
-    if are_measurements(texts):
+    if are_measurements(texts) or name in spec.units:
         if words := tuple(
             filter(is_missing_marker, texts)
         ):  # among numbers, "pending" is no category
@@ -442,8 +473,10 @@ def _candidate_rules(table: Table, name: str, spec: TableSpec) -> Iterator[Table
             spec = replace(spec, missing_where={**spec.missing_where, name: declared})
         if any(text[:1] in "<>≤≥" for text in texts if text not in words):
             spec = replace(spec, limits=(*spec.limits, name))
-        units = Counter(map(parse_unit, texts))
-        if unit := max(units, key=units.__getitem__):
+        # One site may write the unit that the others leave out.
+        by_file = (read_names(file.cells(name), gaps).texts for file in table.files)
+        units = (mode(map(parse_unit, own)) for own in by_file if own)
+        if unit := next(filter(None, units), ""):
             spec = replace(spec, units={name: unit, **spec.units})
         yield spec
     elif 2 * sum(map(looks_like_date, texts)) <= len(texts):

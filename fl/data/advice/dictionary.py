@@ -122,11 +122,10 @@ def build_dictionary(
     if not tables or spec is None:
         outcome = _describe_names(OUTCOME, "outcome", dataset.labels, dataset.class_names, by_site)
         return ColumnDictionary((*features.values(), outcome), dataset.remarks)
-    from ...readers.cells import read_names  # Arrow loads here
-    from ...readers.dates import looks_like_date
+    from ...readers.dates import looks_like_date  # Arrow loads here
     from ...readers.names import concatenate_names
     from ..columns import drop_incomplete_rows
-    from ..targets import count_events
+    from ..targets import count_events, read_values
 
     tables = [drop_incomplete_rows(table, spec) for table in tables]
     roles: dict[str | None, Role] = {
@@ -156,9 +155,7 @@ def build_dictionary(
             times, is_event = dataset.targets.T
             entries.append(_describe_target(name, times[is_event == 0].astype(np.float64), {}))
         elif all(name in table.names for table in tables):
-            cell_names = concatenate_names(
-                [read_names(table.cells(name), spec.gaps(name)) for table in tables]
-            )
+            cell_names = concatenate_names([read_values(table, name, spec) for table in tables])
             entry = _describe_names(
                 name, roles.get(name, "dropped"), cell_names.codes, cell_names.texts, by_site
             )

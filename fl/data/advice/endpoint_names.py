@@ -27,6 +27,8 @@ _ALIVE: Final = frozenset({"alive", "living", "survived", "survivor"})
 _CENSOR: Final = frozenset({"cens", "censor", "censoring"})
 """Some tables have 1 for an event in such a column, and others for censoring."""
 _NEGATIONS: Final = frozenset({"no", "not", "without", "free", "diseasefree"})
+_NEGATED_WORD: Final = re.compile(r"[\W\d]*no[nt][\W_]*([a-z]+)([\W_]+events?)?", re.IGNORECASE)
+"""As in `Non-recurrence` and `nonsurvivor`; a `non-cancer death` is still a death."""
 _SURVIVAL: Final = frozenset({"survival", "surv"})
 _FOLLOW_UP: Final = frozenset({"fu", "fup", "follow", "followup", "lenfol", "contact"})
 _TIMES: Final = frozenset(
@@ -143,6 +145,9 @@ def meaning_of_one(name: str) -> Literal["event", "censored", "unclear"]:
 
 def describes_event(text: str) -> bool | None:
     """Whether the words of a cell describe an event or censoring; None if they say neither."""
+    negated = _NEGATED_WORD.fullmatch(text)
+    if negated and negated[1].lower() in {"event", "censored", *_ENDPOINTS}:
+        return not describes_event(negated[1])
     words = split_words(text)
     is_event = not words.isdisjoint({"event", *_ENDPOINTS} - _ALIVE - _COMMON)
     if not words.isdisjoint(_CENSORED | _CENSOR | _ALIVE | {"lost"}):

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...tasks import guess_task
 from ..dataset import Dataset
 from ..spec import TableSpec
 from .series import warn_of_series
@@ -17,8 +18,12 @@ def with_doubts(dataset: Dataset, tables: "Sequence[Table]", spec: TableSpec | N
     doubts = [*warn_of_series(dataset)] if dataset.is_time_series else []
     if spec is not None and spec.targets and dataset.targets is not None:
         from ..columns import drop_incomplete_rows  # Arrow loads here
+        from .intervals import INTERVALS, has_intervals
         from .target_warnings import warn_of_events
 
         complete = [drop_incomplete_rows(table, spec) for table in tables]
         doubts += warn_of_events(complete, spec, dataset.targets, dataset.sites, dataset.site_names)
+        is_survival = guess_task(dataset.targets).name == "survival"
+        if is_survival and has_intervals(dataset, complete, spec):
+            doubts.append(INTERVALS)
     return replace(dataset, remarks=(*dataset.remarks, *doubts))

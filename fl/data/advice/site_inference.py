@@ -10,12 +10,14 @@ Columns are as in `id_inference`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import accumulate
 from typing import Final
 
 import numpy as np
 
 from ...readers.text import format_names
-from ..dataset import Labels, Measurements, Rows
+from ..dataset import Dataset, Labels, Measurements, Rows
+from ..partition import SAMPLES_MIN
 from .id_inference import TRAITS_MIN, find_constant_columns
 from .role_names import is_name_of_site
 
@@ -26,6 +28,29 @@ _BLOCKS_MIN: Final = 3
 _RECORDED_MIN: Final = 0.9
 """The share of the rows with a value, in a column that a site records."""
 _UNRECORDED_MAX: Final = 0.1
+_STRAY_SHARE_MAX: Final = 0.02
+"""Of the rows in which a column varies, the share that may differ from their site by mistake."""
+
+
+def find_site_traits(dataset: Dataset) -> Iterator[str]:
+    """Yield the features that have one value at each site, such as its city or its beds.
+
+    A hospital can learn them only as a second intercept, which the average of all then cancels.
+    """
+    if dataset.sites is None or not 1 < len(dataset.site_names) <= len(dataset) / SAMPLES_MIN:
+        return
+    by_site = [np.flatnonzero(dataset.sites == site) for site in np.unique(dataset.sites)]
+    for name, column in zip(dataset.feature_names, dataset.measurements.T, strict=True):
+        strays_max = _STRAY_SHARE_MAX * _count_deviations(column)
+        stray_counts = accumulate(_count_deviations(column[rows]) for rows in by_site)
+        if all(count < strays_max for count in stray_counts):
+            yield name
+
+
+def _count_deviations(column: Measurements) -> int:
+    """The number of values other than the commonest."""
+    _, counts = np.unique(column[~np.isnan(column)], return_counts=True)
+    return int(counts.sum() - counts.max(initial=0))
 
 
 def warn_of_site_column(

@@ -141,7 +141,11 @@ def _names_censored_time(name: str) -> bool:
 
 
 def _read_numbers(table: Table, name: str, spec: TableSpec) -> Measurements:
-    return read_measurements(table, name, spec.rule(name), partial(infer_decimal_separator, table))
+    parts = [
+        read_measurements(file, name, spec.rule(name), partial(infer_decimal_separator, file))
+        for file in table.files
+    ]
+    return np.concatenate(parts)
 
 
 def _count_numbers(table: Table, name: str, spec: TableSpec) -> int:

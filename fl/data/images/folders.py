@@ -1,6 +1,7 @@
 """Finds the images in folders, and what the names of the folders say about them.
 
     [site/][train|val|test/]class/*.png      classes; site and set in either order
+    class/train|val|test/*.png               classes
     [site/][train|val|test/]…                images and masks, as `pairing` finds them
 
 A few files are decoded only if their names leave open whether they are masks or a class. Hidden
@@ -101,6 +102,8 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
         )
     list_images = _list_images if semantics.pairs_masks_anywhere else _list_neighbours
     listed = list_images(root, images)
+    if semantics.reads_files_as_meant and _are_sets({image.label for image in listed}):
+        listed = _label_above_sets(root, images)
     descriptions: tuple[Path, ...] = ()
     if listed[0].mask is not None:
         descriptions = tuple(each.path for each in files if each.path.name == DESCRIPTION)
@@ -168,6 +171,23 @@ def _label_by_folder(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ..
         ImageFile((each.path,), None, each.folders[-1], *place)
         for each, place in zip(chosen, places, strict=True)
     )
+
+
+def _are_sets(names: set[str]) -> bool:
+    sets = {_SETS.get(fold_text(name)) for name in names}
+    return FREE in sets and None not in sets
+
+
+def _label_above_sets(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ...]:
+    """Read `class/train/` as `train/class/`."""
+    in_sets = [
+        each._replace(folders=(each.folders[-1], *each.folders[:-1]))
+        for each in images
+        if len(each.folders) > 1 and fold_text(each.folders[-1]) in _SETS
+    ]
+    if not in_sets:
+        raise DataError(f"{root}: the folders name sets, but no classes; add one for each class")
+    return _label_by_folder(root, in_sets)
 
 
 def _list_neighbours(root: Path, files: Sequence[Found]) -> tuple[ImageFile, ...]:

@@ -133,6 +133,17 @@ def read_volume(path: Path) -> npt.NDArray[np.float32]:
     return np.moveaxis(np.where(np.isfinite(voxels), voxels, np.float32("nan")), -1, 0)
 
 
+def restore_orientation(voxels: npt.NDArray[Any], path: Path) -> npt.NDArray[Any]:
+    """Return voxels [x, y, z] in RAS with the axes that a file has; it undoes `read_volume`."""
+    from nibabel.orientations import apply_orientation, io_orientation, ornt_transform
+
+    with _decoding(path):
+        volume = _open_volume(path)
+        turn = ornt_transform(io_orientation(np.eye(4)), io_orientation(volume.affine))  # type: ignore[no-untyped-call]  # nibabel
+        stored = apply_orientation(voxels, turn)  # type: ignore[no-untyped-call]  # nibabel
+    return np.array(stored, order="C").reshape(volume.shape[:3])
+
+
 def read_mask(path: Path, *, with_transparency: bool) -> Mask:
     """Decode a mask. Its values are numbers, `COLOUR` plus an RGB code, or `TRANSPARENT`.
 

@@ -98,7 +98,7 @@ def with_images(
     common = _common_header(paths, headers, size)
     shape = (common.channels, *common.size)
     of_file = replace(common, channels=common.channels // len(images[0]))
-    pixels = (_read_pixels(path, of_file) for files in images for path in files)
+    pixels = (read_pixels(path, of_file) for files in images for path in files)
     return replace(
         dataset,
         measurements=gather(pixels, (len(paths), math.prod(shape)), common.dtype),
@@ -111,7 +111,8 @@ def with_images(
     )
 
 
-def _read_pixels(path: Path, wanted: Header) -> npt.NDArray[Any]:
+def read_pixels(path: Path, wanted: Header) -> npt.NDArray[Any]:
+    """Return a file as a model gets it, in training and in prediction: [channels, *sides]."""
     if is_volume(path):
         return centre(read_volume(path), wanted.size, np.nan)
     return read_picture(path, wanted)

@@ -34,6 +34,7 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "pyarrow": "pyarrow.parquet",
         "pydantic": "pydantic",
         "pynacl": "nacl.bindings",
+        "pyreadstat": "pyreadstat",
         "python-sat": "pysat.solvers",
         "rich": "rich.console",
         "ruamel-yaml": "ruamel.yaml",
@@ -46,6 +47,7 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "typer": "typer",
         "typing-extensions": "typing_extensions",
         "vl-convert-python": "vl_convert",
+        "xlrd": "xlrd",
         "zstandard": "zstandard",
     }
 )

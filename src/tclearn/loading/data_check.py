@@ -19,12 +19,10 @@ from tclearn.fl.data.images.pixels import propose_size
 from tclearn.fl.data.images.sources import find_path_columns, read_paths
 from tclearn.fl.data.normalisation import remark_on_scaling
 from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION
-from tclearn.fl.data.sources import read_table
+from tclearn.fl.data.sources import name_dataset
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.data.splits import propose_hospital_count
-from tclearn.fl.errors import DataError, NotUtf8Error
-from tclearn.fl.readers.code_pages import find_clear_reading
-from tclearn.fl.readers.files import read_bytes
+from tclearn.fl.errors import DataError
 from tclearn.fl.readers.suffixes import (
     DATA_SUFFIXES,
     IMAGE_SUFFIXES,
@@ -32,7 +30,6 @@ from tclearn.fl.readers.suffixes import (
     UNREAD_SUFFIXES,
     suffix_of,
 )
-from tclearn.fl.readers.text import quote_cell
 from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.tasks import TASKS, guess_task
 
@@ -46,6 +43,7 @@ from .data import (
     read_described,
 )
 from .scenario import library, scenario_from
+from .site_files import find_source, read_site_tables
 from .starter import (
     as_scenario_keys,
     compact,
@@ -85,7 +83,7 @@ class DataCheck:
 
 
 def is_data_file(name: str) -> bool:
-    """Whether the path names a data file or a folder of images, rather than a scenario."""
+    """Whether the path names a data file or a folder of data, rather than a scenario."""
     if is_folder(Path(name)):
         return name not in {entry.name for entry in library()} and name not in DATA_SETS
     return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES, *IMAGE_SUFFIXES)
@@ -112,42 +110,28 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
     return _with_preparation(DataCheck(dataset, described, names, rows=rows), data)
 
 
-def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
-    """Describe a data file without a scenario, given overrides such as ``data.label=outcome``.
+def inspect_data_file(name: str | Sequence[str], overrides: Sequence[str] = ()) -> DataCheck:
+    """Describe a data file, or that of each site, given overrides such as ``data.label=outcome``.
 
     Raises:
         DataError: It cannot be read.
         ScenarioError: An override is invalid.
     """
-    path = Path(name)
-    if suffix_of(path) in (*UNREAD_SUFFIXES, *IMAGE_SUFFIXES) and not is_folder(path):
-        raise ScenarioError(describe_unsupported_file(name))
-    request = read_request(name, overrides)
-    data = request.data
+    arguments = [name] if isinstance(name, str) else name
+    for argument in arguments:
+        if suffix_of(Path(argument)) not in DATA_SUFFIXES and not is_folder(Path(argument)):
+            raise ScenarioError(describe_unsupported_file(argument))
+    source, remarks = find_source(arguments)
+    request = read_request(source, overrides)
+    data, keys = request.data, {"source": request.source}
+    paths = list(data.files.values())
     if data.folders:
-        paths = [each.path for each in list_folder(data.files[""], data.behaviour).images]
-        return _inspect_source(request, {"source": name}, paths)
-    if suffix_of(path) not in TABLE_SUFFIXES:
-        return _inspect_source(request, {"source": name})
-    file = next(iter(data.files.values()), path)
-    table, declared, remarks = _read_any_code_page(file, build_table_spec(data))
-    return _with_remarks(_inspect_any_table(table, path.stem, declared, request), remarks)
-
-
-def _read_any_code_page(path: Path, spec: TableSpec) -> tuple["Table", TableSpec, list[str]]:
-    """Read a table. If it is clearly in a code page, add that to the rules, with a remark."""
-    try:
-        return read_table(path, spec), spec, []
-    except NotUtf8Error:
-        reading = find_clear_reading(read_bytes(path), [name for name, _ in spec.named()])
-        if reading is None or spec.encoding is not None:
-            raise
-    spec = replace(spec, encoding=reading.code_page)
-    remark = (
-        f"the file is not UTF-8, and is read as {reading.code_page}: if "
-        f"{quote_cell(reading.text)} is misspelt, set data.encoding"
-    )
-    return read_table(path, spec), spec, [remark]
+        images = [each.path for path in paths for each in list_folder(path, data.behaviour).images]
+        return _inspect_source(request, keys, images)
+    if not paths or suffix_of(paths[0]) not in TABLE_SUFFIXES:
+        return _inspect_source(request, keys)
+    table, declared = read_site_tables(data.files, build_table_spec(data))
+    return _with_remarks(_inspect_any_table(table, name_dataset(paths), declared, request), remarks)
 
 
 def _inspect_any_table(
@@ -197,7 +181,8 @@ def _inspect_image_table(table: "Table", declared: TableSpec, request: StarterRe
     fields = ("label", *stated.model_fields_set)
     data = data.model_copy(update={field: getattr(stated, field) for field in fields})
     request = replace(request, data=data, task=proposal.task)
-    check = _inspect_source(request, keys, read_paths(table, spec.image, spec))
+    images = [path for file in table.files for path in read_paths(file, spec.image, spec)]
+    check = _inspect_source(request, keys, images)
     return _with_remarks(check, proposal.remarks)
 
 
@@ -236,13 +221,15 @@ def inspect_table(
         table, name, declared, task=request.task, only_label=not request.source
     )
     dataset, spec = inferred.dataset, inferred.spec
-    check = DataCheck(dataset, build_dictionary(dataset, [table], spec), {})
+    check = DataCheck(dataset, build_dictionary(dataset, table.files, spec), {})
     check = _with_remarks(check, inferred.remarks)
     if inferred.obstacle:
         return replace(check, first_scenario="", obstacle=inferred.obstacle), spec
 
     def reread(merge: Merge) -> Dataset:
-        return build_dataset(name, {"": table}, replace(spec, merge=merge)).with_task(dataset.task)
+        return build_dataset(name, table.by_site, replace(spec, merge=merge)).with_task(
+            dataset.task
+        )
 
     keys = {"source": request.source, **as_scenario_keys(spec)}
     return _with_starter(check, request, keys, reread), spec

@@ -27,8 +27,8 @@ _UNKNOWN: Final = ("?", "??")
 class StarterRequest:
     """The user's own choices, all of which a starter keeps."""
 
-    source: str = ""
-    """The file or folder as the user named it; empty for a frame."""
+    source: str | Mapping[str, str] = ""
+    """The file or folder as the user named it, or that of each site; empty for a frame."""
     data: DataSection = field(default_factory=DataSection)
     """The section `data`, checked."""
     data_keys: Mapping[str, Any] = field(default_factory=dict)
@@ -43,14 +43,14 @@ class StarterRequest:
     """The features that the settings rule out, such as selection beside masks."""
 
 
-def read_request(source: str, settings: Sequence[str]) -> StarterRequest:
+def read_request(source: str | Mapping[str, str], settings: Sequence[str]) -> StarterRequest:
     """Check settings such as ``data.label=outcome`` for a data file, without reading the file.
 
     Raises:
         ScenarioError: A setting is invalid.
     """
     text = as_yaml({"scenario": "x", "data": {"source": source}, "training": {"scheme": "fedavg"}})
-    document = parse_document(text, source, Path(), settings)
+    document = parse_document(text, ", ".join(_list_paths(source)), Path(), settings)
     tree, section = document.tree, document.tree["data"]
     keys = section if isinstance(section, dict) else {}
     if tree.get("hospitals", BY_SITE) == BY_SITE:
@@ -65,7 +65,9 @@ def read_request(source: str, settings: Sequence[str]) -> StarterRequest:
         tree["task"] = task or "regression"
 
     # A table is valid only with an outcome, so placeholders stand in for one yet to be found.
-    is_table = suffix_of(Path(source)) in TABLE_SUFFIXES
+    is_table = all(
+        suffix_of(Path(path)) in TABLE_SUFFIXES for path in _list_paths(keys.get("source"))
+    )
     lacks_outcome = is_table and keys.keys().isdisjoint(("label", "targets", "mask"))
     if lacks_outcome and task in (None, CLASSIFICATION.name):
         keys["label"] = _UNKNOWN[0]
@@ -82,10 +84,11 @@ def read_request(source: str, settings: Sequence[str]) -> StarterRequest:
         data = data.model_copy(update={"label": None, "targets": ()})
 
     data_settings = list(filter(_sets_data, settings))
+    data_keys = apply_settings({"data": {"source": source}}, data_settings)["data"]
     return StarterRequest(
-        source=source,
+        source=data_keys.pop("source", source),
         data=data,
-        data_keys=apply_settings({"data": {}}, data_settings)["data"],
+        data_keys=data_keys,
         task=None if task is None else scenario.task,
         hospital_count=None if is_by_site else len(scenario.hospitals),
         other_settings=[setting for setting in settings if setting not in data_settings],
@@ -98,6 +101,10 @@ def apply_settings(tree: dict[str, Any], settings: Sequence[str]) -> dict[str, A
     document = Document("the generated scenario", tree)
     override(document, settings, grammar(), "data.label=outcome")
     return document.tree
+
+
+def _list_paths(source: object) -> list[str]:
+    return [*map(str, source.values())] if isinstance(source, Mapping) else [str(source)]
 
 
 def _sets_data(setting: str) -> bool:

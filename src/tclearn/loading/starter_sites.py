@@ -43,6 +43,9 @@ def fit_sites(given: MergedSites, reread: Reread, fractions: Fractions, wards: i
     Raises:
         DataError: That would leave a single hospital, or the merged data cannot be read.
     """
+    held_out = _find_test_sites(given.dataset)
+    if held_out and len(given.dataset.hospital_sites) < 2:
+        raise DataError(f"all rows of {format_names(held_out)} are in T, which leaves one hospital")
     sites = _merge_spellings(given, reread)
     sites = _merge_small_sites(sites, reread, fractions, SAMPLES_MIN * wards)
     remarks = list(sites.remarks)
@@ -50,11 +53,8 @@ def fit_sites(given: MergedSites, reread: Reread, fractions: Fractions, wards: i
         remarks.append(
             "equal patient ids of merged sites count as one patient, and stay in one set"
         )
-    if held_out := _find_test_sites(given.dataset):
-        remarks.append(
-            f"all rows of {format_names(held_out)} are in T, so the gain of the merged hospital "
-            "includes patients of a site that it never trained on"
-        )
+    if held_out:
+        remarks.append(f"all rows of {format_names(held_out)} are in T; such a site is no hospital")
     return replace(sites, remarks=tuple(remarks))
 
 

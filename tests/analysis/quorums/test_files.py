@@ -225,3 +225,15 @@ def test_a_changing_coalition_is_analysed_as_it_was_founded(kind: str, founders:
     assert len(graph.members) == len(graph.quorum_sets) == founders
     assert f"{founders} founding members" in graph.remarks()[0]
     assert ("without hospital-7" in graph.remarks()[0]) == (kind == "join")
+
+
+def test_an_organisation_is_named_by_a_home_domain_that_no_other_has(tmp_path):
+    owners = {"A": ("9f", "a.org"), "B": ("9f", None), "C": ("3c", "c.org"), "D": ("7d", "c.org")}
+    nodes = [
+        {"publicKey": key, "organizationId": owner, "homeDomain": domain}
+        for key, (owner, domain) in owners.items()
+    ]
+    (tmp_path / "nodes.json").write_text(json.dumps(nodes))
+    graph = read_trust_file(tmp_path / "nodes.json")
+    assert graph.groups("org") == {"A": "a.org", "B": "a.org", "C": "3c", "D": "7d"}
+    assert graph.find(["9f"]) == graph.find(["a.org"]) == {"A", "B"}

@@ -144,3 +144,28 @@ def test_a_minority_of_huge_volumes_is_counted(tmp_path):
         save_pairs(tmp_path, *names, *scans(count, size))
     with refused("b00.nii (30 x 30 x 9) and 4 more are far larger"):
         read(tmp_path)
+
+
+def test_sets_below_the_classes_are_no_classes(tmp_path):
+    for number, pixels in enumerate(scans(24)[0]):
+        folder = ("benign/train", "malign/train", "benign/test", "malign/test")[number % 4]
+        save_picture(tmp_path / folder / f"{number}.png", pixels)
+    dataset = read(tmp_path)
+    assert (dataset.class_names, dataset.site_names) == (("benign", "malign"), ())
+    assert [*map(bool, dataset.reserved)] == ["test" in name for name in dataset.image_names]
+    assert read(tmp_path, semantics=8).class_names == ("test", "train")
+    with refused("no classes"):
+        read(tmp_path / "benign")
+
+
+def test_masks_or_a_size_tell_many_channels_from_slices(tmp_path):
+    path, (images, masks) = tmp_path / "a.npz", scans()
+    features = np.stack([images] * 6, axis=1)
+    np.savez(path, features=features, targets=masks)
+    assert read(path).image_shape == (6, 8, 10)
+    np.savez(path, features=features, labels=np.arange(20) % 2)
+    assert "data.image_size: [8, 10]" in read(path).remarks[0]
+    assert read(path, size=(8, 10)).image_shape == (6, 8, 10)
+    assert read(path, size=(6, 8, 10)).remarks == ()
+    with refused("not resized"):
+        read(path, size=(4, 4))

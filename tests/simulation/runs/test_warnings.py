@@ -84,7 +84,8 @@ def test_a_model_that_predicts_one_class_gets_its_auroc_and_a_remedy(file):
     constant, one_class = warnings_of(file, "data.source=rare.npz").splitlines()
     assert "is 50.0 %, which is no better than a constant prediction (50.0 %)" in constant
     assert re.search(r"'0' for all of T, with an AUROC of [67]\d\.\d %", one_class)
-    assert one_class.endswith("set training.class_weights to balanced")
+    assert "use the cut-off" in one_class
+    assert "class_weights" in warnings_of(file, "data.source=rare.npz", "data.semantics=8")
 
 
 @pytest.mark.parametrize(

@@ -129,7 +129,32 @@ def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
         f"Nodes with isValidating: false count as working ({len(idle)}); --without lets them fail: "
         f"{', '.join(idle[:_EXAMPLES_MAX])}{', …' if len(idle) > _EXAMPLES_MAX else '.'}"
     )
-    return TrustGraph(str(path), tuple(members), quorum_sets, (remark,) if idle else ())
+    return TrustGraph(
+        str(path), _name_organisations(members), quorum_sets, (remark,) if idle else ()
+    )
+
+
+def _name_organisations(members: list[TrustNode]) -> tuple[TrustNode, ...]:
+    """Replace stellarbeat's hash of an organisation by a home domain that only its nodes have."""
+    owners: dict[str, set[str]] = {}
+    for node in members:
+        if domain := node.attributes.get("homeDomain"):
+            owners.setdefault(domain, set()).add(node.attributes[ORGANISATION])
+    hashes = {node.attributes.get("organizationId") for node in members}
+    taken = {node.attributes.get(ORGANISATION) for node in members}
+    names = {
+        min(ids): domain
+        for domain, ids in sorted(owners.items())
+        if len(ids) == 1 and domain not in taken
+    }
+
+    def rename(node: TrustNode) -> TrustNode:
+        owner = node.attributes.get(ORGANISATION, "")
+        if owner not in names or owner not in hashes:
+            return node
+        return TrustNode(node.node, node.name, {**node.attributes, ORGANISATION: names[owner]})
+
+    return tuple(map(rename, members))
 
 
 def _is_idle(fields: Mapping[str, Any]) -> bool:

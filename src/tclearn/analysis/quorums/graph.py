@@ -121,7 +121,8 @@ class TrustGraph:
         return next(iter(groups.values()), frozenset())
 
     def _list_group(self, attribute: str, value: str) -> frozenset[NodeId]:
-        members = (each for each in self.members if each.attributes.get(attribute) == value)
+        keys = (attribute, "organizationId") if attribute == ORGANISATION else (attribute,)
+        members = (each for each in self.members if value in map(each.attributes.get, keys))
         return frozenset(each.node for each in members)
 
     def _list_attributes(self) -> list[str]:

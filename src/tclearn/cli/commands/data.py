@@ -21,10 +21,10 @@ commands = group(
 )
 
 DataArgument = Annotated[
-    str,
+    list[str],
     typer.Argument(
-        metavar="FILE",
-        help="A table, an .npz file, a folder of images, or a scenario (a file or a name).",
+        metavar="FILE...",
+        help="A table, an .npz file or a folder, or one for each site; or a scenario.",
         autocompletion=complete_scenarios,
     ),
 ]
@@ -38,6 +38,7 @@ SignerOption = Annotated[
 @command(
     commands,
     "data check clinics.csv",
+    "data check north.csv south.xlsx east.dta",
     "data check mine.yaml --json",
     "data check scans --html sheet.html",
 )
@@ -69,10 +70,10 @@ def check(
         check_page(html, "--html")
     with progress_bar() as bar:
         bar.step("reading the data")
-        if is_data_file(data):
+        if len(data) > 1 or is_data_file(data[0]):
             result = inspect_data_file(data, overrides or ())
         else:
-            document = open_document(data)
+            document = open_document(data[0])
             loaded = scenario_from(document, overrides or ())
             with document.locating():
                 result = inspect_scenario_data(loaded)

@@ -69,9 +69,10 @@ def _problems_in_label(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
 
 def _problems_in_images(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
     """Check that the keys for image files are used with them, and only those."""
-    if data.time_series and set(map(suffix_of, data.files.values())) != {ARRAYS_SUFFIX}:
+    has_arrays = set(map(suffix_of, data.files.values())) == {ARRAYS_SUFFIX}
+    if data.time_series and not has_arrays:
         yield ("data", "time_series"), f"applies to {ARRAYS_SUFFIX} files; remove it"
-    if data.image_size is not None and not data.has_image_files:
+    if data.image_size is not None and not (data.has_image_files or has_arrays):
         yield ("data", "image_size"), "applies to a folder of images or to data.image; remove it"
     if data.signer is not None and data.has_image_files:
         yield ("data", "signer"), "image files cannot be sealed; state data.sha256 instead"

@@ -8,6 +8,7 @@ says whether they are round trips.
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from difflib import get_close_matches
 from functools import cache
 from itertools import islice, permutations
 from pathlib import Path
@@ -194,6 +195,15 @@ def _refuse_misspelt_sites(
     path: Path, measured: Mapping[Pair, Sequence[_Entry]], hospitals: Sequence[str]
 ) -> None:
     """Refuse an unknown site that has a time which a hospital lacks."""
+    sites = {site for pair in measured for site in pair}
+    for absent in (name for name in hospitals if name not in sites):
+        for site in get_close_matches(absent, sorted(sites - {*hospitals}), n=1):
+            raise ScenarioError(
+                f"{path}: found no time of the hospital '{absent}'; if it is the site "
+                f"'{sanitise_input(site)}', give both one name"
+            )
+    if not sites.issuperset(hospitals):
+        return  # every other site has a time that an absent hospital lacks
     pairs = list(permutations(hospitals, 2))
     two_way = {pair for pair in measured if pair[::-1] in measured}
     if two_way.isdisjoint(pairs):

@@ -108,9 +108,12 @@ def _warn_of_one_class(coalition: Coalition, rows: Evaluation) -> Iterator[str]:
     auroc = percent(rows.score_all(Metric("auroc", "auroc")))
     plan = coalition.plan
     uses_dp_sgd = plan.privacy is not None and plan.privacy.level != "hospital"
+    has_cut_off = len(coalition.cohort.class_names) == 2
     remedy = "check training.class_weights"
     if uses_dp_sgd and plan.semantics.advises_allowed_weights:
         remedy = "if another class is rare, set validation.report to auroc"
+    elif plan.training.class_weights is None and has_cut_off and plan.semantics.advises_cut_off:
+        remedy = "if the other class is rare, use the cut-off, and set validation.report to auroc"
     elif plan.training.class_weights is None:
         remedy = "if another class is rare, set training.class_weights to balanced"
     finding = f"the final model predicts the class {quote_cell(name)} for all of T"

@@ -9,7 +9,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.config.user_code.plugins import PluginError
-from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs
+from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs, with_image_files
 from tclearn.fl.tasks import TASKS
 from tclearn.ledger.audit.reference import Reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER
@@ -143,12 +143,21 @@ def find_inputs(scenario: Scenario, run: Path, chain: ChainState) -> ModelInputs
         DataError: The data cannot be read.
         StoreError: The stored file is damaged.
     """
-    return read_preprocessing(run, chain.genesis) or _refit(scenario, run)
+    stored = read_preprocessing(run, chain.genesis)
+    return _refit(scenario, run) if stored is None else _with_source(stored, scenario)
 
 
 def _refit(scenario: Scenario, run: Path) -> ModelInputs | None:
     with_files = locate_run_data(scenario, run, None)
-    return None if with_files is None else extract_inputs(fit_scenario_preprocessing(with_files))
+    if with_files is None:
+        return None
+    return _with_source(extract_inputs(fit_scenario_preprocessing(with_files)), scenario)
+
+
+def _with_source(inputs: ModelInputs, scenario: Scenario) -> ModelInputs:
+    """Add what the scenario says of image files, so that runs of every release can read them."""
+    data = scenario.data
+    return with_image_files(inputs, data.image) if data.has_image_files else inputs
 
 
 def rebuild_spec(scenario: Scenario, run: Path, inputs: ModelInputs, file: bytes) -> "ModelSpec":

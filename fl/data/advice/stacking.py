@@ -1,0 +1,86 @@
+"""Stacks the tables of several sites, so that one guess of their columns sees all rows."""
+
+import difflib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+import numpy as np
+import pyarrow as arrow
+
+from ...errors import DataError
+from ...readers.cells import as_text
+from ...readers.table import Column, Table, fill_nulls
+from ...readers.text import fold_text, format_names
+from ..spec import TableSpec
+from .column_meanings import names_outcome
+from .endpoint_names import names_event
+
+
+def stack_tables(tables: Mapping[str, Table]) -> Table:
+    """Return one table of the columns that all have.
+
+    Raises:
+        DataError: They have too few in common.
+    """
+    first, *others = files = list(tables.values())
+    if not others:
+        return first
+    names = first.names
+    for table in others:
+        names = tuple(name for name in names if name in table.names)
+        if len(names) < 2:
+            raise DataError(
+                f"{table.path} has the columns {format_names(table.names)}, and {first.path} has "
+                f"{format_names(first.names)}; name one table of each site, with the same columns"
+            )
+    return Table(
+        path=Path(f"{first.path.name} and {len(others)} more"),
+        names=names,
+        columns=tuple(_stack_columns([table.cells(name) for table in files]) for name in names),
+        line_of=lambda row: row + 1,
+        rows=np.arange(sum(map(len, files))),
+        header_line=0,
+        index=first.index,
+        categories=frozenset(name for table in files for name in table.categories),
+        parts=tables,
+    )
+
+
+def _stack_columns(columns: Sequence[Column]) -> Column:
+    if len({column.type for column in columns}) > 1:
+        columns = [fill_nulls(as_text(column)) for column in columns]
+    return arrow.concat_arrays(columns)
+
+
+def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]:
+    """Return the columns that only some files have, each with what the others have instead.
+
+    Raises:
+        DataError: One of them seems to be the outcome.
+    """
+    files = stacked.parts.values()
+    reasons: dict[str, str] = {}
+    for owner in files:
+        for name in owner.names:
+            if name not in (*stacked.names, *owner.index, *declared.drop, *reasons):
+                lacking = [table for table in files if name not in table.names]
+                reasons[name] = "; ".join(_describe_lack(table, name, owner) for table in lacking)
+    if not declared.outcomes and not any(map(_may_be_outcome, stacked.names)):
+        for name in filter(_may_be_outcome, reasons):
+            raise DataError(
+                f"{name!r} seems to be the outcome, but {reasons[name]}; give it one name in all "
+                "files, or choose another with --set data.label=COLUMN"
+            )
+    return reasons
+
+
+def _may_be_outcome(name: str) -> bool:
+    return names_outcome(name) or names_event(name)
+
+
+def _describe_lack(table: Table, name: str, owner: Table) -> str:
+    extra = {fold_text(other): other for other in table.names if other not in owner.names}
+    similar = difflib.get_close_matches(fold_text(name), extra, n=1, cutoff=0.5)
+    hint = f", and may call it {extra[similar[0]]!r}" if similar else ""
+    file = table.path if table.path.name == owner.path.name else table.path.name
+    return f"{file} lacks it{hint}"

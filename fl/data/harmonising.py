@@ -1,0 +1,138 @@
+"""Gives the names and typed cells of a data set's tables one spelling, whatever their formats."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+import pyarrow as arrow
+import pyarrow.compute as compute
+
+from ..readers.buffers import text_array
+from ..readers.cells import as_text, read_names
+from ..readers.codes import plain_code, plain_time
+from ..readers.missing_values import as_number, is_likely_missing
+from ..readers.table import Table, fill_nulls, is_text, map_texts, to_mask
+from ..readers.text import fold_text, format_names, group_spellings
+from ..readers.value_labels import find_bare_number, have_other_codes, read_codes, read_labels
+from .spec import TableSpec
+
+_TRUTHS: Final = {
+    **dict.fromkeys(("true", "True", "TRUE"), "1"),
+    **dict.fromkeys(("false", "False", "FALSE"), "0"),
+}
+"""How programs write a boolean into a text file, and how a typed one is spelt."""
+
+
+def harmonise(tables: Mapping[str, Table], spec: TableSpec) -> dict[str, Table]:
+    """Return the tables of all sites, with each column spelt alike in all of them."""
+    by_site = dict(zip(tables, match_names(list(tables.values()), spec), strict=True))
+    for name in dict.fromkeys(name for table in by_site.values() for name in table.names):
+        sites = [site for site, table in by_site.items() if name in table.names]
+        parts = _apply_labels([by_site[site] for site in sites], name, spec)
+        if spec.semantics.reads_files_as_meant:
+            parts = [_spell_typed(table, name, spec) for table in _join_truths(parts, name, spec)]
+        by_site.update(zip(sites, parts, strict=True))
+    return by_site
+
+
+def match_names(tables: Sequence[Table], spec: TableSpec) -> list[Table]:
+    """Give `AGE` in one file and `age` in another the declared name, or else the first."""
+    declared = {*dict(spec.named()), spec.image, spec.mask}
+    names = [name for table in tables for name in table.names if name not in table.index]
+    chosen: dict[str, str] = {}
+    for group in group_spellings(names):
+        are_two_columns = any(len({*group} & {*table.names}) > 1 for table in tables)
+        named = [name for name in group if name in declared]
+        if not are_two_columns and len(named) < 2:
+            chosen |= dict.fromkeys(group, min(named or group, key=names.index))
+    return [_rename(table, chosen) for table in tables]
+
+
+def _rename(table: Table, chosen: Mapping[str, str]) -> Table:
+    changed = [name for name in table.names if chosen.get(name, name) != name]
+    if not changed:
+        return table
+    new_names = format_names([chosen[name] for name in changed])
+    return replace(
+        table.with_remark(f"it writes {format_names(changed)} for {new_names}"),
+        names=tuple(chosen.get(name, name) for name in table.names),
+        categories=frozenset(chosen.get(name, name) for name in table.categories),
+        labels={chosen.get(name, name): cells for name, cells in table.labels.items()},
+        percentages={chosen.get(name, name): cells for name, cells in table.percentages.items()},
+    )
+
+
+def _apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
+    """Make categories of a column's value labels, or keep its numbers with a remark."""
+    labelled = [table for table in tables if name in table.labels]
+    if not labelled:
+        return tables
+    reason = _explain_numbers(tables, name, spec)
+    uses_labels = not reason or (len(labelled) > 1 and have_other_codes(labelled, name))
+
+    def convert(table: Table) -> Table:
+        if uses_labels:
+            table = replace(table, categories=table.categories | {name})
+            return table.with_cells(name, read_labels(table, name, spec.gaps(name)))
+        if table is labelled[0] and name not in spec.drop:
+            table = table.with_remark(f"{name!r} is read by its numbers, because {reason}")
+        return table.with_cells(name, read_codes(table, name))
+
+    return [convert(table) if table in labelled else table for table in tables]
+
+
+def _explain_numbers(tables: Sequence[Table], name: str, spec: TableSpec) -> str:
+    """Say why value labels cannot stand for a column, as in a measurement; empty if they can."""
+    labels: set[str] = set()
+    for table in tables:
+        if number := find_bare_number(table, name, spec.gaps(name)):
+            return f"{number} has no value label in {table.path.name}"
+        if name in table.labels:
+            labels.update(table.labels[name].unique().to_pylist())
+    declared = set(_list_declared(name, spec)) - labels
+    names_numbers = any(as_number(value) is not None for value in declared)
+    return "the scenario names them" if names_numbers else ""
+
+
+def _list_declared(name: str, spec: TableSpec) -> list[str]:
+    """Return the values of a column to which the scenario gives a meaning."""
+    values = [*spec.test.get(name, ()), *spec.public.get(name, ())]
+    if name in spec.outcomes:
+        values += [*spec.positive, spec.positive_class or "", *spec.event, *spec.present]
+    return values
+
+
+def _join_truths(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
+    """Write a boolean column as 1 and 0, if it comes in several spellings."""
+    columns = [table.cells(name) for table in tables]
+    words = text_array(_TRUTHS)
+    if not any(is_text(cells) and to_mask(compute.is_in(cells, words)).any() for cells in columns):
+        return tables
+    declared = [*_list_declared(name, spec), *spec.gaps(name).texts]
+    if any(fold_text(value) in _TRUTHS for value in declared):
+        return tables  # the scenario names these words
+    texts = {text for cells in columns for text in read_names(cells, spec.gaps(name)).texts}
+    spellings = {plain_code(text) for text in texts if not is_likely_missing(text, texts)}
+    meanings = {_TRUTHS.get(text, text) for text in spellings}
+    if len(spellings) == len(meanings) or not meanings <= {"0", "1"}:
+        return tables
+    return [_respell(table, name, lambda text: _TRUTHS.get(text, text)) for table in tables]
+
+
+def _spell_typed(table: Table, name: str, spec: TableSpec) -> Table:
+    """Write percentages, and the times that are categories, as a text file has them."""
+    is_category = name in spec.categories
+    if name in table.percentages and (is_category or spec.units.get(name) == "%"):
+        return table.with_cells(name, table.percentages[name])
+    if name in table.percentages and name not in spec.drop:
+        return table.with_remark(
+            f"{name!r} has cells in Excel's percent format, and 40% is read as 0.4: to read it "
+            "as 40, give the column the unit '%' under data.columns.units"
+        )
+    if is_category and arrow.types.is_temporal(table.cells(name).type):
+        return _respell(table, name, plain_time)
+    return table
+
+
+def _respell(table: Table, name: str, spell: Callable[[str], str]) -> Table:
+    return table.with_cells(name, map_texts(fill_nulls(as_text(table.cells(name))), spell))

@@ -1,0 +1,98 @@
+"""Reads the image files of new patients as a run read its own, and returns masks to their grids."""
+
+import os
+import re
+import warnings
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ...errors import DataError
+from ...readers.suffixes import IMAGE_SUFFIXES, is_volume
+from .formats import Header, format_size, read_header, restore_orientation
+from .grids import centre, resize_nearest
+from .pixels import Channels, read_headers, read_pixels
+
+_CHANNEL_FILE: Final = re.compile(r"(.+_)(\d{4})(\.\D+)")
+"""nnU-Net's name for one channel of a case, such as `case_0001.nii.gz`."""
+
+
+def list_images(given: Any, channel_count: int) -> list[Channels]:
+    """Return the files of each image in a path or a list of paths; none if it is something else.
+
+    Raises:
+        DataError: A path is not that of an image.
+    """
+    entries = [given] if isinstance(given, str | os.PathLike) else given
+    if not isinstance(entries, Iterable) or getattr(entries, "ndim", 1) != 1:
+        return []
+    entries = list(entries)
+    if not all(isinstance(entry, str | os.PathLike) for entry in entries):
+        return []
+    paths = [Path(entry) for entry in entries]
+    images = [_find_channels(path, channel_count) for path in paths]
+    # A listing of a folder names each channel of a case, which is still one image.
+    named = set(paths)
+    pairs = zip(paths, images, strict=True)
+    return [files for path, files in pairs if path == files[0] or files[0] not in named]
+
+
+def _find_channels(path: Path, count: int) -> Channels:
+    if not path.name.lower().endswith(IMAGE_SUFFIXES):
+        endings = ", ".join(IMAGE_SUFFIXES)
+        raise DataError(
+            f"{path}: expected an image that ends in {endings}, or a list of such files"
+        )
+    match = _CHANNEL_FILE.fullmatch(path.name)
+    if match is None or int(match[2]) >= count:
+        return (path,)
+    *files, surplus = (path.with_name(f"{match[1]}{at:04}{match[3]}") for at in range(count + 1))
+    # Whole images may be numbered in the same way.
+    is_case = all(map(os.path.isfile, files)) and not os.path.lexists(surplus)
+    return tuple(files) if is_case and read_header(path).channels == 1 else (path,)
+
+
+def read_new_image(files: Channels, shape: Sequence[int], pixel_max: int) -> npt.NDArray[Any]:
+    """Return an image as [channels, *sides], given the shape and divisor of the training images.
+
+    Raises:
+        DataError: A file cannot be read, or the image is of another kind.
+    """
+    path = files[0]
+    channels, *sides = shape
+    (found,) = read_headers([files])
+    if len(found.size) != len(sides):
+        kind = "PNG or JPEG pictures" if is_volume(path) else "NIfTI volumes"
+        raise DataError(f"{path}: the model was trained on {kind}; give such a file")
+    if found.dtype is np.uint16 and pixel_max == 255:
+        raise DataError(f"{path}: expected 8 bits as in training, found 16; convert the picture")
+    dtype = np.uint16 if pixel_max > 255 else found.dtype
+    wanted = Header(channels=found.channels // len(files), size=tuple(sides), dtype=dtype)
+    pixels = np.concatenate([read_pixels(file, wanted) for file in files])
+    if len(pixels) == channels:
+        return pixels
+    is_grey_picture = not is_volume(path) and (pixels == pixels[0]).all()
+    if not is_grey_picture or channels not in (1, 3):
+        raise DataError(
+            f"{path}: expected as many channels as in training, {channels}, found {len(pixels)}"
+        )
+    return np.repeat(pixels[:1], channels, axis=0)
+
+
+def restore_mask(mask: npt.NDArray[Any], path: Path) -> npt.NDArray[Any]:
+    """Return a predicted mask in the size and orientation of its image's file."""
+    size = read_header(path).size
+    if not is_volume(path):
+        return resize_nearest(mask, size)
+    if any(own > seen for own, seen in zip(size, mask.shape, strict=True)):
+        warnings.warn(
+            f"{path}: the model sees the central {format_size(mask.shape)} of its "
+            f"{format_size(size)} voxels; the others are returned as background",
+            stacklevel=2,
+        )
+    # Mirrored, an odd margin is taken from the end at which `centre` has added it.
+    upright = np.flip(centre(np.flip(mask), size, 0))
+    return restore_orientation(upright, path)

@@ -1,0 +1,120 @@
+"""Finds the file of each site among the arguments of `data check`, and reads their tables."""
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.parsing.input_files import is_folder
+from tclearn.fl.data.arrays import ROW_COUNT_MIN
+from tclearn.fl.data.images.folders import DEPTH_MAX, ENTRY_COUNT_MAX
+from tclearn.fl.data.sources import read_stored_table
+from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.errors import NotUtf8Error
+from tclearn.fl.readers.code_pages import find_clear_reading
+from tclearn.fl.readers.files import read_bytes
+from tclearn.fl.readers.suffixes import IMAGE_SUFFIXES, TABLE_SUFFIXES, suffix_of
+from tclearn.fl.readers.text import format_names, normalise_text, quote_cell
+
+if TYPE_CHECKING:
+    from tclearn.fl.readers.table import Table
+
+_NO_DATA: Final = re.compile(r"~\$|readme|licen[cs]e|codebook", re.IGNORECASE)
+"""The start of the names of Excel's lock files, and of the notes beside the data."""
+
+
+def find_source(arguments: Sequence[str]) -> tuple[str | dict[str, str], list[str]]:
+    """Return `data.source` for some files or folders, and remarks on the files that are skipped.
+
+    Raises:
+        ScenarioError: Two files would be the same site.
+    """
+    files, remarks = [], []
+    for argument in arguments:
+        tables, skipped = _list_tables(Path(argument)) if is_folder(Path(argument)) else ([], [])
+        files += [path.as_posix() for path in tables] or [argument]
+        if skipped:
+            remarks.append(f"these are skipped: {format_names([*map(str, skipped)])}")
+    if len(files) == 1:
+        return files[0], remarks
+
+    paths = [Path(file).absolute() for file in files]
+    stems = [normalise_text(path.stem) for path in paths]
+    for sites in (stems, [normalise_text(path.parent.name) for path in paths]):
+        if len(set(sites)) == len(files):
+            return dict(zip(sites, files, strict=True)), remarks
+    twins = [file for file, stem in zip(files, stems, strict=True) if stems.count(stem) > 1]
+    raise ScenarioError(
+        f"a site is named after its file, and {format_names(twins)} have the same name; give one "
+        "file for each site, or rename them"
+    )
+
+
+def _list_tables(folder: Path) -> tuple[list[Path], list[Path]]:
+    """Return the topmost tables below a folder, and what lies beside them; none among images."""
+    entries, tables = [], []
+    image_count = 0
+    for parent, folders, names in islice(os.walk(folder, followlinks=True), ENTRY_COUNT_MAX):
+        is_deepest = len(Path(parent).relative_to(folder).parts) == DEPTH_MAX
+        folders[:] = [] if is_deepest else [name for name in folders if not name.startswith(".")]
+        image_count += sum(name.lower().endswith(IMAGE_SUFFIXES) for name in names)
+        if image_count >= ROW_COUNT_MIN:
+            return [], []
+        files = [Path(parent, name) for name in names if not name.startswith(".")]
+        tables += [file for file in files if _is_table(file)]
+        entries += [*files, *(Path(parent, name) for name in folders)]
+    depth = min((len(table.parts) for table in tables), default=0)
+    topmost = {entry for entry in entries if len(entry.parts) == depth}
+    return sorted(topmost.intersection(tables)), sorted(topmost.difference(tables))
+
+
+def _is_table(file: Path) -> bool:
+    return suffix_of(file) in TABLE_SUFFIXES and not _NO_DATA.match(file.name)
+
+
+def read_site_tables(files: Mapping[str, Path], spec: TableSpec) -> tuple["Table", TableSpec]:
+    """Read tables as one, and add to the rules the code page and percent formats that they show.
+
+    Raises:
+        DataError: A file cannot be read, or they do not fit together.
+    """
+    from tclearn.fl.data.advice.stacking import stack_tables  # Arrow loads here
+    from tclearn.fl.data.harmonising import harmonise, match_names
+
+    tables = {}
+    code_page = None
+    for site, path in files.items():
+        tables[site], code_page = _read_any_code_page(path, spec, code_page)
+    units = {
+        name: "%"
+        for table in match_names(list(tables.values()), spec)
+        for name in table.percentages
+        if name in table.names and name not in (*spec.drop, *spec.categories)
+    }
+    spec = replace(spec, encoding=spec.encoding or code_page, units={**units, **spec.units})
+    stacked = stack_tables(harmonise(tables, spec))
+    unshared = units.keys() - stacked.names
+    kept_units = {name: unit for name, unit in spec.units.items() if name not in unshared}
+    return stacked, replace(spec, units=kept_units)
+
+
+def _read_any_code_page(
+    path: Path, spec: TableSpec, code_page: str | None
+) -> tuple["Table", str | None]:
+    """Read a table, given the code page of earlier files; a scenario has only one for all."""
+    try:
+        return read_stored_table(path, spec), code_page
+    except NotUtf8Error:
+        reading = find_clear_reading(read_bytes(path), [name for name, _ in spec.named()])
+        if reading is None or spec.encoding or code_page not in (None, reading.code_page):
+            raise
+    table = read_stored_table(path, replace(spec, encoding=reading.code_page))
+    remark = (
+        f"the file is not UTF-8, and is read as {reading.code_page}: if "
+        f"{quote_cell(reading.text)} is misspelt, set data.encoding"
+    )
+    return table.with_remark(remark), reading.code_page
