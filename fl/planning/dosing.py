@@ -84,7 +84,9 @@ class DosePlanning:
         left = np.round(left - 1 / WEEKS, 6)
         self._now = np.stack([cells, sensitivity, tolerance, strain, left], axis=1)
         ended = left < 0.5 / WEEKS
-        rewards = np.where(ended, _cured_unharmed(cells, tolerance, strain), 0.0)
+        rewards = np.zeros(len(ended))
+        if ended.any():  # its powers are the dearest part of a week
+            rewards = np.where(ended, _cured_unharmed(cells, tolerance, strain), 0.0)
         return self._now.copy(), rewards, ended, np.zeros_like(ended), {}
 
 
