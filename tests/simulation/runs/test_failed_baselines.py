@@ -76,6 +76,25 @@ def test_a_run_keeps_the_other_baselines(tmp_path, whole, name, workers):
         assert "unlucky" in tclearn.report(run).read_text("utf-8")
 
 
+@pytest.mark.parametrize("name", ["pooled", "local"])
+def test_a_baseline_without_memory_convicts_nobody_on_a_larger_machine(
+    name, tmp_path, whole, monkeypatch
+):
+    scenario, scores, sizes = whole
+    loop = LOOP.format("int(os.environ['ROWS_MAX'])").replace("ValueError", "MemoryError")
+    monkeypatch.setenv("ROWS_MAX", str(sizes[name]))
+    run = tclearn.run(
+        scenario,
+        tmp_path / "run",
+        settings={"training.loop": "import os" + loop},
+        allow_code=True,
+        workers=1,
+    )
+    assert scores.keys() - run.facts.test_score.keys() == {name}
+    monkeypatch.setenv("ROWS_MAX", "0")
+    assert tclearn.audit(run, level="L5", allow_code=True, workers=1).exit_status == 3
+
+
 def test_a_study_names_a_baseline_that_failed(tmp_path, whole):
     scenario, _, sizes = whole
     study = {

@@ -27,6 +27,7 @@ from tclearn.ledger.codes import Code
 from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
 from tclearn.ledger.storage.durability import read_regular
+from tclearn.simulation.coalition.evaluation import BASELINE_FAILED
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.workers import Workers
 from tclearn.simulation.engine.directory import TRACE_FILE
@@ -123,13 +124,15 @@ def compare_results(
         places = tuple(f"screening.{each}" for each in others)
         unrepeatable += places
         tally.stated = ", ".join((*places, tally.stated))
-    kernels = find_other_kernels(stated, scenario, coalition, workers)
+    causes = find_other_kernels(stated, scenario, coalition, workers)
+    if _list_failed_baselines(stated) != _list_failed_baselines(summary):
+        causes.append("a baseline that failed on one machine only, as for lack of memory")
 
     def report(file: str, mismatches: Iterable[Mismatch]) -> None:
-        if kernels and file in _OF_BASELINES:
+        if causes and file in _OF_BASELINES:
             listed = list(mismatches)
             excusable = [each for each in listed if _OF_BASELINES[file].match(each.place)]
-            report_mismatches(file, excusable, inputs, tally, kernels)
+            report_mismatches(file, excusable, inputs, tally, causes)
             mismatches = [each for each in listed if not _OF_BASELINES[file].match(each.place)]
         report_mismatches(file, mismatches, inputs, tally)
 
@@ -150,6 +153,10 @@ def compare_results(
             report(name, _pass_over_absent(name, mismatches, inputs, tally))
         except OSError as error:
             tally.leave(describe_unread(name, error))
+
+
+def _list_failed_baselines(summary: Summary) -> list[str]:
+    return [warning for warning in summary.warnings or () if BASELINE_FAILED in warning]
 
 
 def _pass_over_absent(

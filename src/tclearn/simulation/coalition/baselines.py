@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest, digest
-from tclearn.errors import Error
+from tclearn.errors import OUT_OF_MEMORY, Error, is_out_of_memory
 from tclearn.fl.lru_cache import LruCache
 from tclearn.loading.scenario import iter_files
 
@@ -132,9 +132,12 @@ def _noting_failure(failures: dict[str, str], baselines: Sequence[str]) -> Itera
     """Keep the reason of an error instead of raising it: a comparison must not cost the result."""
     try:
         yield
-    except Error as error:
+    except Exception as error:
+        reason = OUT_OF_MEMORY if is_out_of_memory(error) else str(error)
+        if reason != OUT_OF_MEMORY and not isinstance(error, Error):
+            raise
         for name in baselines:
-            failures.setdefault(name, str(error))
+            failures.setdefault(name, reason)
 
 
 def _train_models(
