@@ -25,6 +25,7 @@ from tclearn.ledger.state import ChainState
 from tclearn.loading.data import split_cohort
 from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.coalition.learning.architecture import build_architecture
+from tclearn.simulation.coalition.learning.precision import is_portable
 from tclearn.simulation.runs.reading.models import (
     RecordedModel,
     check_frozen,
@@ -82,7 +83,11 @@ def _choose_on_data(scenario: Scenario, run: Path, file: bytes) -> CutOff | None
     try:
         cohort = split_cohort(with_files)
         spec = build_architecture(scenario, cohort)
-        spec = replace(spec, evaluation_batch=scenario.validation.batch_size)
+        spec = replace(
+            spec,
+            evaluation_batch=scenario.validation.batch_size,
+            is_portable=is_portable(scenario, spec),
+        )
         return choose_cut_off(spec, from_bytes(spec, file), cohort.global_set)
     except (ScenarioError, FlError):
         return None
