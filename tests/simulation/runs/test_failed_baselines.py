@@ -76,22 +76,19 @@ def test_a_run_keeps_the_other_baselines(tmp_path, whole, name, workers):
         assert "unlucky" in tclearn.report(run).read_text("utf-8")
 
 
-@pytest.mark.parametrize("name", ["pooled", "local"])
-def test_a_baseline_without_memory_convicts_nobody_on_a_larger_machine(
-    name, tmp_path, whole, monkeypatch
+@pytest.mark.parametrize(("in_run", "in_audit"), [("small", "large"), ("large", "small")])
+def test_a_lack_of_memory_on_one_machine_convicts_nobody(
+    tmp_path, whole, monkeypatch, in_run, in_audit
 ):
-    scenario, scores, sizes = whole
-    loop = LOOP.format("int(os.environ['ROWS_MAX'])").replace("ValueError", "MemoryError")
-    monkeypatch.setenv("ROWS_MAX", str(sizes[name]))
+    scenario, _, sizes = whole
+    lacks_memory = f"in {list(sizes.values())} and os.environ['MACHINE'] == 'small'"
+    loop = "import os" + LOOP.replace("== {}", lacks_memory).replace("ValueError", "MemoryError")
+    monkeypatch.setenv("MACHINE", in_run)
     run = tclearn.run(
-        scenario,
-        tmp_path / "run",
-        settings={"training.loop": "import os" + loop},
-        allow_code=True,
-        workers=1,
+        scenario, tmp_path / "run", settings={"training.loop": loop}, allow_code=True, workers=1
     )
-    assert scores.keys() - run.facts.test_score.keys() == {name}
-    monkeypatch.setenv("ROWS_MAX", "0")
+    assert (list(run.facts.test_score) == ["coalition"]) == (in_run == "small")
+    monkeypatch.setenv("MACHINE", in_audit)
     assert tclearn.audit(run, level="L5", allow_code=True, workers=1).exit_status == 3
 
 

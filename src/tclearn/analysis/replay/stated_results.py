@@ -125,7 +125,8 @@ def compare_results(
         unrepeatable += places
         tally.stated = ", ".join((*places, tally.stated))
     causes = find_other_kernels(stated, scenario, coalition, workers)
-    if _list_failed_baselines(stated) != _list_failed_baselines(summary):
+    has_other_baselines = _list_failed_baselines(stated) != _list_failed_baselines(summary)
+    if has_other_baselines:
         causes.append("a baseline that failed on one machine only, as for lack of memory")
 
     def report(file: str, mismatches: Iterable[Mismatch]) -> None:
@@ -148,6 +149,9 @@ def compare_results(
     for name in _list_results(scratch.path):
         if name == PREPROCESSING_FILE and not (run / name).exists():
             continue  # it states nothing, because the preprocessing is then fitted again
+        if name == SCORES_FILE and has_other_baselines:  # it may have other columns
+            tally.not_reproduced(name, causes)
+            continue
         try:
             mismatches = _compare_file(scratch.path / name, run / name)
             report(name, _pass_over_absent(name, mismatches, inputs, tally))
