@@ -229,6 +229,10 @@ class Signer:
         if ended:
             self._state.compact()
 
+    def compact(self) -> None:
+        """Drop what is forgotten from the file too."""
+        self._state.compact()
+
     def close(self) -> None:
         """Release the files."""
         self._state.close()
