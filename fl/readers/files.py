@@ -1,13 +1,10 @@
-"""The bytes of a data file, and the optional libraries that read some formats."""
+"""The bytes of a data file, and the refusal of a damaged one."""
 
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
-
-from tclearn.installing import pip_install
 
 from ..errors import DataError
 
@@ -33,11 +30,8 @@ def read_bytes(path: Path, size_max: int = FILE_BYTES_MAX) -> bytes:
 
 
 @contextmanager
-def using_engine(module: str, path: Path, program: str) -> Iterator[None]:
-    """Turn the lack of a library, or whatever it raises for a damaged file, into `DataError`."""
-    if find_spec(module) is None:
-        command = pip_install("pyreadstat", "xlrd")
-        raise DataError(f"{path}: this {program} file needs the extra tclearn[formats]: {command}")
+def refusing_damage(path: Path, program: str) -> Iterator[None]:
+    """Turn whatever a library raises for a damaged file of some program into `DataError`."""
     try:
         with warnings.catch_warnings(action="ignore"):
             yield

@@ -7,6 +7,7 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from xml.etree.ElementTree import ParseError
@@ -16,8 +17,10 @@ from openpyxl.utils.datetime import MAC_EPOCH, WINDOWS_EPOCH, from_excel
 from openpyxl.utils.exceptions import InvalidFileException
 from openpyxl.worksheet.cell_range import CellRange
 
+from tclearn.installing import pip_install
+
 from ..errors import DataError
-from .files import FILE_BYTES_MAX, read_bytes, using_engine
+from .files import FILE_BYTES_MAX, read_bytes, refusing_damage
 from .merged_cells import read_merged_ranges
 from .suffixes import suffix_of
 
@@ -79,7 +82,10 @@ def _describe_xlsx_sheet(path: Path, sheet: Any) -> Sheet:
 @contextmanager
 def _open_xls(path: Path) -> Iterator[list[Sheet]]:
     content = read_bytes(path)
-    with using_engine("xlrd", path, "Excel"):
+    if find_spec("xlrd") is None:
+        command = pip_install("xlrd")
+        raise DataError(f"{path}: an .xls file needs the extra tclearn[formats]: {command}")
+    with refusing_damage(path, "Excel"):
         import xlrd
 
         book = xlrd.open_workbook(

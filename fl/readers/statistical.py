@@ -14,7 +14,7 @@ import pyarrow as arrow
 
 from ..errors import DataError, EncodingError
 from .cells import as_text, spell_cell
-from .files import read_bytes, using_engine
+from .files import read_bytes, refusing_damage
 from .parquet import CELL_COUNT_MAX, check_size, typed_table
 from .suffixes import STATISTICAL_FORMATS, suffix_of
 from .table import ROW_COUNT_MAX, Column, Table, fill_nulls, map_texts
@@ -33,11 +33,11 @@ def read_statistical(
     The `encoding` applies only if the file's text cannot be read without it.
 
     Raises:
-        DataError: It cannot be read or is too large, or pyreadstat is not installed.
+        DataError: It cannot be read or is too large.
     """
     _check_whole(path, read_bytes(path))
     program, _ = STATISTICAL_FORMATS[suffix_of(path)]
-    with using_engine("pyreadstat", path, program):
+    with refusing_damage(path, program):
         try:
             frame, stated = _read_frame(path, None, rows_max)
         except EncodingError:

@@ -145,7 +145,7 @@ def test_declared_missing_values_are_missing_and_zero_is_zero(name, gap, options
 
 
 @pytest.mark.parametrize("suffix", ["dta", "sav", "zsav", "xpt", "xls"])
-def test_damage_size_and_a_missing_library_each_get_one_sentence(suffix, monkeypatch):
+def test_damage_and_size_each_get_one_sentence(suffix):
     path = save_table(patients(), f"a.{suffix}")
     if suffix != "xls":
         assert len(read_statistical(path, rows_max=ROWS)) == ROWS
@@ -156,8 +156,11 @@ def test_damage_size_and_a_missing_library_each_get_one_sentence(suffix, monkeyp
         path.write_bytes(damaged)
         with pytest.raises(DataError, match=r"\Aa\.\w+: not a readable .*\Z"):
             read(path)
-    path.write_bytes(content)
-    monkeypatch.setitem(sys.modules, "xlrd" if suffix == "xls" else "pyreadstat", None)
+
+
+def test_an_old_workbook_names_the_extra_that_it_needs(monkeypatch):
+    path = save_table(patients(), "a.xls")
+    monkeypatch.setitem(sys.modules, "xlrd", None)
     with pytest.raises(DataError, match=r"tclearn\[formats\]"):
         read(path)
 

@@ -25,7 +25,7 @@ PARTS: Final[Mapping[str, str]] = MappingProxyType(
         "reports": "pages and figures: tclearn report, tclearn quorums --html",
         "solvers": "large networks in seconds: tclearn quorums",
         "parquet": "data in Parquet files",
-        "formats": "data in files of Stata, SAS, SPSS or old Excel",
+        "formats": "data in .xls files of old Excel",
         "images": "data in PNG, JPEG or NIfTI files",
         "onnx": "models in ONNX: tclearn export-model --onnx",
         "privacy": "differential privacy: privacy in a scenario",
