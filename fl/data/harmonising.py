@@ -7,7 +7,7 @@ from typing import Final
 import pyarrow as arrow
 import pyarrow.compute as compute
 
-from ..readers.buffers import text_array
+from ..readers.buffers import mask_array, text_array
 from ..readers.cells import as_text, read_names
 from ..readers.codes import plain_code, plain_time
 from ..readers.missing_values import as_number, is_likely_missing
@@ -74,9 +74,13 @@ def _apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table
         if uses_labels:
             table = replace(table, categories=table.categories | {name})
             return table.with_cells(name, read_labels(table, name, spec.gaps(name)))
-        if table is labelled[0] and name not in spec.drop:
-            table = table.with_remark(f"{name!r} is read by its numbers, because {reason}")
-        return table.with_cells(name, read_codes(table, name))
+        codes = read_codes(table, name)
+        is_kept = mask_array(read_names(codes, spec.gaps(name)).codes >= 0)
+        lost = read_names(table.labels[name].filter(is_kept), frozenset()).texts
+        if lost and name not in spec.drop:
+            remark = f"{name!r} is read by its numbers, also for {format_names(lost)}"
+            table = table.with_remark(f"{remark}, because {reason}")
+        return table.with_cells(name, codes)
 
     return [convert(table) if table in labelled else table for table in tables]
 

@@ -111,7 +111,10 @@ def _describe_xls_sheet(sheet: Any) -> Sheet:
         if cell.ctype not in converters:
             return Cell(None, "")
         number_format = formats.get(book.xf_list[cell.xf_index].format_key)
-        return Cell(converters[cell.ctype](cell.value), number_format or "")
+        try:
+            return Cell(converters[cell.ctype](cell.value), number_format or "")
+        except OverflowError:  # a date beyond the calendar, which openpyxl reads in this way
+            return Cell("#VALUE!", "")
 
     def iter_rows() -> Iterator[Iterable[Cell]]:
         return (map(convert, row) for row in sheet.get_rows())

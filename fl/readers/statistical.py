@@ -5,6 +5,7 @@ turn 0 into 5.4e-79, can lose the last rows, and know only version 5.
 """
 
 import codecs
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -23,6 +24,9 @@ from .text import normalise_text
 _RECORD_BYTES: Final = 80
 _MEMBER_HEADER: Final = b"HEADER RECORD*******MEMB"
 """A transport file consists of whole records, and each of its tables begins with this one."""
+_DATE_FORMAT: Final = re.compile(r"%-?t?d|YYMMDD|MONYY|MOYR|NLDATE|WORDDAT")
+_DATETIME_FORMAT: Final = re.compile(r"%-?t[cC](?!HH:MM(:SS)?$)|NLDATM")
+"""How the display formats of dates begin. pyreadstat knows a few, and gives numbers for others."""
 
 
 def read_statistical(
@@ -78,7 +82,14 @@ def _read_frame(path: Path, encoding: str | None, rows_max: int) -> tuple[Any, A
         check_size(path, stated.number_rows or 0, stated.number_columns, rows_max)
         # Some files state no length. One row beyond the limit then shows that they are too long.
         limit = min(rows_max, CELL_COUNT_MAX // max(stated.number_columns, 1)) + 1
-        frame, stated = read(path, encoding=encoding, row_limit=0 if stated.number_rows else limit)
+        formats = set(filter(None, stated.original_variable_types.values()))
+        frame, stated = read(
+            path,
+            encoding=encoding,
+            row_limit=0 if stated.number_rows else limit,
+            extra_date_formats=[*filter(_DATE_FORMAT.match, formats)],
+            extra_datetime_formats=[*filter(_DATETIME_FORMAT.match, formats)],
+        )
     except (UnicodeDecodeError, pyreadstat.ReadstatError) as error:
         if not isinstance(error, UnicodeDecodeError) and "encoding" not in str(error):
             raise

@@ -122,6 +122,7 @@ def test_value_labels_make_categories_unless_a_number_has_none(suffix):
     frame = patients(x=[1, 2, 3], age=[90, 99, 41])
     dataset = read(save_table(frame, f"a.{suffix}", variable_value_labels=labels))
     assert dataset.categories == {0: ("high", "low")}
+    assert "also for '90 or older', because" in dataset.remarks[0]
     np.testing.assert_equal(dataset.measurements[:3, :2], [[1, 90], [0, np.nan], [0, 41]])
     new = save_table(frame[:2], f"new.{suffix}", variable_value_labels=labels)
     np.testing.assert_array_equal(model_of(dataset).tensor(new), dataset.measurements[:2])
@@ -259,3 +260,23 @@ def test_a_file_without_any_outcome_is_named():
         save_table(frame, "b.csv")
         with pytest.raises(DataError, match=r"b\.csv: no row"):
             start(["a.csv", "b.csv"])
+
+
+@pytest.mark.parametrize(
+    ("name", "shown", "number"),
+    [
+        ("a.dta", "%tdnn/dd/CCYY", 20_000.0),
+        ("a.dta", "%dM_d,_CY", 20_000.0),
+        ("a.dta", "%tcDDmonCCYY_HH:MM", 20_000 * 86_400_000.0),
+        ("a.xpt", "YYMMDDN8.", 20_000.0),
+    ],
+)
+def test_a_date_is_no_number_however_it_is_shown(name, shown, number):
+    path = save_table(patients(x=[number, np.nan]), name, variable_format={"x": shown})
+    assert str(read_table(path, SPEC).cells("x")[0]).startswith("2014-10-04")
+
+
+@pytest.mark.parametrize("name", ["a.xlsx", "a.xls"])
+def test_a_date_beyond_the_calendar_spoils_only_its_cell(name):
+    path = save_table(patients(x=[40_000, 20_240_131]), name, first_format="yyyy-mm-dd")
+    assert read_table(path, SPEC).cells("x").to_pylist()[:2] == ["2009-07-06 00:00:00", "#VALUE!"]
