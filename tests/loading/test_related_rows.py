@@ -40,16 +40,23 @@ FORMS = {
     "the time is the length": (True, lambda rows: rows.assign(time=rows.time - rows.a)),
     "only ends, backwards": (False, lambda rows: rows.drop(columns="a")[::-1]),
     "only lengths": (False, lambda rows: rows.assign(time=rows.time - rows.pop("a"))),
-    "no name for a time": (False, lambda rows: rows.rename(columns={"time": "b"})),
+    "no name for a time": (True, lambda rows: rows.rename(columns={"time": "b"})),
+    "as in R": (False, lambda rows: rows.rename(columns={"a": "tstart", "time": "tstop"})),
 }
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_intervals_of_follow_up_get_the_remedy_and_no_scenario(form):
+def test_intervals_of_follow_up_are_refused_with_the_remedy(form):
     recurs, change = FORMS[form]
-    checked = check(change(intervals(recurs=recurs)))
-    assert checked.first_scenario == ""
-    assert any(INTERVALS in remark for remark in checked.dictionary.remarks)
+    frame = change(intervals(recurs=recurs))
+    with pytest.raises(DataError, match=INTERVALS):
+        check(frame)
+    assert check(frame, "data.label=event").first_scenario
+
+
+def test_admissions_of_which_only_the_last_can_be_fatal_are_classified():
+    stays = intervals(recurs=False).drop(columns="time").rename(columns={"event": "died"})
+    assert parse(check(stays).first_scenario, "s").task == "classification"
 
 
 def test_a_written_scenario_is_warned_of_intervals():

@@ -54,7 +54,7 @@ from .column_meanings import (
 )
 from .column_warnings import find_row_counters
 from .endpoint_names import names_event
-from .intervals import INTERVALS, ends_with_events
+from .intervals import INTERVALS, has_starts_and_ends
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .reading import with_doubts
 from .role_names import find_patient_columns, find_site_columns
@@ -79,7 +79,6 @@ _NO_LABEL: Final = (
     "No label column was found; name one with --set data.label=COLUMN, or name a number to "
     "predict by regression with --set data.targets=COLUMN"
 )
-_NO_INTERVALS: Final = "No scenario is generated for intervals of follow-up; see the advice above"
 _OF_THE_SITE: Final = (
     "it describes the site, and would distort the predictions of an averaged model"
 )
@@ -118,7 +117,7 @@ def infer_columns(
         only_label: Whether to propose no targets.
 
     Raises:
-        DataError: Nothing is left to learn from, or the table does not fit the named task.
+        DataError: Nothing is left to learn from, or the rows do not fit the task.
     """
     check_named(table.by_site, declared)
     check_length(table.path, len(table))
@@ -173,13 +172,14 @@ def infer_columns(
     dataset = with_doubts(dataset, table.files, spec).with_task(TASKS[proposal.task])
     obstacle = proposal.obstacle or ("" if spec.outcomes else _NO_LABEL)
 
-    # If no name shows the time of the intervals, their event has been taken for a class.
-    is_event = not (declared.label or task) and names_event(spec.label)
-    if is_event and ends_with_events(dataset.patients, dataset.labels):
-        remarks.append(f"{INTERVALS}; --set data.label=COLUMN classifies the rows as they are")
-        obstacle = _NO_INTERVALS
-    elif proposal.task == "survival" and INTERVALS in dataset.remarks:
-        obstacle = _NO_INTERVALS
+    # If no name shows the time of the intervals, their event may have been taken for a class.
+    is_open = not (declared.label or spec.targets or only_label) and task in (None, "survival")
+    may_be_survival = is_open and any(map(names_event, table.names))
+    if (proposal.task == "survival" and INTERVALS in dataset.remarks) or (
+        may_be_survival and has_starts_and_ends(dataset.patients, complete.files, spec)
+    ):
+        advice = "or classify the rows with --set data.label=COLUMN"
+        raise DataError(f"{table.path}: {INTERVALS}; {advice}")
     return InferredTable(spec, dataset, tuple(remarks), obstacle)
 
 

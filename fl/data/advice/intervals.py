@@ -6,6 +6,7 @@ row. Rows that are whole follow-ups, such as those of a patient's two eyes, show
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import islice, permutations
 from typing import Final
 
 import numpy as np
@@ -27,6 +28,8 @@ _ROWS_MIN: Final = 10
 """Fewer rows may show a sign by chance."""
 _SHARE_MIN: Final = 0.9
 """Of the rows that show a sign; it allows for gaps and typing errors."""
+_RISING_MAX: Final = 8
+"""The most columns that are compared in pairs."""
 
 
 def has_intervals(dataset: Dataset, tables: Sequence[Table], spec: TableSpec) -> bool:
@@ -37,15 +40,29 @@ def has_intervals(dataset: Dataset, tables: Sequence[Table], spec: TableSpec) ->
     patients = dataset.patients
     if patients is not None and len(np.unique(patients)) == len(patients):
         patients = None  # the ids may number the rows
-    if ends_with_events(patients, events) or ends_with_events(patients, events, times):
+    if _ends_with_events(patients, events) or _ends_with_events(patients, events, times):
         return True
     first_patients = None if patients is None else patients[:ROWS_MAX]
     columns = _read_numeric_columns(tables, spec)
     return any(_are_adjacent(first_patients, times, column) for column in columns)
 
 
-def ends_with_events(
-    patients: Labels | None, events: Measurements | Labels, times: Measurements | None = None
+def has_starts_and_ends(patients: Labels | None, tables: Sequence[Table], spec: TableSpec) -> bool:
+    """Whether any two columns bound intervals, given the tables with just the patients' rows."""
+    if patients is None:
+        return False
+    patients = patients[:ROWS_MAX]
+    earlier, later = _pair_rows(patients, np.zeros(len(patients)))
+    columns = _read_numeric_columns(tables, spec) if len(earlier) else ()
+    rising = (
+        column for column in columns if np.mean(column[earlier] < column[later]) >= _SHARE_MIN
+    )
+    pairs = permutations(islice(rising, _RISING_MAX), 2)
+    return any(_are_adjacent(patients, times, column) for times, column in pairs)
+
+
+def _ends_with_events(
+    patients: Labels | None, events: Measurements, times: Measurements | None = None
 ) -> bool:
     """Whether patients with several rows have events only in the last, by time or in the file."""
     if patients is None:
