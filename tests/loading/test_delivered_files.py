@@ -75,6 +75,7 @@ def test_a_table_that_is_split_over_all_formats_is_read_like_the_whole():
     Path("sites/README.txt").write_text("One file for each site.")
     save_table(patients(), "sites/runs/a/b/c/d/e/scores.csv")
     save_table(patients(), "sites/runs/a/scores.csv")
+    Path("sites/Trial_DataDictionary.csv").write_text("variable,meaning\ndose,in mg\n")
     remarks, scenario = start("sites")
     assert scenario.hospitals == tuple(path.stem for path in paths)
     assert "'DOSE'" in remarks
@@ -280,3 +281,25 @@ def test_a_date_is_no_number_however_it_is_shown(name, shown, number):
 def test_a_date_beyond_the_calendar_spoils_only_its_cell(name):
     path = save_table(patients(x=[40_000, 20_240_131]), name, first_format="yyyy-mm-dd")
     assert read_table(path, SPEC).cells("x").to_pylist()[:2] == ["2009-07-06 00:00:00", "#VALUE!"]
+
+
+def test_patients_with_several_rows_need_their_id_in_every_file():
+    save_table(patients(1, patient_id=[*range(ROWS // 2)]), "a.csv")
+    save_table(patients(2), "b.csv")
+    with pytest.raises(DataError, match=r"'patient_id'.*b\.csv lacks it"):
+        start(["a.csv", "b.csv"])
+    assert start(["a.csv", "b.csv"], "data.columns.drop=[patient_id]")[1].data.patient is None
+
+
+def test_a_copy_and_a_test_set_are_not_silently_taken_for_sites():
+    for seed, name in ((1, "train.csv"), (2, "test.csv"), (1, "copy.dta")):
+        save_table(patients(seed), name)
+    assert "the same rows" in start(["train.csv", "copy.dta"])[0]
+    assert "hold it out" in start(["train.csv", "test.csv"])[0]
+    assert not start(["copy.dta", "test.csv"])[0]
+
+
+def test_sites_that_code_two_classes_differently_get_a_remark():
+    save_table(patients(1), "a.csv")
+    save_table(patients(2).eval("outcome = outcome + 1"), "b.csv")
+    assert "recode one site" in " ".join(called("data", "check", "a.csv", "b.csv")[1].split())

@@ -151,6 +151,14 @@ def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:
             yield f"the class {name!r} has one row: a typing error, or a row of totals?"
 
 
+def warn_of_codings(classes: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
+    """Remark on sites that each have two classes, but not the same: 0 and 1 beside 1 and 2."""
+    sites = {_format_list(sorted(own)): site for site, own in classes.items() if len(own) == 2}
+    if len(sites) > 1 and max(map(len, classes.values())) == 2:
+        codings = [f"{site} writes {codes}" for codes, site in sites.items()]
+        yield f"{', and '.join(codings[:2])}: if they mean the same two classes, recode one site"
+
+
 def warn_of_positive(classes: Sequence[str]) -> Iterator[str]:
     """Name the positive one of two classes, if only the alphabet chose it."""
     are_words = any(as_number(name) is None for name in classes)

@@ -17,6 +17,7 @@ from ..traits import COLUMNS_MAX
 from .column_warnings import (
     warn_of_categories,
     warn_of_classes,
+    warn_of_codings,
     warn_of_numbers,
     warn_of_positive,
     warn_of_site_names,
@@ -276,11 +277,13 @@ def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
         return replace(entry, remarks=tuple(warn_of_site_names(list(entry.values.names))))
     if entry.role != "outcome":
         return entry
+    by_site = {site: values.names for site, values in entry.sites.items()}
     if not spec.positive:
         order = [*warn_of_positive(sorted(entry.values.names))]
         if spec.positive_class is not None:
             order = [f"positive: {spec.positive_class!r}"]
-        return replace(entry, remarks=(*warn_of_classes(entry.values.names), *order))
+        doubts = (*warn_of_classes(entry.values.names), *warn_of_codings(by_site))
+        return replace(entry, remarks=(*doubts, *order))
     from ..roles import select_classes
 
     positive = select_classes(list(entry.values.names), spec.positive, spec)
@@ -288,7 +291,6 @@ def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
         which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)
         for which, sign in (("positive", True), ("negative", False))
     }
-    by_site = {site: values.names for site, values in entry.sites.items()}
     listing = "; ".join(f"{which}: {names}" for which, names in classes.items())
     return replace(entry, remarks=(listing, *warn_of_sites(by_site)))
 

@@ -1,19 +1,21 @@
 """Stacks the tables of several sites, so that one guess of their columns sees all rows."""
 
 import difflib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import combinations
 from pathlib import Path
 
 import numpy as np
 import pyarrow as arrow
 
 from ...errors import DataError
-from ...readers.cells import as_text
+from ...readers.cells import as_text, read_names
 from ...readers.table import Column, Table, fill_nulls
-from ...readers.text import fold_text, format_names
+from ...readers.text import fold_text, format_names, split_words
 from ..spec import TableSpec
 from .column_meanings import names_outcome
 from .endpoint_names import names_event
+from .role_names import find_patient_columns
 
 
 def stack_tables(tables: Mapping[str, Table]) -> Table:
@@ -56,7 +58,7 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
     """Return the columns that only some files have, each with what the others have instead.
 
     Raises:
-        DataError: One of them seems to be the outcome.
+        DataError: One of them seems to be the outcome, or the patient of several rows.
     """
     files = stacked.parts.values()
     reasons: dict[str, str] = {}
@@ -71,7 +73,35 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
                 f"{name!r} seems to be the outcome, but {reasons[name]}; give it one name in all "
                 "files, or choose another with --set data.label=COLUMN"
             )
+    if declared.patient is None and not find_patient_columns(stacked.names):
+        for name in find_patient_columns([*reasons]):
+            ids = (
+                read_names(file.cells(name), declared.gaps(name))
+                for file in files
+                if name in file.names
+            )
+            if any(count > 1 for own in ids for count in own.counts().values()):
+                raise DataError(
+                    f"{name!r} seems to keep each patient's rows together, but {reasons[name]}; "
+                    "give it one name in all files, or list it under data.columns.drop"
+                )
     return reasons
+
+
+def warn_of_files(stacked: Table) -> Iterator[str]:
+    """Remark on files that seem to be no sites: copies, and sets for training and testing."""
+    for one, other in combinations(stacked.files, 2):
+        pairs = ([one.cells(name), other.cells(name)] for name in stacked.names)
+        joined = map(_stack_columns, pairs)
+        if len(one) == len(other) and all(
+            cells[: len(one)] == cells[len(one) :] for cells in joined
+        ):
+            yield f"{one.path.name} and {other.path.name} have the same rows: leave one out"
+    if {"train", "test"} <= {word for site in stacked.parts for word in split_words(site)}:
+        yield (
+            "each file is a site that trains, also the one named 'test': to hold it out, join "
+            "the files, and add a column 'split' with the values train and test"
+        )
 
 
 def _may_be_outcome(name: str) -> bool:

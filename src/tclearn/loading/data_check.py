@@ -130,7 +130,10 @@ def inspect_data_file(name: str | Sequence[str], overrides: Sequence[str] = ()) 
         return _inspect_source(request, keys, images)
     if not paths or suffix_of(paths[0]) not in TABLE_SUFFIXES:
         return _inspect_source(request, keys)
+    from tclearn.fl.data.advice.stacking import warn_of_files  # Arrow loads here
+
     table, declared = read_site_tables(data.files, build_table_spec(data))
+    remarks += warn_of_files(table)
     return _with_remarks(_inspect_any_table(table, name_dataset(paths), declared, request), remarks)
 
 

@@ -23,7 +23,9 @@ from tclearn.fl.readers.text import format_names, normalise_text, quote_cell
 if TYPE_CHECKING:
     from tclearn.fl.readers.table import Table
 
-_NO_DATA: Final = re.compile(r"~\$|readme|licen[cs]e|codebook", re.IGNORECASE)
+_NO_DATA: Final = re.compile(
+    r"~\$|readme|licen[cs]e|notes?\.|.*(codebook|dictionary)", re.IGNORECASE
+)
 """The start of the names of Excel's lock files, and of the notes beside the data."""
 
 
