@@ -2,7 +2,7 @@
 
     python -m benchmarks.checks.retraining_distance [--seeds 2 3] [--only MODEL ...]
 
-The runs are made with the pinned kernels. A second process audits them with the plainest kernels of
+The runs use float32 and pinned kernels. A second process audits them with the plainest kernels of
 torch, MKL and oneDNN, which stands in for another processor. A run's distance is the largest of its
 rounds, because that decides its verdict. The table has the largest among honest runs, and the
 smallest among those of each cheat: a tolerance between them separates the two.
@@ -22,7 +22,13 @@ OTHER_KERNELS = {
     "MKL_CBWR": "COMPATIBLE",
     "ONEDNN_MAX_CPU_ISA": "SSE41",
 }
-COMMON = ("rounds=3", "hospitals=4", "signature=Ed25519", "training.baselines=none")
+COMMON = (
+    "rounds=3",
+    "hospitals=4",
+    "signature=Ed25519",
+    "training.baselines=none",
+    "training.precision=float32",
+)
 IN_BLOCKS = "data.arrivals={first: 90 %}"
 """With data in blocks, L5 trains honestly instead of repeating the declared attacks."""
 IMAGES = ("data={source: scanners}", "hospitals=by-site", "validation.score=balanced-accuracy")

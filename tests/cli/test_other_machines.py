@@ -183,7 +183,7 @@ needs_mkl = pytest.mark.skipif(
 @pytest.mark.slow
 @needs_mkl
 def test_a_numpy_that_shares_mkl_with_torch_changes_no_chain(tmp_path):
-    write_scenario(tmp_path)
+    write_scenario(tmp_path, training=SMALL["training"] | {"precision": "float32"})
     succeed(*RUN, "plain", cwd=tmp_path)
     run_after(AS_UNDER_CONDA, tmp_path, "shared")
     assert summary(tmp_path / "shared")["chain_head"] == summary(tmp_path / "plain")["chain_head"]

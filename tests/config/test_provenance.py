@@ -11,6 +11,7 @@ import pytest
 from tclearn.config import provenance
 from tclearn.config.provenance import PACKAGES, environment, sources
 from tclearn.crypto.digest import sha256
+from tclearn.simulation.runs.reading.inputs import _compare_environments
 from tests.support.engine import MADE_BY, run
 
 pytestmark = pytest.mark.slow
@@ -86,3 +87,9 @@ with Refuse():
 """
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+def test_the_fingerprint_of_float64_counts_only_for_runs_that_state_it() -> None:
+    here = {"torch": "2.13", "float64": "ours"}
+    assert _compare_environments({"torch": "2.13"}, here) == ()
+    assert len(_compare_environments(here | {"float64": "theirs"}, here)) == 1

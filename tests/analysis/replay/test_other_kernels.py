@@ -33,7 +33,7 @@ signature: Ed25519
 protocol: {name: majority}
 ledger: {witnesses: 1}
 model: {kind: mlp, hidden: [8]}
-training: {scheme: fedavg, epochs: 1, baselines: none}
+training: {scheme: fedavg, epochs: 1, baselines: none, precision: float32}
 """
 WITHDRAWAL = "withdraw=[{patients: ['8'], hospital: hospital-2, from_round: 2}]"
 IGNORED = "faults=[{kind: ignore-consent, hospital: hospital-2}]"
