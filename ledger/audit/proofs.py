@@ -177,6 +177,6 @@ class ProofAudit:
         try:
             return self._store.get(name)
         except BlobError as error:
-            code = Code.BLOB_UNREADABLE if self._store.path(name).exists() else Code.BLOB_MISSING
+            code = Code.BLOB_MISSING if self._store.is_missing(name) else Code.BLOB_UNREADABLE
             self._report(code, height, name, "the file of a proof", str(error))
             return None

@@ -87,6 +87,13 @@ class BlobStore:
         text = name.hex()
         return self._root / text[:2] / text
 
+    def is_missing(self, name: Digest) -> bool:
+        """Whether a blob is known to be absent; one in a folder without permission is not."""
+        try:
+            return not self.path(name).exists()
+        except PermissionError:
+            return False
+
     def put(self, content: bytes) -> Digest:
         """Keep ``content`` and return its digest; it is on the disk when this returns.
 

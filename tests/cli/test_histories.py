@@ -138,7 +138,7 @@ def add_stray_key(run):
 
 def close_public_files(run):
     ledger = run / "ledger"
-    models = run.glob("blobs/sha256/*/*")
+    models = run.glob("blobs/sha256/*")
     return [ledger / H1 / "00000000.seg", ledger / H2 / "checkpoint", run / "run.json", *models]
 
 

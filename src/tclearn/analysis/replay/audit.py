@@ -19,6 +19,7 @@ from tclearn.ledger.audit.coverage import LOCKED, NOT_CONFIRMED, NOT_JUDGED, NOT
 from tclearn.ledger.audit.finding import Finding, ModelDistance, worst
 from tclearn.ledger.audit.summary import ALL_RESULTS, describe_stated
 from tclearn.ledger.audit.target import BLOBS_FOLDER, replica_directories
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import Block, model_of
 from tclearn.ledger.storage.blobs import BlobStore
@@ -160,6 +161,8 @@ def group_by_genesis(run: Path, builder: ReplayReportBuilder) -> list[ChainRepli
         match next(walk(directory), None):
             case None:
                 builder.leave(f"{directory.name}: contains no block")
+            case BrokenBlock(violation=Violation(code=Code.UNREADABLE)):
+                builder.leave(f"{directory.name}: not replayed: it cannot be read")
             case BrokenBlock(violation=violation):
                 reason = f"its genesis is invalid ({violation.code})"
                 builder.leave(f"{directory.name}: not replayed: {reason}")
