@@ -79,6 +79,13 @@ def test_the_forms_of_release_0_8_run_unchanged(prepare, code):
     assert torch.allclose(found, expected, atol=1e-6)
 
 
+@pytest.mark.parametrize(("row_count", "warns"), [(2, True), (3, False)])
+def test_a_mix_that_leaves_the_next_rule_too_few_rows_gets_a_warning(prepare, row_count, warns):
+    code = f"def mix(updates, faulty): return updates[:{row_count}]"
+    scenario, coalition = prepare(code, ["mine.py", "trimmed-mean"])
+    assert bool(try_own_code(scenario, coalition.plan, coalition.cohort)) == warns
+
+
 def test_each_rule_gets_the_arguments_that_it_declares(prepare):
     code = "def combine(updates, faulty, *, factor): return factor * updates[0]"
     arguments = {"radius": 0.001, "factor": 3}

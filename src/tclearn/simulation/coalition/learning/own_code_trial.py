@@ -20,6 +20,7 @@ from tclearn.config.user_code.plugin_children import importable_by_children
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
 from tclearn.fl.aggregation.chain import RuleInputs, run_chain
+from tclearn.fl.aggregation.tolerance import list_tolerances
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.models.model import (
     ModelSpec,
@@ -57,13 +58,13 @@ _Trained = tuple[torch.Tensor, LoopState]
 
 
 def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str | None:
-    """Try the files that a scenario names; return a warning if a loop repeats only its first round.
+    """Try the files that a scenario names; return the warnings on them, if there are any.
 
     Raises:
         PluginError: One does not repeat its results; the message names it and the likely cause.
     """
     model = plan.model
-    warning = None
+    warnings: list[str | None] = []
     with torch.random.fork_rng(devices=[]):
         section = scenario.model
         if isinstance(section, ModuleModel) and model.net is not None:
@@ -73,16 +74,15 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
                 plugin.fail(f"{plugin.name} {fault}")
         if scenario.training.loop is not None:
             loop = load_plugin(scenario.training.loop, "train", repeatable=False)
-            warning = _try_loop(loop, scenario, plan, cohort.shares[0].train)
+            warnings.append(_try_loop(loop, scenario, plan, cohort.shares[0].train))
         if scenario.combination is not None:
-            rules = scenario.combination.rules
-            for number, name in enumerate(rules, 1):
+            combination = scenario.combination
+            for place, name in enumerate(combination.rules):
                 if is_plugin(name):
-                    is_last = number == len(rules)
-                    _try_rule(name, scenario.combination, plan, scenario.hospitals, last=is_last)
+                    warnings.append(_try_rule(place, combination, plan, scenario.hospitals))
         for name in filter(is_plugin, scenario.validation.checks):
             _try_check(name, model, cohort.shares[0].local)
-    return warning
+    return "\n".join(filter(None, warnings)) or None
 
 
 def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bool:
@@ -139,13 +139,11 @@ def _are_same(one: _Trained, other: _Trained) -> bool:
 
 
 def _try_rule(
-    name: str,
-    section: CombinationSection,
-    plan: TrainingPlan,
-    authors: Sequence[str],
-    *,
-    last: bool,
-) -> None:
+    place: int, section: CombinationSection, plan: TrainingPlan, authors: Sequence[str]
+) -> str | None:
+    """Try one rule of a chain; return a warning if it leaves a later one too few rows."""
+    name, *later_rules = section.rules[place:]
+    last = not later_rules
     plugin = load_plugin(name, "combine" if last else "mix")
     check_round_is_third(plugin)
     base_file = to_bytes({**initial_weights(plan.model, 0), **zero_moments(plan.model)})
@@ -169,6 +167,18 @@ def _try_rule(
     )
     if _remembers(load, first, second):
         plugin.fail(f"{plugin.name} {_REMEMBERS} Add a parameter 'round', and use round.state")
+    if last:
+        return None
+
+    row_count = len(authors)
+    with suppress(PluginError):  # it may fail on made-up updates alone
+        rule = load_rule(name, section.arguments, last=False)
+        row_count = len(run_chain([rule], first, inputs).update)
+    declared = section.declared_faulty
+    for tolerance in list_tolerances(later_rules, row_count, declared, section.arguments):
+        if row_count < len(authors) and tolerance.faulty < declared:
+            return f"warning: after a trial of {plugin.name}, {tolerance.describe(declared)}"
+    return None
 
 
 def _draw_updates(count: int, length: int, rng: torch.Generator) -> torch.Tensor:
