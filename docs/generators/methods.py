@@ -111,7 +111,7 @@ RULE_METHODS = {
         "centered clipping, CC",
         "Karimireddy et al., 2021",
         f"{_MEDIAN_RADIUS} distance from the centre. It takes one iteration, and after a lost "
-        "round it starts from zero. Hospitals keep no momentum between rounds.",
+        "round it starts from zero. The paper also uses `training.client_momentum`.",
     ),
     "trust-root": Method(
         "FLTrust",

@@ -228,3 +228,24 @@ def test_the_leaders_of_a_full_run_allow_for_its_other_blocks():
 def test_the_colluders_that_reveal_a_masked_update_are_those_of_the_manual(members, colluders):
     hospitals = [f"hospital-{number}" for number in range(members)]
     assert count_revealing(Members("all", {"hospitals": hospitals})) == colluders
+
+
+def test_the_search_tunes_an_attack_whose_default_strength_is_harmless(monkeypatch):
+    shorten_search(monkeypatch)
+    keep_attacks(monkeypatch, "inner-product")
+    only_poison(monkeypatch)
+    scorer = scorer_of(AVERAGED, "rounds=2", "combination.rules=[mean]", "hospitals=7")
+    drop = measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(1), 2)
+    assert drop.faults[0]["factor"] == "auto"
+    assert drop.value > 0.2
+
+
+@pytest.mark.parametrize("deviations", ["auto", -2])
+def test_a_declared_strength_that_is_no_positive_number_can_be_changed(deviations):
+    fault = f"faults=[{{kind: poison, hospital: 1, attack: a-little, deviations: {deviations}}}]"
+    plan = read_declared_plan(parse(TURNS, "turns", overrides=[AVERAGED, fault]).faults)
+    space = WorstAttackSearch(scorer_of(AVERAGED), 1)._make_space(1)
+    strengths = {space.change(plan).roles[0].strength for _ in range(60)}
+    negative = [strength for strength in strengths - {"auto", None} if strength < 0]
+    assert deviations in strengths
+    assert (len(negative) > 1) == (deviations == -2)

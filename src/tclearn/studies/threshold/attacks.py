@@ -74,6 +74,9 @@ STRENGTH_KEYS: Final = {
 }
 """The attacks that have a strength, with its key in their fault."""
 
+TUNABLE: Final = ("a-little", "inner-product")
+"""The attacks whose strength may be `auto`."""
+
 PARTIAL: Final = ("one-layer", "few-weights")
 """The attacks that change only a part of an update."""
 _WEIGHT_COUNTS: Final = (1, 5)

@@ -6,6 +6,7 @@
 4. Pairs: two roles are screened together. A defence's score is often flat until it collapses, so
    random changes alone would rarely find such a hole.
 5. Changes: the best plans are changed, one choice at a time.
+6. Tuning: ALIE and IPM choose their strength anew in each round.
 
 A screen runs each plan for one round, and only the most alarming plans to the end. Pairs leave out
 the attacks on a part of an update. Generations 2, 4 and 5 cannot afford full runs, so they use the
@@ -35,6 +36,7 @@ from .attack_runs import read_tensor_names
 from .attacks import (
     AGAINST_OWN_RULES,
     SABOTAGE,
+    TUNABLE,
     AttackPlan,
     Hiding,
     Role,
@@ -270,6 +272,8 @@ class WorstAttackSearch:
         self._explore(_mix_roles, population, space, effort)
         if self._task.fidelity == "full":  # some changes meet the defences that the stand-in lacks
             population.compete(_breed(population, space))
+        if tuned_plans := list(_list_tuned(population, space)):
+            population.compete(tuned_plans, effort.list_seeds)
 
     def _list_first_generation(self, space: PlanSpace) -> Iterator[AttackPlan]:
         """Yield each attack of the list, the scenario's own plan, and the nearest winners."""
@@ -401,6 +405,15 @@ def _list_hiding(population: Population, space: PlanSpace) -> Iterator[AttackPla
     yield from (AttackPlan.assign(team, roles) for team in (best_plan.hospitals, *space.placements))
     for role in space.roles:
         if role.adapts or role == space.roles[0]:
+            yield AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders)
+
+
+def _list_tuned(population: Population, space: PlanSpace) -> Iterator[AttackPlan]:
+    """Yield each attack with the strength `auto`, by the best team and by leaders who hide."""
+    for name in dict.fromkeys(role.name for role in space.roles if role.name in TUNABLE):
+        role = Role(name, "auto")
+        yield AttackPlan.alike(role, population.list_best(low_score)[0].hospitals)
+        if space.may_hide:
             yield AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders)
 
 
