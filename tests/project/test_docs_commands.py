@@ -32,7 +32,11 @@ STAND_INS = {
     "costs=fast.yaml": "scenarios/costs/default.yaml",
 }
 """What takes the place of a file that the reader writes, unless the page has a block for it."""
-DOWNLOADS = {"examples/minilm.yaml": "notes.npz", "examples/resnet.yaml": "pneumoniamnist.npz"}
+DOWNLOADS = {
+    "examples/bucketing.yaml": "mnist.npz",
+    "examples/minilm.yaml": "notes.npz",
+    "examples/resnet.yaml": "pneumoniamnist.npz",
+}
 """The examples that get only as far as their data, which the reader must provide."""
 
 
