@@ -29,6 +29,7 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "pandas": "pandas",
         "onnx": "onnx",
         "openpyxl": "openpyxl",
+        "onnxruntime": "onnxruntime",
         "onnxscript": "onnxscript",
         "pillow": "PIL.Image",
         "pyarrow": "pyarrow.parquet",
