@@ -5,7 +5,7 @@ import json
 import logging
 import re
 import warnings
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, redirect_stderr
 from typing import Any, Final
 
@@ -21,6 +21,8 @@ from .plain_trial import are_close
 INPUT: Final = "features"
 OUTPUT: Final = "scores"
 
+_BATCH_SIZE: Final = 3
+"""Of a trial: another size than the exporter has seen, but small, because rows may be volumes."""
 _OUTPUT_MIN: Final = 0.1
 """A smaller output may be a difference of larger numbers, and have their rounding errors."""
 
@@ -34,7 +36,8 @@ def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) ->
     try:
         import onnxscript  # noqa: F401 (torch needs it, and would say so in a page)
     except ImportError:
-        raise SpecError(f"ONNX needs other packages: {pip_install('onnx', 'onnxscript')}") from None
+        command = pip_install("onnx", "onnxscript", "onnxruntime")
+        raise SpecError(f"ONNX needs other packages: {command}") from None
     try:
         with _silence_exporter():
             program = torch.onnx.export(
@@ -66,7 +69,7 @@ def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) ->
     return serialised
 
 
-def try_graph(graph: bytes, module: nn.Module, batches: Sequence[torch.Tensor]) -> str | None:
+def try_graph(graph: bytes, module: nn.Module, inputs: torch.Tensor) -> str | None:
     """Compare a graph with its module on some inputs; return why that was impossible, if it was.
 
     Raises:
@@ -85,7 +88,7 @@ def try_graph(graph: bytes, module: nn.Module, batches: Sequence[torch.Tensor]) 
         return f"onnxruntime cannot load it: {_reason(error)}"
 
     tried_sizes = set()
-    for rows in batches:
+    for rows in (inputs[:1], *torch.split(inputs, _BATCH_SIZE)):
         if (expected := _try_module(module, rows)) is None:
             continue
         try:

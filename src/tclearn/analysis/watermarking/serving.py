@@ -140,7 +140,6 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
     spec, rows = _rebuild(scenario, run, file, inputs)
     module = as_module(spec, from_bytes(spec, file))
     metadata: dict[str, Any] = {"input": "preprocessed"}
-    row_count = len(rows)
     if inputs is not None:
         module = PreprocessingModel(inputs, module)
         metadata = {"input": "measured", **inputs.description}
@@ -148,7 +147,7 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
         rows = as_measured(inputs, torch.cat([rows, make_up_features(inputs)]))
     try:
         graph = to_onnx(module, rows.shape[1], metadata)
-        obstacle = try_graph(graph, module, [rows[:1], *torch.split(rows, row_count)])
+        obstacle = try_graph(graph, module, rows)
     except SpecError as error:
         if isinstance(section := scenario.model, ModuleModel) and error.__cause__:
             code = load_plugin(f"{section.file}:{section.name}", repeatable=False)
