@@ -18,12 +18,13 @@ from tclearn.fl.models.generators import seeded
 from tclearn.fl.models.model import flatten, initial_weights
 from tclearn.fl.models.onnx import try_graph
 from tclearn.fl.privacy.accountant import calibrate_noise
+from tclearn.fl.privacy.dp import clip_and_noise, clipped_sum, train_privately
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.local_round import LocalRound
 from tclearn.fl.training.loop_memory import LoopMemory
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tests.support.campaign import thinned
-from tests.support.own_code import allowed
+from tests.support.own_code import allowed, written
 from tests.support.places import ROOT
 from tests.support.program import called
 
@@ -163,13 +164,52 @@ def test_a_backbone_without_a_gradient_keeps_its_weights(settings, is_kept):
     assert last.layers[0].weight.equal(first.layers[0].weight) == is_kept
 
 
+def test_a_patient_who_alone_gives_a_layer_a_gradient_leaves_no_trace_in_it(tmp_path):
+    code = """
+    import torch
+    class Model(torch.nn.Module):
+        def __init__(self):
+            super().__init__()
+            self.body = torch.nn.Linear(8, 8000)  # its noise would have the run refused
+            self.rare = torch.nn.Linear(8, 2)
+            self.head = torch.nn.Linear(8, 2)
+        def forward(self, x):
+            hidden = self.body(x)[:, :8] / 100
+            if x.max() > 50:
+                return self.head(hidden) + self.rare(hidden)
+            return self.head(hidden.detach())
+    """
+    settings = {"epsilon": 8, "level": "record", "sampling": 0.99}
+    run, _ = run_module(
+        "plain", model={"kind": written(tmp_path, "mine.py", code)}, privacy=settings
+    )
+    with allowed():
+        coalition = bootstrap(run.scenario)
+    plan, usual = coalition.plan, coalition.cohort.shares[0].train
+    base = flatten(initial_weights(plan.model, 0))
+    body_size = 9 * 8000
+    features = np.array(usual.features[:])
+    features[0] = 99
+    gradient = clipped_sum(plan.model, base, torch.tensor(features[:1]), torch.tensor([0]), 1)
+    assert gradient[:body_size].any()
+
+    rng = np.random.default_rng(0)
+    updates = [
+        train_privately(plan.model, base, samples, plan.training, plan.privacy, rng) - base
+        for samples in (usual, replace(usual, features=features))
+    ]
+    for update in (*updates, clip_and_noise(gradient, plan.privacy, rng)):
+        assert not update[:body_size].any()
+        assert update[body_size:].all()
+
+
 def test_an_export_that_cannot_be_tried_says_so(monkeypatch):
     run_module("plain")
     status, _, said = called("export-model", "run")
     assert status == 0
     assert "not tried" in said
     monkeypatch.setitem(sys.modules, "onnxruntime", None)
-    assert "onnxruntime" in try_graph(b"", MODULES["plain"](), [])
+    assert "onnxruntime" in try_graph(b"", MODULES["plain"](), torch.zeros(4, 8))
 
 
 @pytest.mark.parametrize("delta", [1e-15, 1e-16, 1e-30])

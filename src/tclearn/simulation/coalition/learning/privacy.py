@@ -93,7 +93,8 @@ def calibrate_privacy(
         untrained=tuple(_locate_untrained(scenario, model)),
     )
     if level != "hospital":
-        _check_signal(section, privacy, parameter_count(model), cohort)
+        untrained_count = sum(end - start for start, end in privacy.untrained)
+        _check_signal(section, privacy, parameter_count(model) - untrained_count, cohort)
     elif norm is not None and not scenario.has_guide:  # a guide scales the noised update
         _check_norm_bound(privacy, parameter_count(model), norm)
     return privacy
