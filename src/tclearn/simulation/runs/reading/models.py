@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.user_code.permission import code_is_allowed
+from tclearn.config.user_code.plugin_pickling import keep_picklable
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs, with_image_files
 from tclearn.fl.tasks import TASKS
@@ -133,7 +134,9 @@ def trained_model(
     spec = rebuild_spec(scenario, run, inputs, recorded.file)
     if not isinstance(scenario.model, LogisticModel | MlpModel):
         check_frozen(spec, recorded.chain)
-    return PreprocessingModel(inputs, as_module(spec, from_bytes(spec, recorded.file))).eval()
+    module = as_module(spec, from_bytes(spec, recorded.file))
+    keep_picklable(module.modules())
+    return PreprocessingModel(inputs, module).eval()
 
 
 def find_inputs(scenario: Scenario, run: Path, chain: ChainState) -> ModelInputs | None:
