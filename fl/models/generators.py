@@ -42,6 +42,7 @@ def seed_torch(seed: int) -> None:
 def read_generators() -> bytes:
     """Return the state of the global generators; every draw changes it."""
     import numpy as np
-    import torch
 
-    return pickle.dumps((torch.get_rng_state().numpy(), np.random.get_state(), random.getstate()))
+    torch = sys.modules.get("torch")
+    torch_state = None if torch is None else torch.get_rng_state().numpy()
+    return pickle.dumps((torch_state, np.random.get_state(), random.getstate()))

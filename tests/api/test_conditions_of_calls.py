@@ -22,6 +22,8 @@ from tclearn.studies.definition import source as studies
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.execution.cell import replications
 from tests.support.own_code import allowed, written
+from tests.support.places import ROOT
+from tests.support.program import called
 
 pytestmark = pytest.mark.slow
 
@@ -108,6 +110,8 @@ def test_the_guarded_random_is_a_class(tmp_path):
     from random import Random
     def make(rng: Random | None = None):
         return rng if isinstance(rng, Random) else Random(3)
+    class Dice(Random): ...
+    assert isinstance(Dice(3), Dice) and not isinstance(Random(3), Dice)
     def forget():
         return Random()
     """
@@ -117,6 +121,56 @@ def test_the_guarded_random_is_a_class(tmp_path):
         assert restored.random() == random.Random(3).random()
         with pytest.raises(tclearn.ScenarioError, match="without a seed"):
             load_plugin(file, "forget")()
+
+
+@pytest.mark.parametrize(
+    "call", ["RandomState()", "RandomState(seed=None)", "PCG64()", "SeedSequence(None)"]
+)
+def test_a_generator_without_a_seed_follows_the_global_one(tmp_path, call):
+    code = f"""
+    import numpy as np
+    def make():
+        made = np.random.{call}
+        assert isinstance(made, np.random.{call.partition("(")[0]})
+        return made
+    """
+    states = []
+    for seed in (1, 1, 2):
+        with allowed(), seeded(seed):
+            states.append(pickle.dumps(load_plugin(written(tmp_path, "mine.py", code), "make")()))
+    assert states[0] == states[1] != states[2]
+
+
+@pytest.mark.parametrize(("call", "warns"), [("laplace()", True), ("default_rng(0)", False)])
+def test_explore_warns_of_a_protocol_with_global_randomness(call, warns):
+    drawing = f"""
+import numpy as np
+class Drawing(Protocol):
+    def __init__(self, me):
+        super().__init__(me)
+        np.random.{call}
+"""
+    Path("mine.py").write_text((ROOT / "examples/vote.py").read_text("utf-8") + drawing, "utf-8")
+    Path("x.yaml").write_text("scenario: x\nhospitals: 4\nprotocol: mine.py:Drawing", "utf-8")
+    status, _, said = called("explore", "x.yaml", "--limit", "2", "--allow-code")
+    assert (status, "global random" in said) == (3, warns)
+
+
+def test_a_model_can_be_saved_after_later_calls(tmp_path):
+    written(tmp_path, "layers.py", "import torch\nclass Head(torch.nn.Linear): ...")
+    code = """
+    import layers, torch
+    class Model(torch.nn.Sequential):
+        def __init__(self, inputs, classes):
+            super().__init__(layers.Head(inputs, classes))
+    """
+    scenario = {**SMALL, "model": written(tmp_path, "mine.py", code)}
+    run = tclearn.run(scenario, allow_code=True, workers=1)
+    models = [run.model(height=height, allow_code=True) for height in (0, None)]
+    for saved in (*models, *(model.model for model in models)):
+        torch.save(saved, "model.pt")
+        loaded = torch.load("model.pt", weights_only=False)
+        torch.testing.assert_close([*loaded.parameters()], [*saved.parameters()])
 
 
 def test_each_call_executes_a_file_once(tmp_path):

@@ -8,6 +8,7 @@ imported modules is not checked. For that, and for other functions, the caller s
 import builtins
 import random
 from collections.abc import Callable, Mapping, Set
+from functools import cache, partial
 from types import ModuleType
 from typing import Any, Final
 
@@ -67,19 +68,20 @@ _REFUSED: Final[Mapping[str, Set[str]]] = {
 }
 """The nondeterministic functions of each module."""
 
+_GENERATORS: Final[Mapping[str, Set[str]]] = {
+    "numpy.random": {
+        *("default_rng", "RandomState", "SeedSequence"),
+        *("MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64"),
+    },
+    "random": {"Random"},
+}
+"""Without a seed, these would take one from the operating system."""
+_NEED_SEED: Final = frozenset({"numpy.random.default_rng", "random.Random"})
+"""These refuse a call without arguments. The others cannot, because earlier releases ran it."""
+
 
 class NondeterminismError(Exception):
     """User code called a function that a replay could not repeat."""
-
-
-class _SeededRandom(random.Random):
-    """`random.Random`, which needs a seed. It is a class, for type hints and subclasses."""
-
-    def __init__(self, x: Any = ...) -> None:
-        super().__init__(_check_seed("random.Random", x))
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return type(self), (0,), self.getstate()
 
 
 class _Repeatable(ModuleType):
@@ -94,10 +96,8 @@ class _Repeatable(ModuleType):
         attribute = getattr(module, name)
         if name in _REFUSED[module.__name__]:
             return _forbid(f"{module.__name__}.{name}")
-        if attribute is random.Random:
-            return _SeededRandom
-        if (module.__name__, name) == ("numpy.random", "default_rng"):
-            return lambda seed=...: attribute(_check_seed("numpy.random.default_rng", seed))
+        if name in _GENERATORS.get(module.__name__, ()):
+            return _guard_generator(f"{module.__name__}.{name}", attribute)
         return _repeatable(attribute) if isinstance(attribute, ModuleType) else attribute
 
 
@@ -123,8 +123,30 @@ def _forbid(name: str) -> Callable[..., Any]:
     return refuse
 
 
-def _check_seed(name: str, seed: Any) -> Any:
-    """Refuse a missing seed. In place of None, draw one from the seeded global generator."""
-    if seed is ...:
+@cache
+def _guard_generator(name: str, make: Any) -> Any:
+    """Wrap what makes a generator. A class stays one, for type hints, subclasses and isinstance."""
+    make_seeded = partial(_make_seeded, name, make)
+    if not isinstance(make, type):
+        return make_seeded
+
+    class Guard(type):
+        def __call__(cls, *arguments: Any, **named: Any) -> Any:
+            call = make_seeded if cls is guarded else super().__call__
+            return call(*arguments, **named)
+
+        def __instancecheck__(cls, instance: object) -> bool:
+            return type.__instancecheck__(make if cls is guarded else cls, instance)
+
+    guarded = Guard(make.__name__, (make,), {})
+    return guarded
+
+
+def _make_seeded(name: str, make: Callable[..., Any], *arguments: Any, **named: Any) -> Any:
+    """Make a generator; a missing seed comes from the global generator, which is seeded."""
+    given = (*arguments, *named.values())
+    if not given and name in _NEED_SEED:
         _forbid(f"{name} without a seed")()
-    return random.getrandbits(64) if seed is None else seed
+    if all(each is None for each in given):
+        return make(random.getrandbits(32))
+    return make(*arguments, **named)
