@@ -58,6 +58,13 @@ class Modest(Protocol):
 """
 TENDERMINT_VARIANTS = """
 class WithoutValidValue(Protocol):
+    # As in the paper, a proposal carries no prevotes, and does not fall back on the empty block.
+    def prevotes(self, number, value):
+        return []
+
+    def own_value(self):
+        return next(iter(self.justified), None)
+
     def lock(self, value):
         return super().lock(value) if self.phase == "prevote" else ()
 
