@@ -1,12 +1,13 @@
 """The study files and the scenarios that `tclearn threshold` derives from a scenario."""
 
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from tclearn.config.errors import ScenarioError
+from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.fl.errors import FlError
@@ -112,7 +113,9 @@ def change_scenario(scenario: Scenario, settings: Sequence[str]) -> Scenario | N
     """The honest scenario with other settings; None if it refuses them, or they change nothing."""
     text = resolved_yaml(design_honest(scenario))
     try:
-        variant = parse(text, scenario.name, overrides=settings)
+        # These settings are only tried; a user who follows the advice is told what they drop.
+        with warnings.catch_warnings(action="ignore", category=DroppedSettingWarning):
+            variant = parse(text, scenario.name, overrides=settings)
     except ScenarioError:
         return None
     return None if resolved_yaml(variant) == text else variant
