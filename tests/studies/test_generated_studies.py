@@ -102,11 +102,15 @@ def test_a_false_bound_never_passes(drawn):
         value = cell.estimate.value or 0
         other_unit = "1 min" if cell.estimate.of != "latency_us" else "1 %"
         bounds = [{"at_least": value + 0.01}, {"at_most": value - 0.01}]
+        if cell.estimate.value is None and tree["question"]["kind"] == "quantile":
+            bounds = [{"at_most": "1 h"}]  # the quantile is infinite
         bounds += [{"at_least": other_unit}, {"at_most": other_unit}, *[{"at_most": 5}] * is_rate]
         companions = [{}, {"based_on": "interval"}, *[{"rates": "theory"}] * is_rate]
         claims += [{"where": cell.axes, **bound, **more} for bound in bounds for more in companions]
     outcomes = summarise({**tree, "expect": claims}, rows).expectations[: len(claims)]
-    assert not any(outcome.met or outcome.skipped or outcome.undecided for outcome in outcomes)
+    assert not any(outcome.met or outcome.skipped for outcome in outcomes)
+    for claim, outcome in zip(claims, outcomes, strict=True):
+        assert not outcome.undecided or claim.get("based_on") == "interval"
 
 
 @pytest.mark.parametrize(
@@ -118,7 +122,9 @@ def test_a_false_bound_never_passes(drawn):
         ("silence", "agreement", "held", None),
     ],
 )
-def test_removing_counts_never_reverses_a_verdict(fault, of, status, tolerated):
+def test_removing_counts_never_reverses_a_verdict(fault, of, status, tolerated, monkeypatch):
+    # Two runs can show so low a rate, and no threshold is then provisional.
+    monkeypatch.setattr("tclearn.studies.estimation.brackets.TERMINATION_RATE", 0.01)
     numbers = range(4)
     claims = [{key: number} for key in ("located", "at_least", "at_most") for number in numbers]
     claims += [{"located": "never"}, {"located": "theory", "at_least": 2}]

@@ -20,7 +20,6 @@ REDUCED: dict[str, tuple[str, ...]] = {
     "majority-is-not-two-thirds": (
         "sweep.hospitals=[5, 7]",
         "replications=12",
-        "replications_where=[]",
     ),
     "hierarchical-trust": (
         "question.search=bisection",

@@ -103,6 +103,7 @@ def test_repeated_runs_do_not_show_termination(tmp_path):
 def test_few_runs_refute_a_claim_but_never_say_that_it_holds(tmp_path, claim, refuted):
     results = halted(tmp_path, 4, 2, f"expect=[{{thresholds: {{{claim}}}}}]")
     assert StudyFacts.model_validate(results).refuted == refuted
+    assert not results["as_expected"]
     assert "no failure yet with 1, broken with 2" in results["expectations"][0]["found"]
 
 
@@ -142,3 +143,8 @@ def test_one_liar_forks_declared_quorum_sets_that_meet_only_in_it(tmp_path):
 def test_verdicts_that_hide_the_fork_are_named(tmp_path):
     (found,) = run(planned(BRIDGED, "verdicts.asked=true"), Here(), tmp_path)["thresholds"]
     assert "verdicts.asked" in found["note"]
+
+
+def test_theory_may_break_below_the_numbers_that_are_tried(tmp_path):
+    (found,) = halted(tmp_path, 7, 2, "faulty.count=[5, 6]")["thresholds"]
+    assert (found["theory_interval"], found["agrees"]) == ([2, 3], True)

@@ -366,7 +366,11 @@ class StudyFacts(_Shape):
     condition_axes: list[str] | None = None
     """The axes that change the data or the metric; only for means, and not in earlier releases."""
     outranked: list[str] | None = None
-    """The id of the worst cell of each method that the best one beats under the same condition."""
+    """The id of the worst cell of each method that the best one beats under the same condition,
+    by the intervals for other patients."""
+    beaten_by: dict[str, str] | None = None
+    """The methods that are beaten on these patients, each with one that beats it. Both go by the
+    ids of their worst cells. None up to release 0.9.0."""
 
     @property
     def questions(self) -> list[QuestionAsked]:

@@ -6,12 +6,10 @@ withdrawn before round 1. One attack is tried on each final model. Differences a
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from math import sqrt
-from statistics import fmean, stdev
+from statistics import fmean
 from typing import Final
 
 import numpy as np
-from scipy.stats import t as student
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import IgnoreConsent
@@ -26,7 +24,9 @@ from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 
+from .estimation.sides import compare
 from .execution.replication import learn_or_simulate, simulate_in_memory
+from .statistics import mean_interval, t_quantile
 
 CONFIDENCE: Final = 0.95
 POWER: Final = 0.8
@@ -43,6 +43,11 @@ class AttackExcess:
     high: float
     detectable: float
     """The smallest excess that these seeds would show with probability `POWER`."""
+
+    @property
+    def is_shown(self) -> bool:
+        """Whether the whole interval is above zero."""
+        return compare(self.mean, self.low, self.high, 0) == "above"
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,12 +110,13 @@ def measure_unlearning(
 
 def estimate_excess(differences: Sequence[float]) -> AttackExcess | None:
     """Student's interval of paired differences; None if they do not vary."""
-    mean, error = fmean(differences), stdev(differences) / sqrt(len(differences))
-    if not error:
+    interval = mean_interval(differences, CONFIDENCE)
+    if interval is None:
         return None
-    quantiles = (student.ppf(each, len(differences) - 1) for each in ((1 + CONFIDENCE) / 2, POWER))
-    reach, margin = (error * float(each) for each in quantiles)
-    return AttackExcess(mean, mean - reach, mean + reach, reach + margin)
+    mean, degrees = fmean(differences), len(differences) - 1
+    # An effect is found that often if it exceeds the radius by the one-sided quantile of `POWER`.
+    factor = 1 + t_quantile(degrees, 2 * POWER - 1) / t_quantile(degrees, CONFIDENCE)
+    return AttackExcess(mean, interval.low, interval.high, factor * (interval.high - mean))
 
 
 def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:

@@ -31,11 +31,15 @@ DROPS = {
 """Deviations of a drop from its mean, in points; real drops spread about as much."""
 
 
-def rows_of(points):
-    return [{"test_score": round(1e4 * score)} for score in points]
+SPLIT = {"sampling": {"T": {"origin": "split", "patients": 100, "other_patients": 400}}}
+ON_BOTH = pytest.mark.parametrize("sets", [{}, SPLIT], ids=["generated", "split"])
 
 
-def count_beaten(leads, seed_count, trial_count, *overrides):
+def rows_of(points, sets=()):
+    return [dict(sets, test_score=round(1e4 * score)) for score in points]
+
+
+def count_beaten(leads, seed_count, trial_count, *overrides, sets=SPLIT):
     """How many methods each trial beats; a lead is in standard deviations of a paired gap."""
     plan = planned(METHODS, *overrides)
     ids = [family.cell(None).id for family in plan.families]
@@ -44,31 +48,33 @@ def count_beaten(leads, seed_count, trial_count, *overrides):
     for _ in range(trial_count):
         scores = 80 + rng.normal(0, 3, (seed_count, 1))
         scores = scores + rng.normal(leads, 0.5**0.5, (seed_count, len(ids)))
-        rows = dict(zip(ids, map(rows_of, scores.T), strict=True))
-        counts.append(len(summarise_rows(plan, lambda cell, rows=rows: rows[cell.id]).outranked))
+        rows = {name: rows_of(own, sets) for name, own in zip(ids, scores.T, strict=True)}
+        counts.append(len(summarise_rows(plan, lambda cell, rows=rows: rows[cell.id]).beaten_by))
     return np.array(counts)
 
 
-@pytest.mark.parametrize("seed_count", [5, 24])
+@pytest.mark.parametrize(("seed_count", "sets"), [(5, {}), (24, SPLIT)])
 @pytest.mark.campaign
-def test_equal_methods_seldom_beat_each_other(seed_count):
-    assert np.mean(count_beaten(0, seed_count, tries(400, 4000)) > 0) <= 0.05
+def test_equal_methods_seldom_beat_each_other(seed_count, sets):
+    assert np.mean(count_beaten(0, seed_count, tries(400, 4000), sets=sets) > 0) <= 0.05
 
 
 @pytest.mark.campaign
 def test_equal_methods_under_several_conditions_share_the_error():
     sweep = "sweep={rounds: [1, 2, 3], hospitals: [3, 4, 5, 6]}"
-    assert np.mean(count_beaten(0, 10, tries(400, 4000), sweep) > 0) <= 0.05
+    assert np.mean(count_beaten(0, 10, tries(400, 4000), sweep, sets={}) > 0) <= 0.05
 
 
+@ON_BOTH
 @pytest.mark.campaign
-def test_a_better_method_does_best():
-    assert np.mean(count_beaten([1, 0, 0, 0, 0, 0], 24, tries(100, 1000)) == 5) >= 0.9
+def test_a_better_method_does_best(sets):
+    assert np.mean(count_beaten([1, 0, 0, 0, 0, 0], 24, tries(100, 1000), sets=sets) == 5) >= 0.9
 
 
+@ON_BOTH
 @pytest.mark.campaign
-def test_a_worse_method_is_beaten():
-    assert np.mean(count_beaten([0, 0, 0, 0, 0, -1], 24, tries(100, 1000)) > 0) >= 0.95
+def test_a_worse_method_is_beaten(sets):
+    assert np.mean(count_beaten([0, 0, 0, 0, 0, -1], 24, tries(100, 1000), sets=sets) > 0) >= 0.95
 
 
 @pytest.fixture(scope="module")

@@ -9,6 +9,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.formatting.terminal import plain
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import build_scenario
+from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.presentation.short_output import short_parts
 from tclearn.studies.results import StudyResults
 from tests.support.studies import Here, planned, run
@@ -37,7 +38,7 @@ def test_the_first_attack_to_break_the_margin_ends_the_search(tmp_path):
     results = StudyResults(tmp_path, run(planned(MARGIN), Here(), tmp_path))
     harmless, flip = results.facts.thresholds
     assert (harmless.interval, flip.interval) == ([2, None], [1, 2])
-    assert "another attack breaks it first" in harmless.note
+    assert "ended at another attack" in harmless.note
     scores = results.replications.groupby(["attack", "faulty"])["test_score"].agg(fmean)
     assert ("flip", 0) not in scores  # one control serves both
     drops = [scores["harmless", 0] - scores["flip", count] for count in (1, 2)]
@@ -130,3 +131,33 @@ def test_faulty_hospitals_take_their_roles_in_turn():
 def test_bad_roles_are_refused(roles, message):
     with pytest.raises(ScenarioError, match=message):
         with_roles(roles)
+
+
+@pytest.mark.parametrize(("seed_count", "is_met"), [(58, False), (59, True)])
+def test_a_provisional_margin_meets_no_expectation_but_is_decided(seed_count, is_met, tmp_path):
+    table = tmp_path / "sites.csv"
+    lines = (f"{row},{row % 2},s{min(row // 60, 3)}" for row in range(600))
+    table.write_text("\n".join(["x,y,site", *lines]), "utf-8")
+    study = planned(
+        MARGIN,
+        f"scenario.data={{source: '{table.as_posix()}', label: y, site: site}}",
+        "scenario.hospitals=by-site",
+        "faulty={count: [1], placement: random}",
+        "expect=[{thresholds: {at_least: 1}}]",
+        f"replications={seed_count}",
+    )
+
+    def read_rows(cell):
+        return [{"test_score": 900_000 - seed * cell.task.faulty} for seed in range(seed_count)]
+
+    facts = summarise_rows(study, read_rows)
+    assert (facts.as_expected, facts.refuted, facts.thresholds[0].decided) == (is_met, False, True)
+
+
+def test_untried_attacks_and_numbers_are_not_said_to_hold():
+    rows = {"0001-f000": [{"test_score": 900_000}], "0001-f003": [{"test_score": 100_000}]}
+    facts = summarise_rows(planned(MARGIN, "faulty.count=[3]"), lambda cell: rows.get(cell.id))
+    assert "did not break" not in describe_finding(facts)
+    assert "not tried in 1 case" in describe_finding(facts)
+    ((_, _, note),) = list_key_results(facts)
+    assert "perhaps with fewer" in note

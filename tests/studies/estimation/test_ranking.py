@@ -1,10 +1,15 @@
 """A study names its best method only if the runs show it."""
 
+import re
+
 import numpy as np
 import pytest
 
+from tclearn.studies.definition.plan import plan as plan_study
+from tclearn.studies.definition.source import load
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.headline import describe_finding, list_key_results
+from tclearn.studies.results_schema import StudyFacts
 from tests.support.places import ROOT
 from tests.support.studies import Here, planned, read_case, run
 
@@ -28,10 +33,10 @@ def summarise(means, plan=PLAN, shared=0.0, seed=0, seeds=6):
     return summarise_scores(scores, plan)
 
 
-def summarise_scores(scores, plan=PLAN):
+def summarise_scores(scores, plan=PLAN, **details):
     cells = [family.cell(None) for family in plan.families]
     rows = {
-        cell.id: [{cell.question.of: round(each * 1e4)} for each in own]
+        cell.id: [{cell.question.of: round(each * 1e4), **details} for each in own]
         for cell, own in zip(cells, scores, strict=True)
     }
     return summarise_rows(plan, lambda cell: rows[cell.id])
@@ -54,7 +59,9 @@ def test_paired_seeds_tell_methods_apart_whose_intervals_overlap():
 
 @pytest.mark.parametrize(("shared", "start"), [(15, CANNOT_TELL), (0, "Of 2 methods, 'a'")])
 def test_results_without_pairs_are_ranked_by_their_intervals(shared, start):
-    stored = summarise([53] * 3 + [50] * 3, shared=shared).model_copy(update={"outranked": None})
+    stored = summarise([53] * 3 + [50] * 3, shared=shared).model_copy(
+        update={"outranked": None, "beaten_by": None}
+    )
     assert describe_finding(stored).startswith(start)
 
 
@@ -81,7 +88,7 @@ def test_one_seed_ranks_nothing():
 @pytest.mark.slow
 def test_equal_worst_cases_seldom_get_a_winner():
     # The hardest case: only b has several worst attacks, so its lowest mean is too low.
-    wins = [bool(summarise([90, 90, 70, 70, 70, 70], seed=seed).outranked) for seed in range(300)]
+    wins = [bool(summarise([90, 90, 70, 70, 70, 70], seed=seed).beaten_by) for seed in range(300)]
     assert np.mean(wins) <= 0.05
 
 
@@ -174,3 +181,58 @@ def test_conditions_with_one_finding_share_its_sentence():
     plan = planned(STUDY, SKEWS, "scenario.data.partition=dirichlet")
     results = summarise_scores([80 + NOISE, 90.1 + NOISE, 80.1 - NOISE, 90 - NOISE], plan)
     assert describe_finding(results).count("cannot tell") == 1
+
+
+@pytest.mark.parametrize(
+    ("gaps", "outranked", "words"),
+    [
+        ((1, 1.1), [], "is not shown for other patients"),
+        ((1, 9), ["0003"], "only the defeat of"),
+        ((8, 9), ["0002", "0003"], "carries over to other patients"),
+    ],
+)
+def test_a_finding_on_a_split_table_says_whether_it_carries_over(gaps, outranked, words):
+    scores = [np.full(24, 90), *(90 - gap + np.tile(NOISE, 4) for gap in gaps)]
+    sets = {"T": {"origin": "split", "patients": 100, "other_patients": 400}}
+    results = summarise_scores(scores, planned(STUDY, "sweep={rounds: [1, 2, 3]}"), sampling=sets)
+    assert (results.beaten_by, results.outranked) == ({"0002": "0001", "0003": "0001"}, outranked)
+    assert "did best on these patients" in describe_finding(results)
+    assert words in describe_finding(results)
+
+
+def test_a_steady_runner_up_beats_what_an_erratic_leader_cannot():
+    scores = [*[81 + 9 * NOISE] * 3, *[80 + NOISE / 9] * 3, *[75 - NOISE / 9] * 3]
+    results = summarise_scores(scores, THREE)
+    assert results.outranked == []
+    assert "'b' beats 'c'" in describe_finding(results)
+
+
+def test_sizes_with_their_own_numbers_of_attackers_are_conditions():
+    sizes = "{small: {hospitals: 4, faulty.count: [1]}, large: {hospitals: 7, faulty.count: [2]}}"
+    sweep = f"sweep={{size: {sizes}, rounds: [1, 2]}}"
+    plan = planned(STUDY, sweep, "faulty={fault: {kind: poison, attack: nan}}")
+    results = summarise_rows(plan, lambda cell: [{"test_score": 900_000}])
+    assert (results.condition_axes, results.beaten_by) == (["size"], {})
+
+
+@pytest.mark.parametrize(
+    ("partition", "seeds", "is_noted"),
+    [("quantity, alpha: 1", 58, True), ("quantity, alpha: 1", 59, False), ("iid", 5, False)],
+)
+def test_a_ranking_notes_attackers_of_random_size(partition, seeds, is_noted):
+    fault = "scenario.faults=[{kind: poison, hospital: last, attack: nan}]"
+    plan = planned(STUDY, fault, f"scenario.data={{partition: {partition}}}")
+    notes = summarise([80] * 6, plan, seeds=seeds).notes
+    assert any("attackers' sizes" in note for note in notes) == is_noted
+
+
+@pytest.mark.slow
+def test_the_tutorial_names_the_mean_as_beaten(tmp_path):
+    page = (ROOT / "docs" / "studies.md").read_text("utf-8")
+    for name, text in re.findall(r"```yaml title=(\S+)\n(.*?)```", page, re.DOTALL):
+        (tmp_path / name).write_text(text, "utf-8")
+    study = plan_study(load(tmp_path / "defences.yaml", ["scenario.training.baselines=none"]))
+    results = StudyFacts.model_validate(run(study, Here(), tmp_path))
+    beaten = [cell.axes["defence"] for cell in results.cells if cell.id in results.beaten_by]
+    assert beaten == ["mean"]
+    assert "beats 'mean' on these patients" in describe_finding(results)

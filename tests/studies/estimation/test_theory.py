@@ -197,10 +197,10 @@ def test_sets_that_do_not_intersect_are_split_by_nobody() -> None:
     assert threshold_theory(base, "agreement", SILENCE) is None
 
 
-def test_theory_keeps_to_the_range_that_is_looked_at() -> None:
+def test_theory_looks_at_all_numbers_up_to_the_last_one_tried() -> None:
     base = scenario(10)
     assert threshold_theory(base, "termination", SILENCE, last=2) == ThresholdBracket(2, None)
-    assert threshold_theory(base, "termination", SILENCE, first=5) == ThresholdBracket(None, 5)
+    assert threshold_theory(base, "termination", SILENCE, first=5) == ThresholdBracket(3, 4)
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,6 @@
 """Which hospitals are faulty: nested, by the seed, and where it harms most."""
 
+from itertools import product
 from typing import Any
 
 import pytest
@@ -10,6 +11,7 @@ from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.simulation.adversaries.splitting import minimum_splitting, splits
 from tclearn.studies.errors import StudyError
 from tclearn.studies.faults.placement import Placement, Purpose, place, purpose_of
+from tclearn.studies.portfolio.arena import spread_liars
 from tests.support.trust_scenarios import organisations, scenario
 
 PLACEMENTS: tuple[Placement, ...] = ("last", "first", "random", "targeted")
@@ -94,3 +96,14 @@ def test_there_are_not_more_faulty_hospitals_than_hospitals(count: int) -> None:
 )
 def test_what_faults_are_there_for(fault: dict[str, object], purpose: Purpose) -> None:
     assert purpose_of(fault) == purpose
+
+
+@pytest.mark.parametrize("count", range(9))
+def test_liars_are_spread_as_by_brute_force(count):
+    sizes = 2, 1, 3, 1
+    ways = product(*(range(size + 1) for size in sizes))
+    assert list(spread_liars(count, sizes)) == [way for way in ways if sum(way) == count]
+
+
+def test_liars_are_spread_over_many_organisations():
+    assert len(list(spread_liars(3, [3] * 16))) == 816

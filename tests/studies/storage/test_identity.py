@@ -224,3 +224,15 @@ def test_a_renamed_file_on_an_axis_keeps_its_replications_under_the_new_label(tm
     renamed = {**study, "sweep": {"costs": ["other/costs.yaml"]}}
     resumed = run_in(folder, renamed, tmp_path / "out", resume=True)
     assert resumed == run_in(folder, renamed, tmp_path / "new")
+
+
+def test_a_label_that_names_an_equal_file_revises_the_study_and_keeps_its_runs(tmp_path):
+    plans = []
+    for name in "one.yaml", "two.yaml":
+        (tmp_path / name).write_text(CONTENTS["costs.yaml"], "utf-8")
+        tree = {"study": "s", "fidelity": "full", "sweep": {"costs": [str(tmp_path / name)]}}
+        tree["question"] = {"kind": "mean", "of": "messages"}
+        (tmp_path / "s.yaml").write_text(json.dumps(tree), "utf-8")
+        plans.append(plan(load(tmp_path / "s.yaml")))
+    assert digest_tasks(plans[0]) == digest_tasks(plans[1])
+    assert compute_identity(plans[0]) != compute_identity(plans[1])

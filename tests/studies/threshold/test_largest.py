@@ -44,3 +44,10 @@ def test_the_largest_do_more_harm_than_the_winner_and_the_study_repeats_it(tmp_p
     study = plan_study(design_model_study(scorer.scenario, [plan], "3 %", 4))
     (threshold,) = run_study(study, tmp_path / "model", engine=Here()).facts.thresholds
     assert threshold.probes[-1]["drop"]["value"] / 1e6 == pytest.approx(drop.value)
+
+
+@pytest.mark.slow
+def test_a_resized_plan_names_the_largest_of_the_scenarios_own_seed():
+    scorer = scorer_of(*UNEQUAL, AVERAGED, "seed=7")
+    plan = search.WorstAttackSearch(scorer, 1).resize(give_to_largest(FLIP, scorer.scenario), 2)
+    assert plan == give_to_largest(plan, scorer.scenario)

@@ -49,7 +49,7 @@ def _row(name: str, model: AttackedModel) -> tuple[str, ...]:
 def _verdict(excess: AttackExcess | None) -> str:
     if excess is None:
         return "no interval: all seeds gave the same difference; raise --seeds"
-    outcome = "the attack finds withdrawn patients" if excess.low > 0 else "nothing found"
+    outcome = "the attack finds withdrawn patients" if excess.is_shown else "nothing found"
     return (
         f"{outcome}; smallest detectable effect {excess.detectable:.4f} (power "
         f"{percent_of_one(POWER, 0)})"

@@ -45,9 +45,12 @@ def parse_bound(bound: float | str) -> tuple[float, str]:
     """
     if not isinstance(bound, str):
         return bound, ""
+    # A difference may be negative, which no share or duration of a scenario is.
+    sign = -1 if bound.startswith(("-", "\N{MINUS SIGN}")) else 1
+    magnitude = bound[1:] if sign < 0 else bound
     if bound.endswith("%"):
-        return parse_fraction(bound) / 1e6, "%"
-    return float(parse_duration(bound)), "ms"
+        return sign * parse_fraction(magnitude) / 1e6, "%"
+    return float(sign * parse_duration(magnitude)), "ms"
 
 
 def _check_bound(value: object) -> float | str:

@@ -78,6 +78,11 @@ class Cell:
     replications: Replications
     """The number of replications, or the precision at which they stop."""
 
+    @property
+    def is_control(self) -> bool:
+        """Whether the cell lacks the section `faulty`."""
+        return self.task.fault is None and not self.task.adversaries
+
 
 @dataclass(frozen=True, slots=True)
 class Family:
@@ -97,7 +102,7 @@ class Family:
     names_placement: bool = False
     """Whether the study writes a placement, which it may compare with an equal default."""
     has_random_poisoners: bool = False
-    """Whether a margin is tested against poisoners whose sizes each seed draws anew.
+    """Whether the cells are tested against poisoners whose sizes each seed draws anew.
 
     They do most harm in the few seeds that make them large, which an interval may not have met.
     """

@@ -128,6 +128,7 @@ class AxisCombination:
             question,
             _replications(self._file.study, self._labels),
             names_placement=faulty is not None and faulty.placement is not None,
+            has_random_poisoners=self._has_random_poisoners(task, question),
         )
         if faulty is None:
             return family
@@ -142,8 +143,6 @@ class AxisCombination:
         counts = family.counts or ()
         if question.margin_ppm is not None:
             counts = tuple(sorted({0, *counts}))
-            is_random = draws_sizes(scenario) and task.placement != "largest"
-            family = replace(family, has_random_poisoners=is_random and self._poisons(task))
         family = give_counts(family, counts, self._file.study)
         is_of_status = question.kind == "threshold" and question.margin_ppm is None
         if is_of_status and not question.breaks_once:
@@ -246,6 +245,18 @@ class AxisCombination:
         """Whether the faulty hospitals poison a model that is really trained."""
         kinds = [fault.get("kind") for fault in self._list_faults(task.fault or {})]
         return "poison" in kinds and task.fidelity != "protocol"
+
+    def _has_random_poisoners(self, task: CellTask, question: Question) -> bool:
+        """Whether each seed draws anew how much of the data the tested poisoners have."""
+        scenario = task.scenario
+        if not self._poisons(task):
+            # The scenario's own poisoners are in the control of a margin too.
+            has_own = any(fault.kind == "poison" for fault in scenario.faults)
+            return has_own and question.margin_ppm is None and draws_sizes(scenario)
+        if draws_sizes(scenario):
+            return task.placement != "largest"
+        are_unequal = scenario.data.partition == "by-site" or len(set(map(len, task.groups))) > 1
+        return are_unequal and (task.placement == "random" or task.chance is not None)
 
     def _code(
         self, scenario: Scenario, faulty: FaultySection | None, question: Question

@@ -27,7 +27,7 @@ from .schema import (
     SCENARIO_KEYS,
     Study,
 )
-from .selections import Axes, Grid, find_unknown
+from .selections import Axes, Grid, describe_missing_value, find_unknown
 from .source import StudyFile
 
 
@@ -101,6 +101,7 @@ def plan(file: StudyFile) -> StudyPlan:
         families = [_place_on_faulty_axis(file, family) for family in families]
     grid = Grid(add_backdoor_controls(families))
     claims = resolve_expectations(file, grid, axes)
+    _check_reference_counts(file, families, counts)
     references = _resolve_references(grid)
 
     # The runs are of use despite these mistakes, so they are named and the study goes on.
@@ -134,6 +135,18 @@ def _place_on_faulty_axis(file: StudyFile, family: Family) -> Family:
     return give_counts(family, (0,), file.study)
 
 
+def _check_reference_counts(
+    file: StudyFile, families: Sequence[Family], counts: Sequence[int]
+) -> None:
+    """Check that some cell has the number of faulty hospitals that `question.against` names."""
+    path = ("question", "against", FAULTY_AXIS)
+    for family in families:
+        count = family.question.against.get(FAULTY_AXIS)
+        if count is not None and count not in counts:
+            problem = describe_missing_value(count, counts)
+            raise StudyError(f"{file.document.place(path)}: {dotted(path)}: {problem}")
+
+
 def _resolve_references(grid: Grid) -> dict[str, str]:
     comparing: dict[str, list[Family]] = {}
     for family in grid.families:
@@ -141,8 +154,11 @@ def _resolve_references(grid: Grid) -> dict[str, str]:
             comparing.setdefault(repr(against), []).append(family)
     references: dict[str, str] = {}
     for families in comparing.values():
-        pairs = grid.pair(Grid(families).cells, families[0].question.against)
-        references |= {cell.id: reference.id for cell, reference in pairs}
+        against = families[0].question.against
+        for cell, other in grid.pair(Grid(families).cells, against):
+            # A difference has one reference, whereas an expectation may have several.
+            if FAULTY_AXIS in against or other.is_control or other.task.faulty == cell.task.faulty:
+                references[cell.id] = other.id
     return references
 
 
@@ -154,7 +170,8 @@ def _list_missing_references(grid: Grid, references: Mapping[str, str]) -> Itera
 
 
 def _list_random_poisoners(families: Sequence[Family]) -> Iterator[Problem]:
-    if any(family.has_random_poisoners for family in families):
+    with_margin = (family for family in families if family.question.margin_ppm is not None)
+    if any(family.has_random_poisoners for family in with_margin):
         advice = "remove it, and the largest hospitals of each seed attack"
         yield ("faulty", "placement"), f"takes attackers whose sizes each seed draws anew; {advice}"
 

@@ -11,6 +11,7 @@ from ..measures import MEASURES, SAFETY, Fidelity, measures_of
 from .axes import FAULTY_AXIS
 from .family import Question
 from .schema import PrecisionSection, QuestionSection
+from .selections import describe_missing_value
 from .source import StudyFile
 
 ATTACKED: Final = SAFETY & set(measures_of("protocol"))
@@ -141,15 +142,9 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
         raise MisfitError(("replications",), wanted)
     for axis, value in section.against.items():
         labels = next((each.labels for each in file.axes if each.name == axis), ())
-        if axis == FAULTY_AXIS and (faulty := file.study.faulty) is not None:
-            if not isinstance(faulty.count, tuple):
-                raise MisfitError(
-                    (*path, axis), "needs 'faulty.count' as a list, such as [0, 1, 2]"
-                )
-            labels = faulty.count
-        if value not in labels:
-            has = f"it has {', '.join(map(str, labels[:8]))}" if labels else "there is no such axis"
-            raise MisfitError((*path, axis), f"no value of the axis: {value}; {has}")
+        # Only the whole plan knows the numbers of faulty hospitals.
+        if axis != FAULTY_AXIS and value not in labels:
+            raise MisfitError((*path, axis), describe_missing_value(value, labels))
 
 
 def _check_adversaries(section: QuestionSection, fidelity: str) -> None:

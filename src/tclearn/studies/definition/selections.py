@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
+from itertools import groupby, product
 from typing import Any, TypeAlias
 
 from tclearn.config.constraints.checks import Path as YamlPath
@@ -38,17 +39,22 @@ class Grid:
     def pair(self, cells: Sequence[Cell], where: Selection) -> Iterator[tuple[Cell, Cell]]:
         """Yield each cell with every reference: a cell that differs from it only as `where` says.
 
-        A control without any fault is the reference for every number of faulty hospitals.
+        Cells meet those with as many faulty hospitals. A control meets every number, and so do
+        the cells of two families that have no number in common.
         """
-        references: dict[tuple[object, ...], list[Cell]] = {}
-        for cell in self.select(where):
-            references.setdefault(_locate(cell, ignored=where), []).append(cell)
-        for cell in cells:
-            family_place = _locate(cell, ignored=where)
-            for reference in references.get(family_place, ()):
-                is_control = reference.task.fault is None and not reference.task.adversaries
-                if FAULTY_AXIS in where or is_control or reference.task.faulty == cell.task.faulty:
-                    yield cell, reference
+        references: dict[tuple[object, ...], list[list[Cell]]] = {}
+        for others in _group_by_family(self.select(where)):
+            references.setdefault(_locate(others[0], ignored=where), []).append(others)
+        for own in _group_by_family(cells):
+            for others in references.get(_locate(own[0], ignored=where), ()):
+                pairs = list(product(own, others))
+                alike = [pair for pair in pairs if pair[0].task.faulty == pair[1].task.faulty]
+                has_control = own[0].is_control or others[0].is_control
+                yield from pairs if FAULTY_AXIS in where or has_control or not alike else alike
+
+
+def _group_by_family(cells: Sequence[Cell]) -> list[list[Cell]]:
+    return [list(group) for _, group in groupby(cells, lambda cell: _locate(cell, ignored={}))]
 
 
 def _locate(cell: Cell, ignored: Selection) -> tuple[object, ...]:
@@ -71,8 +77,10 @@ def find_unknown(
             continue
         for value in selection if isinstance(selection, tuple) else (selection,):
             if value not in axes[axis]:
-                labels = ", ".join(map(str, axes[axis][:8]))
-                yield (
-                    (*path, axis),
-                    f"no value of the axis: {sanitise_input(str(value))}; it has {labels}",
-                )
+                yield (*path, axis), describe_missing_value(value, axes[axis])
+
+
+def describe_missing_value(value: object, labels: Sequence[Label]) -> str:
+    """Say that an axis with these values lacks another one."""
+    known = f"it has {', '.join(map(str, labels[:8]))}" if labels else "there is no such axis"
+    return f"no value of the axis: {sanitise_input(str(value))}; {known}"

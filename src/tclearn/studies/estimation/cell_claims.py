@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from math import isclose
+from math import inf, isclose, ulp
 from typing import Final, TypeAlias
 
 from ..definition.claims import Expectation
@@ -13,17 +13,18 @@ from ..measures.notation import format_interval, format_value
 from ..presentation.captions import name_measure, name_statistic
 from ..presentation.omissions import describe_omitted
 from ..results_schema import CellEstimate, CellResult, StudyFacts
-from ..statistics import Interval
+from ..statistics import Interval, quantile_interval
 from .comparisons import restore_mean, subtract_unpaired
 from .judgements import (
     NO_CELLS,
     NO_THEORY,
     Judgement,
+    Status,
     count_agreeing,
     describe_where,
     join_findings,
+    judge_cases,
     name_place,
-    summarise_met,
 )
 from .means import Mean
 
@@ -95,14 +96,12 @@ def judge_checks(
     sentence = _state_checks(claim, results.restrict(cells) if cells else results, results)
     judge = _CellJudge(results, paired, by_intervals=expectation.based_on == "interval")
     checks = list(filter(judge.has_cells, claim.checks))
-    outcomes = [judge.judge(check) for check in checks]
-    if failures := [finding for is_met, finding in outcomes if not is_met]:
-        share = f"{len(failures)} of {len(outcomes)}"
-        return Judgement(sentence, "not met", f"fails in {share}: {join_findings(failures)}")
-    if {check.relation for check in checks} != set(expectation.relations):
+    judgement = judge_cases(sentence, [judge.judge(check) for check in checks])
+    lacks_cells = {check.relation for check in checks} != set(expectation.relations)
+    if lacks_cells and judgement.status == "met":
         finding = "the study has no cell to compare with" if cells else NO_CELLS
         return Judgement(sentence, "skipped", finding)
-    return Judgement(sentence, "met", summarise_met([finding for _, finding in outcomes]))
+    return judgement
 
 
 def _state_checks(claim: Claim, selected: StudyFacts, results: StudyFacts) -> str:
@@ -155,6 +154,7 @@ class _CellJudge:
     """Carries out the checks of one expectation."""
 
     def __init__(self, results: StudyFacts, paired: Paired, *, by_intervals: bool) -> None:
+        self._question_of = results.question_of
         self._kind = results.question.kind
         self._cells: Mapping[str, CellResult] = {cell.id: cell for cell in results.cells}
         self._paired = paired
@@ -165,27 +165,27 @@ class _CellJudge:
         readings = check.reading, check.reference or check.reading
         return all(reading.cell in self._cells for reading in readings)
 
-    def judge(self, check: CellCheck) -> tuple[bool, str]:
-        """Whether a check is met, and the evidence."""
+    def judge(self, check: CellCheck) -> tuple[Status, str]:
+        """The status of a check, and the evidence."""
         reading, reference = check.reading, check.reference
         place = name_place(self._cells[reading.cell])
         if check.mistake:
-            return False, f"{place}: {check.mistake}"
+            return "not met", f"{place}: {check.mistake}"
         claims_higher = check.relation in ("at_least", "more_than")
         refusal = self._refuse_flattered(reading, claims_higher=claims_higher)
         if reference is not None and not refusal:
             refusal = self._refuse_flattered(reference, claims_higher=not claims_higher)
         if refusal:
-            return False, refusal
+            return "not met", refusal
 
         if reference is None:
             mean, evidence = self._read_mean(reading), self._describe(reading)
-            if claims_higher:
-                return mean.is_at_least(check.bound), f"{place}: {evidence}"
-            return mean.compare(check.bound) == "below", f"{place}: {evidence}"
-        gap, evidence = self._subtract(reading, reference)
-        lead = gap if claims_higher else gap.negate()
-        return lead.compare(0) == "above" and lead.is_at_least(check.bound), f"{place}: {evidence}"
+            least = check.bound if claims_higher else -check.bound
+        else:
+            mean, evidence = self._subtract(reading, reference)
+            least = max(check.bound, ulp(0))  # a tie is no lead
+        status = _judge_at_least(mean if claims_higher else mean.negate(), least)
+        return status, f"{place}: {evidence}"
 
     def _subtract(self, reading: Reading, reference: Reading) -> tuple[Mean, str]:
         """One reading minus another, and the evidence in words."""
@@ -208,6 +208,8 @@ class _CellJudge:
     def _read_mean(self, reading: Reading) -> Mean:
         """A reading with its interval; if estimates are compared, that is a single point."""
         mean = restore_mean(self._read_estimate(reading))
+        if self._is_infinite(reading):
+            mean = self._restore_infinite(reading, mean)
         if not self._by_intervals and mean.value is not None:
             return replace(mean, interval=Interval(mean.value, mean.value))
         summary = self._cells[reading.cell].measures.get(reading.of, {})
@@ -215,6 +217,21 @@ class _CellJudge:
         if is_plain_mean and summary.get("min") == summary.get("max"):
             return replace(mean, identical_seeds=summary.get("count", 0))
         return mean
+
+    def _is_infinite(self, reading: Reading) -> bool:
+        """Whether a reading is a quantile that falls among failed runs, which is stored as None."""
+        is_quantile = self._kind == "quantile" and reading.is_asked
+        is_missing = self._read_estimate(reading).value is None
+        return is_quantile and is_missing and find_measure(reading.of).missing_is_failure
+
+    def _restore_infinite(self, reading: Reading, stored: Mean) -> Mean:
+        """An infinite quantile. The count of failed runs tells whether its lower limit is, too."""
+        cell = self._cells[reading.cell]
+        question, failed_count = self._question_of(cell), cell.count_missing(reading.of)
+        values = [0.0] * (cell.replications - failed_count) + [inf] * failed_count
+        _, interval = quantile_interval(values, question.quantile or 0, question.confidence or 0)
+        is_certain = interval is not None and interval.low == inf
+        return replace(stored, value=inf, interval=interval if is_certain else stored.interval)
 
     def _refuse_flattered(self, reading: Reading, *, claims_higher: bool) -> str:
         """Why a mean cannot show that a cell is higher, or lower, than something; empty if it can.
@@ -232,13 +249,21 @@ class _CellJudge:
     def _describe(self, reading: Reading) -> str:
         estimate = self._read_estimate(reading)
         if estimate.value is None:
-            return "no value"
+            return "infinite" if self._is_infinite(reading) else "no value"
         value = format_value(estimate.value, reading.quantity)
         if not self._by_intervals:
             return value
         if estimate.low is None and estimate.high is None:
             return f"{value}, without an interval (too few different values)"
         return format_interval(estimate.low, estimate.high, reading.quantity)
+
+
+def _judge_at_least(mean: Mean, bound: float) -> Status:
+    """Judge whether a mean reaches a bound; one without a value does not."""
+    side = mean.negate().compare(-bound)  # equality counts as below
+    if side == "undecided" and mean.value is not None:
+        return "undecided"
+    return "met" if side == "below" else "not met"
 
 
 def _format_value(value: float | None, of: str) -> str:

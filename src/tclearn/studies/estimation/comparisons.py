@@ -14,7 +14,8 @@ from ..measures import MEASURES
 from ..results_schema import CellEstimate, WorstCell
 from ..statistics import Interval
 from .estimates import Rows, difference, summarise_mean
-from .means import Mean
+from .means import Mean, estimate_mean
+from .sides import IDENTICAL_SEEDS_MIN
 
 
 class Comparisons:
@@ -27,6 +28,10 @@ class Comparisons:
     def read(self, cell_id: str | None) -> Rows:
         """Return the replications of a cell; none without an id."""
         return () if cell_id is None else self._rows_of(self._cells[cell_id])
+
+    def mean(self, of: str, cell_id: str) -> Mean:
+        """The mean of a measure in one cell."""
+        return estimate_mean(of, self.read(cell_id), self._cells[cell_id].question.confidence)
 
     def paired(self, of: str, first: str, second: str, confidence: float | None = None) -> Mean:
         """A measure in one cell minus that in another, by default at the first one's confidence."""
@@ -95,8 +100,15 @@ def subtract_unpaired(mean: Mean, other: Mean) -> Mean:
     if mean.value is None or other.value is None:
         return Mean(None, None, None, None)
     value = mean.value - other.value
-    if mean.interval is None or other.interval is None:
+    first, second = _find_limits(mean), _find_limits(other)
+    if first is None or second is None or not (mean.interval or other.interval):
         return Mean(value, None, None, None, min(mean.identical_seeds, other.identical_seeds))
-    low = mean.interval.low - other.interval.high
-    high = mean.interval.high - other.interval.low
-    return Mean(value, None, Interval(low, high), None)
+    return Mean(value, None, Interval(first.low - second.high, first.high - second.low), None)
+
+
+def _find_limits(mean: Mean) -> Interval | None:
+    """The interval of a mean, which is one point if the mean counts as exact."""
+    is_exact = mean.interval is None and mean.identical_seeds >= IDENTICAL_SEEDS_MIN
+    return (
+        Interval(mean.value, mean.value) if is_exact and mean.value is not None else mean.interval
+    )

@@ -44,6 +44,8 @@ def _judge_claim(claim: Claim, results: StudyFacts, paired: Paired) -> Expectati
         finding += PARTLY_CHECKED + describe_where(absent, results)
     elif claim.checks and (untried := len(claim.cells) - len(cells)):
         finding += f"{PARTLY_CHECKED} in {plural(untried, 'cell')} that the search left out"
+    elif claim.checks and (unpaired := _count_unpaired(claim)):
+        finding += f"{PARTLY_CHECKED} in {plural(unpaired, 'cell')} without a reference"
     if lost := _describe_lost_runs(claim.expectation.of, cells):
         return result.model_copy(update={"despite": lost, "found": f"despite {lost}: {finding}"})
     return result.model_copy(update={"found": finding})
@@ -69,6 +71,12 @@ def _judge_parts(
         yield judge_means(expectation.where, cells, results)
     if expectation.relations:
         yield judge_checks(claim, cells, results, paired)
+
+
+def _count_unpaired(claim: Claim) -> int:
+    """Count the selected cells that are on neither side of any comparison."""
+    readings = (reading for check in claim.checks for reading in (check.reading, check.reference))
+    return len(claim.cells - {reading.cell for reading in readings if reading is not None})
 
 
 def _find_absent(expectation: Expectation, results: StudyFacts) -> Selection:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final, Literal
+from typing import Final, Literal, TypeAlias
 
 from ..definition.selections import Selection
 from ..presentation.captions import name_point
@@ -13,6 +13,8 @@ SHOWN_MAX: Final = 3
 NO_CELLS: Final = "the study has no such cells"
 NO_THEORY: Final = "theory predicts none of them"
 
+Status: TypeAlias = Literal["met", "not met", "undecided", "skipped"]
+
 
 @dataclass(frozen=True, slots=True)
 class Judgement:
@@ -20,7 +22,7 @@ class Judgement:
 
     expects: str
     """The statement, in words."""
-    status: Literal["met", "not met", "undecided", "skipped"]
+    status: Status
     found: str
     """The evidence for the status."""
 
@@ -41,10 +43,16 @@ def join_findings(findings: Sequence[str]) -> str:
     return "; ".join(findings[:SHOWN_MAX]) + (f"; and {rest} more" if rest > 0 else "")
 
 
-def summarise_met(findings: Sequence[str]) -> str:
-    """The one finding that meets a statement, or the number of several."""
-    count = len(findings)
-    return findings[0] if count == 1 else f"true in {count} of {count} cases"
+def judge_cases(expects: str, cases: Sequence[tuple[Status, str]]) -> Judgement:
+    """Judge a statement that must hold in all cases, from the status and the finding of each."""
+    verbs: dict[Status, str] = {"not met": "fails", "undecided": "open"}
+    count = len(cases)
+    for worst, verb in verbs.items():
+        if findings := [finding for status, finding in cases if status == worst]:
+            found = f"{verb} in {len(findings)} of {count}: {join_findings(findings)}"
+            return Judgement(expects, worst, found)
+    found = cases[0][1] if count == 1 else f"true in {count} of {count} cases"
+    return Judgement(expects, "met", found)
 
 
 def count_agreeing(compared_count: int, selected_count: int, remark: str = "") -> str:

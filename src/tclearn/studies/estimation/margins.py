@@ -17,12 +17,13 @@ from tclearn.formatting.humanize import plural
 from ..definition.family import Cell, Family, Question
 from ..execution.job import Job
 from ..faults.idle_faults import describe_idle, is_untested
+from ..faults.sizes import count_seeds_for_sizes
 from ..measures import IDLE
 from ..results_schema import ProbeResult, ThresholdResult
 from ..statistics import Decision, ThresholdBracket
 from .estimates import Rows, estimate_rate_interval, summarise_difference
 from .means import estimate_difference
-from .sides import IDENTICAL_SEEDS_MIN, Side
+from .sides import Side
 
 COLLAPSE: Final = 0.3
 """A drop that exceeds the margin by this fraction in every seed needs no interval."""
@@ -51,10 +52,7 @@ def compare_drop(of: str, control: Rows, rows: Rows, margin: float, confidence: 
     if drops and min(drops) > margin + COLLAPSE:
         return "above"
     mean = estimate_difference(of, control, rows, confidence)
-    # The wider interval for other patients serves if there is no other, as with generated data.
-    if mean.here is not None or mean.identical_seeds >= IDENTICAL_SEEDS_MIN:
-        mean = replace(mean, interval=mean.here)
-    return mean.compare(round(margin * PPM))
+    return mean.on_these_patients().compare(round(margin * PPM))
 
 
 def _judge_mean(question: Question, rows: Rows, control: Rows) -> Decision | None:
@@ -150,13 +148,14 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
     elif held == max(family.counts or ()):
         note = f"never broken, with up to {held} faulty"
     else:
-        note = f"not tried with more: another {question.worst_over} breaks it first"
+        note = f"not tried with more: the search ended at another {question.worst_over}"
     decided = not untested and not doubts
     located = ThresholdBracket(held, broken).located if decided else None
     provisional = None
-    if held and family.has_random_poisoners:
+    needed = count_seeds_for_sizes(question.confidence)
+    if held and family.has_random_poisoners and len(probes[held]) < needed:
         provisional = (
-            f"not shown to hold with {held} faulty: the runs may have missed "
+            f"not shown to hold with {held} faulty: fewer than {needed} runs may miss "
             "the rare seeds in which the attackers are large"
         )
     return ThresholdResult(

@@ -29,7 +29,7 @@ from ..statistics import (
     share_difference_interval,
     t_quantile,
 )
-from .sides import Side, compare
+from .sides import IDENTICAL_SEEDS_MIN, Side, compare
 
 Rows: TypeAlias = Sequence[Mapping[str, Any]]
 """The replications of a cell, in order."""
@@ -59,9 +59,12 @@ class Mean:
         low, high = (None, None) if interval is None else (interval.low, interval.high)
         return compare(self.value, low, high, reference, identical_seeds=self.identical_seeds)
 
-    def is_at_least(self, bound: float) -> bool:
-        """Whether `interval` shows that the mean reaches a bound."""
-        return self.negate().compare(-bound) == "below"
+    def on_these_patients(self) -> "Mean":
+        """Return the mean with the interval that decides what holds on these patients."""
+        # The interval for other patients serves if there is no other, as with generated data.
+        if self.here is None and self.identical_seeds < IDENTICAL_SEEDS_MIN:
+            return self
+        return replace(self, interval=self.here)
 
     def negate(self) -> "Mean":
         """Return the mean of the negated values."""

@@ -1,4 +1,4 @@
-"""Ranks the methods of a study by their worst attacks, and says which ranks are certain.
+"""Ranks the methods of a study by their worst attacks; `defeats` says which ranks are certain.
 
 Each varying axis has one role. An attacker chooses the values of an *attack* axis. A *condition*
 axis changes the data or the metric, so methods are ranked apart for each of its values. The other
@@ -7,7 +7,6 @@ axes name the *methods*.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from math import comb
 from typing import Any, Final
 
 from ..definition.axes import FAULTY_AXIS
@@ -15,8 +14,6 @@ from ..definition.claims import Label
 from ..definition.family import Cell
 from ..measures import find_measure
 from ..results_schema import CellEstimate, CellResult, StudyFacts
-from .comparisons import Comparisons, restore_mean, subtract_unpaired
-from .means import Mean
 
 _CHOSEN_WITH_METHOD: Final[dict[str, Any]] = {
     "arrivals": {"used"},
@@ -94,7 +91,8 @@ def find_condition_axes(results: StudyFacts, cells: Sequence[Cell]) -> list[str]
     conditions = [_describe_condition(cell, metrics.get(cell.id)) for cell in cells]
     axes = []
     for name in list_varying_axes(results):
-        places = [repr({**cell.axes, name: None}) for cell in cells]
+        # Each condition may have its own numbers of faulty hospitals.
+        places = [repr({**cell.axes, name: None, FAULTY_AXIS: None}) for cell in cells]
         if len(set(zip(places, conditions, strict=True))) > len(set(places)):
             axes.append(name)
     return axes
@@ -169,67 +167,3 @@ def _group(cells: Sequence[CellResult], axes: Sequence[str]) -> list[list[CellRe
 
 def _read_merit(cell: CellResult) -> float:
     return find_measure(cell.estimate.of).sign * (cell.estimate.value or 0)
-
-
-def find_outranked(results: StudyFacts, compared: Comparisons) -> list[str] | None:
-    """The worst cells of the methods that the best one beats, by paired seeds; None if unranked."""
-    rankings = list_rankings(results)
-    if not rankings:
-        return None
-    outranked: list[str] = []
-    for ranking in rankings:
-        methods = ranking.methods
-        # The finding has a sentence for each condition, so they share the error (Bonferroni).
-        error = (1 - (ranking.results.question.confidence or 0)) / len(rankings)
-        # "Did best" needs every comparison to succeed, so choosing among them adds no error.
-        beaten = _list_beaten(methods, compared, error)
-        if len(beaten) < len(methods) - 1:
-            # Any pair of methods might have been named, so all pairs share the error.
-            beaten = _list_beaten(methods, compared, error / comb(len(methods), 2))
-        outranked += beaten
-    return outranked
-
-
-def _list_beaten(methods: Sequence[Method], compared: Comparisons, error: float) -> list[str]:
-    """The worst cells of the methods that the first one beats, each with this chance of error."""
-    best, *others = methods
-    of = best.worst.estimate.of
-
-    def beats(cell: CellResult, other: Method) -> bool:
-        # The same runs chose the other's worst attack, so the candidates share the error.
-        confidence = 1 - error / _count_candidates(other)
-        return _shows_lead(compared.paired(of, cell.id, other.worst.id, confidence), of)
-
-    # Any attack may be the best method's true worst, so each of its cells must win.
-    beaten = [other.worst for other in others if all(beats(cell, other) for cell in best.cells)]
-    # The error is shared unequally, which must not spare a method that is as bad as a beaten one.
-    return [
-        other.worst.id
-        for other in others
-        if any(compared.is_never_better(of, other.worst.id, cell.id) for cell in beaten)
-    ]
-
-
-def _count_candidates(method: Method) -> int:
-    """The attacks that may be a method's worst, because their intervals meet that of the worst."""
-    return sum(not _seems_better(cell, method.worst) for cell in method.cells)
-
-
-def is_outranked(method: Method, best: Method, results: StudyFacts) -> bool:
-    """Whether the runs show that a method is worse than the best one."""
-    if results.outranked is not None:
-        return method.worst.id in results.outranked
-    # Earlier releases stored no paired comparison.
-    return all(_seems_better(cell, method.worst) for cell in best.cells)
-
-
-def _seems_better(cell: CellResult, other: CellResult) -> bool:
-    """Whether the interval of a cell lies wholly on the better side of another's."""
-    gap = subtract_unpaired(restore_mean(cell.estimate), restore_mean(other.estimate))
-    return _shows_lead(gap, cell.estimate.of)
-
-
-def _shows_lead(gap: Mean, of: str) -> bool:
-    """Whether a difference of a measure lies wholly on its better side."""
-    lead = gap.negate() if find_measure(of).better == "lower" else gap
-    return lead.compare(0) == "above"

@@ -12,6 +12,7 @@ from ..definition.plan import StudyPlan
 from ..execution.task import CellTask
 from ..faults.idle_faults import describe_idle
 from ..faults.placement import target_groups
+from ..faults.sizes import count_seeds_for_sizes
 from ..measures import MEASURES, UNTIMELY
 from ..measures.rows import FAILED_BASELINES
 from ..presentation.captions import name_ties
@@ -26,6 +27,7 @@ from ..results_schema import (
 from ..storage.store import StudyDirectory
 from .brackets import count_probe, threshold_result
 from .comparisons import Comparisons
+from .defeats import add_defeats
 from .estimates import Rows, cell_result
 from .findings import judge_claims
 from .guarantees import Breach, find_breaches, report_breaches
@@ -33,7 +35,7 @@ from .identical import digest_results, note_unchanging_axes
 from .lower_halts import add_lower_halts
 from .margins import group_rivals, margin_result
 from .own_properties import PropertyTallies
-from .ranking import find_condition_axes, find_outranked
+from .ranking import find_condition_axes
 
 
 def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | None:
@@ -131,8 +133,7 @@ def summarise_rows(
         facts = facts.model_copy(
             update={"condition_axes": find_condition_axes(facts, planned_cells)}
         )
-    if (outranked := find_outranked(facts, comparisons)) is not None:
-        facts = facts.model_copy(update={"outranked": outranked})
+    facts = add_defeats(facts, comparisons)
     if same_as:
         facts = facts.model_copy(update={"same_as": same_as})
     if plan.left_out:
@@ -140,6 +141,7 @@ def summarise_rows(
     notes = [*plan.notes, *note_unchanging_axes(facts)]
     notes += [*tallies.notes(), *_note_idle(idle_remarks), *_describe_full_runs(full_run_counts)]
     notes += [*_note_untrained(facts), *_note_mixed_metrics(facts, planned_cells)]
+    notes += _note_random_poisoners(facts, plan)
     if failures:
         notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
     if notes:
@@ -185,6 +187,22 @@ def _note_idle(remarks: Sequence[str]) -> Iterator[str]:
         others = f", and in runs of {plural(len(remarks) - 1, 'more cell')}" if remarks[1:] else ""
         remedy = "try more rounds, or another faulty.placement"
         yield f"Not every fault was tested: {remarks[0]}{others}; {remedy}"
+
+
+def _note_random_poisoners(results: StudyFacts, plan: StudyPlan) -> Iterator[str]:
+    """Yield one note if a ranking rests on too few seeds for poisoners of random size."""
+    if results.outranked is None:
+        return
+    families = (family for family in plan.families if family.has_random_poisoners)
+    run_counts = {cell.id: cell.replications for cell in results.cells}
+    for cell in (cell for family in families for cell in family.cells()):
+        needed = count_seeds_for_sizes(cell.question.confidence)
+        if run_counts.get(cell.id, needed) < needed:
+            yield (
+                f"Each seed draws the attackers' sizes anew, so a ranking by fewer than {needed} "
+                "seeds may miss their worst harm; try 'faulty.placement: largest'"
+            )
+            return
 
 
 def _note_untrained(results: StudyFacts) -> Iterator[str]:

@@ -56,7 +56,8 @@ def family_theory(family: Family) -> ThresholdBracket | None:
     """Return the threshold that theory predicts for a family; None if it predicts none."""
     question, counts = family.question, family.counts or ()
     rate = _predict_task(family.task, replace(question, status=question.success))
-    return None if rate is None else _locate(rate, question.level, min(counts), max(counts))
+    # Theory may break with fewer hospitals than the study has tried.
+    return None if rate is None else _locate(rate, question.level, 0, max(counts))
 
 
 def predict_cell(cell: Cell) -> float | None:

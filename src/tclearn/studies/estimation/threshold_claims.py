@@ -15,11 +15,12 @@ from .judgements import (
     NO_CELLS,
     NO_THEORY,
     Judgement,
+    Status,
     count_agreeing,
     describe_where,
     join_findings,
+    judge_cases,
     name_place,
-    summarise_met,
 )
 
 _Test: TypeAlias = Callable[[int | None], bool]
@@ -50,6 +51,7 @@ def judge_theory(
         findings = list(map(_describe, wide))
         share = f"{len(wide)} of {len(compared)}"
         return Judgement(sentence, "undecided", f"open in {share}: {join_findings(findings)}")
+    # A number that theory predicts too does not rest on the few runs alone.
     provisional = sum(bool(threshold.provisional) for threshold in compared)
     remark = f", {provisional} of them provisionally" if provisional else ""
     return Judgement(sentence, "met", count_agreeing(len(compared), len(thresholds), remark))
@@ -64,20 +66,22 @@ def judge_bounds(
     if not thresholds:
         return Judgement(sentence, "skipped", NO_CELLS)
 
-    refuting, doubtful = [], []
+    cases: list[tuple[Status, str]] = []
     for threshold in thresholds:
-        outcomes = [all(test(broken) for test in tests.values()) for broken in threshold.candidates]
-        if not any(outcomes):
-            refuting.append(_describe(threshold))
-        elif not all(outcomes):
-            doubtful.append(_describe(threshold))
-    if refuting:
-        share = f"{len(refuting)} of {len(thresholds)}"
-        return Judgement(sentence, "not met", f"fails in {share}: {join_findings(refuting)}")
-    if doubtful:
-        share = f"{len(doubtful)} of {len(thresholds)}"
-        return Judgement(sentence, "undecided", f"open in {share}: {join_findings(doubtful)}")
-    return Judgement(sentence, "met", summarise_met(list(map(_describe, thresholds))))
+        breaks = _list_possible_breaks(threshold)
+        outcomes = [all(test(broken) for test in tests.values()) for broken in breaks]
+        status: Status = "met" if all(outcomes) else "undecided"
+        cases.append((status if any(outcomes) else "not met", _describe(threshold)))
+    return judge_cases(sentence, cases)
+
+
+def _list_possible_breaks(threshold: ThresholdResult) -> list[int | None]:
+    """The candidates of a threshold, and the numbers that have held only provisionally."""
+    if not threshold.provisional or threshold.held is None:
+        return threshold.candidates
+    # A margin is measured from the runs without faulty hospitals, so those cannot break it.
+    has_margin = any("drop" in probe for probe in threshold.probes)
+    return [*range(1 if has_margin else 0, threshold.held + 1), *threshold.candidates]
 
 
 def _list_tests(claim: ThresholdClaim, faulty: str) -> Iterator[tuple[str, _Test]]:
@@ -106,6 +110,6 @@ def _describe(threshold: ThresholdResult) -> str:
 def _name_bracket(bracket: Sequence[int | None], *, is_provisional: bool = False) -> str:
     held, broken = bracket
     if broken is None:
-        return f"not broken with up to {held}"
+        return f"{'no failure yet' if is_provisional else 'not broken'} with up to {held}"
     holds = "no failure yet" if is_provisional else "holds"
     return f"broken with {broken}" if held is None else f"{holds} with {held}, broken with {broken}"

@@ -1,9 +1,20 @@
 """Chooses poisoners by the size of their data, which is their weight in an average."""
 
 from collections.abc import Sequence
+from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
+
+from ..statistics import runs_to_show
+
+_LARGE_SHARE: Final = 0.05
+"""The share of seeds with the largest attackers, of which a study should meet at least one."""
+
+
+def count_seeds_for_sizes(confidence: float) -> int:
+    """The seeds that it takes to meet the rare large ones among attackers of random size."""
+    return runs_to_show(1 - _LARGE_SHARE, confidence)
 
 
 def draws_sizes(scenario: Scenario) -> bool:

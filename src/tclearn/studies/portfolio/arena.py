@@ -4,10 +4,10 @@ Symmetric choices count once. Two hospitals are interchangeable if swapping them
 set, and neither is among the first leaders.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import islice, product
+from itertools import islice
 
 import numpy as np
 
@@ -52,8 +52,8 @@ class AttackContext:
     @cached_property
     def placements(self) -> Sequence[tuple[int, ...]]:
         """Every way to spread the liars over the `classes`, as the number of liars in each."""
-        ways = product(*(range(min(len(each), self.faulty) + 1) for each in self.classes))
-        return tuple(islice((way for way in ways if sum(way) == self.faulty), PLACEMENTS_MAX))
+        sizes = [len(members) for members in self.classes]
+        return tuple(islice(spread_liars(self.faulty, sizes), PLACEMENTS_MAX))
 
     @cached_property
     def classes(self) -> Sequence[tuple[NodeId, ...]]:
@@ -79,3 +79,16 @@ class AttackContext:
     def instances(self, twins: Sequence[NodeId]) -> tuple[str, ...]:
         """The names of all hospitals, followed by a twin's name for each one in `twins`."""
         return (*self.hospitals, *map(twin_of, twins))
+
+
+def spread_liars(count: int, sizes: Sequence[int]) -> Iterator[tuple[int, ...]]:
+    """Yield every way to put `count` liars into classes of these sizes, in ascending order."""
+    if not count:
+        yield (0,) * len(sizes)
+        return
+    # Each level places at least one liar, so the recursion is no deeper than their number.
+    for index in reversed(range(len(sizes))):
+        later = sizes[index + 1 :]
+        for taken in range(max(1, count - sum(later)), min(sizes[index], count) + 1):
+            for rest in spread_liars(count - taken, later):
+                yield *(0,) * index, taken, *rest

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from math import inf
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from tclearn.formatting.humanize import (
     abbreviate_names,
@@ -11,8 +11,9 @@ from tclearn.formatting.humanize import (
     plural,
 )
 
+from ..estimation.defeats import find_winner
 from ..estimation.identical import are_identical
-from ..estimation.ranking import Method, Ranking, find_attack_axes, is_outranked, list_rankings
+from ..estimation.ranking import Method, Ranking, find_attack_axes, list_rankings
 from ..measures import find_measure
 from ..measures.notation import format_estimate, format_interval, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
@@ -31,6 +32,9 @@ from .placements import describe_placements, describe_stranding
 
 KeyResult: TypeAlias = tuple[str, str, str]
 """A label, a value and a note."""
+
+_WITHOUT_JACKKNIFE: Final = ("trigger_rate", "test_best")
+"""The measures whose intervals on a given T hold only for its own patients."""
 
 
 def describe_finding(
@@ -89,7 +93,7 @@ def _label_threshold(worst: ThresholdResult, case_count: int) -> KeyResult:
     size = f" of {worst.hospitals}" if worst.hospitals else ""
     cases = f", in the worst of {case_count} decided cases" if case_count > 1 else ""
     label = f"{capitalise(find_measure(worst.of).heading)} {verb} with"
-    return label, f"{count}{size}", f"faulty {worst.unit}s{cases}"
+    return label, f"{count}{size}", f"faulty {worst.unit}s{_hint_at_fewer(worst)}{cases}"
 
 
 def _label_extremes(results: StudyFacts) -> Iterator[KeyResult]:
@@ -144,20 +148,45 @@ def _name_best(ranking: Ranking) -> str:
     if ranking.condition:
         # In the order of the study, equal findings under several conditions read alike.
         methods = sorted(methods, key=lambda method: min(cell.id for cell in method.cells))
-    others = [each for each in methods if each is not best]
-    beaten = [each for each in others if is_outranked(each, best, results)]
+    winners = {method.worst.id: find_winner(method, ranking) for method in methods}
+    beaten = [method for method in methods if winners[method.worst.id]]
+    ending = _state_reach(ranking, beaten)
     did_best = "did best under its worst attack" if find_attack_axes(results) else "did best"
-    if beaten == others:
-        return f"Of {len(methods)} methods, {name_method(best.axes)} {did_best}."
+    if len(beaten) == len(methods) - 1:
+        return f"Of {len(methods)} methods, {name_method(best.axes)} {did_best}{ending}"
+
     tied = [each for each in methods if each not in beaten]
     doubt = f"The runs cannot tell which of {_list_methods(tied)} {did_best}."
     if are_identical(results, *(method.cells for method in tied)):
         doubt = f"With every seed, {_list_methods(tied)} gave identical scores."
-    if not beaten:
-        return doubt
-    winners = [method for method in tied if method.estimates == best.estimates]
-    verb = "beat" if winners[1:] else "beats"
-    return f"{doubt} They do show that {_list_methods(winners)} {verb} {_list_methods(beaten)}."
+    defeats = []
+    for winner in tied:
+        if losers := [method for method in beaten if winners[method.worst.id] is winner]:
+            equals = [method for method in tied if method.estimates == winner.estimates]
+            verb = "beat" if equals[1:] else "beats"
+            defeats.append(f"that {_list_methods(equals)} {verb} {_list_methods(losers)}")
+    return f"{doubt} They do show {', and '.join(defeats)}{ending}" if defeats else doubt
+
+
+def _state_reach(ranking: Ranking, beaten: Sequence[Method]) -> str:
+    """End a sentence on beaten methods, and say whether it carries over to other patients."""
+    results, cell = ranking.results, ranking.methods[0].worst
+    set_name = find_measure(cell.estimate.of).measured_on
+    patients = cell.sets.get(set_name or "")
+    if results.beaten_by is None or patients is None or patients["origin"] == "generated":
+        return "."
+    others = "other patients"
+    lasting = [method for method in beaten if method.worst.id in (results.outranked or ())]
+    if patients["origin"] == "given":
+        others = "other test patients"
+        if set_name != "T" or cell.estimate.of in _WITHOUT_JACKKNIFE:
+            return " on these patients. The intervals cover no others."
+    if not lasting:
+        return f" on these patients. That is not shown for {others}."
+    if len(lasting) < len(beaten):
+        losers = _list_methods(lasting)
+        return f" on these patients. For {others}, only the defeat of {losers} is shown."
+    return f" on these patients. That carries over to {others}."
 
 
 def _list_methods(methods: Sequence[Method]) -> str:
@@ -242,13 +271,21 @@ def _describe_worst_shares(by_property: Mapping[str, Sequence[ThresholdResult]],
 
 
 def _is_located(threshold: ThresholdResult) -> bool:
-    return threshold.decided and threshold.interval != [None, None]
+    return threshold.decided and not _is_untried(threshold)
+
+
+def _is_untried(threshold: ThresholdResult) -> bool:
+    """Whether no run had a faulty hospital, as when another attack has ended the search."""
+    return threshold.decided and threshold.broken is None and not threshold.held
 
 
 def _describe_property(thresholds: Sequence[ThresholdResult]) -> str:
     """The lowest and the highest threshold of one property, by their shares of the hospitals."""
     located = list(filter(_is_located, thresholds))
     cases = f", in all {len(thresholds)} cases" if len(thresholds) > 1 else ""
+    untried = sum(map(_is_untried, thresholds))
+    if untried == len(thresholds):
+        return f"was not tried with any faulty {thresholds[0].unit}"
     if not located:
         return f"has an undecided threshold{cases}"
     shares = sorted(set(map(_breaking_share, located)))
@@ -258,8 +295,9 @@ def _describe_property(thresholds: Sequence[ThresholdResult]) -> str:
     words = _place_breaks(worst, thresholds)
     if len(shares) > 1:
         words = f"at worst {words}, and at best {_place_breaks(best, thresholds)}"
-    undecided = len(thresholds) - len(located)
-    return f"{words}; it is undecided in {plural(undecided, 'case')}" if undecided else words
+    if undecided := len(thresholds) - len(located) - untried:
+        words += f"; it is undecided in {plural(undecided, 'case')}"
+    return f"{words}; it was not tried in {plural(untried, 'case')}" if untried else words
 
 
 def _place_breaks(tied: Sequence[ThresholdResult], thresholds: Sequence[ThresholdResult]) -> str:
@@ -288,9 +326,12 @@ def _describe_break(threshold: ThresholdResult) -> str:
         return f"did not break with up to {plural(threshold.held or 0, faulty)}{size}"
     if threshold.hospitals:
         size += f" ({percent_of_one(threshold.broken / threshold.hospitals, 0)})"
-    first_untried = 0 if threshold.held is None else threshold.held + 1
-    perhaps = ", and perhaps with fewer" if first_untried < threshold.broken else ""
-    return f"breaks with {plural(threshold.broken, faulty)}{size}{perhaps}"
+    return f"breaks with {plural(threshold.broken, faulty)}{size}{_hint_at_fewer(threshold)}"
+
+
+def _hint_at_fewer(threshold: ThresholdResult) -> str:
+    has_gap = threshold.broken is not None and threshold.has_untried_numbers
+    return ", and perhaps with fewer" if has_gap else ""
 
 
 def _breaking_share(threshold: ThresholdResult) -> float:

@@ -58,7 +58,11 @@ def compute_identity(plan: StudyPlan, task_digests: Sequence[str] | None = None)
         ScenarioError: A file of the study cannot be read.
     """
     pairs = zip(plan.families, task_digests or digest_tasks(plan), strict=True)
-    families = [{**_read_fields(family), "task": task_digest} for family, task_digest in pairs]
+    # The files of cells state their labels, so a label counts as text even if it is a path.
+    families = [
+        {**_read_fields(family), "task": task_digest, "axes": repr(family.axes)}
+        for family, task_digest in pairs
+    ]
     settings = plan.study.model_dump(mode="json", exclude={*_APART, *_IN_FAMILIES})
     content = repr(_by_content([settings, families], cache(_digest_file)))
     return digest(_LABEL, content).hex()

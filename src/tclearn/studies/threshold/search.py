@@ -204,7 +204,7 @@ class WorstAttackSearch:
     def resize(self, plan: AttackPlan, count: int) -> AttackPlan:
         """The same plan with more or fewer attackers."""
         resized = self._make_space(count).resize(plan)
-        return give_to_largest(resized, self._task.scenario) if plan.by_size else resized
+        return give_to_largest(resized, self._scorer.scenario) if plan.by_size else resized
 
     def _list_nearest_winners(self, count: int) -> list[AttackPlan]:
         """The best poisons of the next smaller and the next larger number that were searched."""

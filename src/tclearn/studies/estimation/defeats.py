@@ -1,0 +1,117 @@
+"""Decides which methods of a ranking are beaten: on these patients, and for others too.
+
+docs/spec/intervals.md, "The finding", has the rule and its shares of the chance of error.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from math import comb
+from typing import Final
+
+from ..measures import find_measure
+from ..results_schema import CellResult, StudyFacts
+from .comparisons import Comparisons, restore_mean, subtract_unpaired
+from .means import Mean
+from .ranking import Method, Ranking, list_rankings
+
+_LEADERS_MAX: Final = 3
+"""The most methods of a ranking that are compared with all later ones."""
+
+
+def add_defeats(results: StudyFacts, compared: Comparisons) -> StudyFacts:
+    """Return the results with `beaten_by` and `outranked`, if they rank any methods."""
+    rankings = list_rankings(results)
+    if not rankings:
+        return results
+    beaten_by: dict[str, str] = {}
+    outranked: list[str] = []
+    for ranking in rankings:
+        # The finding has a sentence for each condition, so they share the error (Bonferroni).
+        error = (1 - (ranking.results.question.confidence or 0)) / len(rankings)
+        of = ranking.methods[0].worst.estimate.of
+        for_others = _Contest(compared, of, is_here=False).decide(ranking.methods, error)
+        here = _Contest(compared, of, is_here=True).decide(ranking.methods, error)
+        outranked += for_others
+        beaten_by |= here | for_others
+    return results.model_copy(update={"outranked": outranked, "beaten_by": beaten_by})
+
+
+@dataclass(frozen=True, slots=True)
+class _Contest:
+    """Compares methods by paired seeds; each method goes by the id of its worst cell."""
+
+    compared: Comparisons
+    of: str
+    """The name of the measure."""
+    is_here: bool
+    """Whether the intervals are those on these patients, instead of those for others."""
+
+    def decide(self, methods: Sequence[Method], error: float) -> dict[str, str]:
+        """For each beaten method, the first one that beats it."""
+        # "Did best" needs every comparison to succeed, so choosing among them adds no error.
+        defeats = self._challenge(methods, error)
+        if len(defeats) == len(methods) - 1:
+            return defeats
+
+        # Any pair of methods might have been named, so all pairs share the error.
+        pair_error = error / comb(len(methods), 2)
+        defeats = self._challenge(methods, pair_error)
+        if self.is_here:
+            # An erratic method may have the best mean, and yet show less than a steady runner-up.
+            for rank in range(1, min(_LEADERS_MAX, len(methods) - 1)):
+                if methods[rank].worst.id not in defeats:
+                    defeats = self._challenge(methods[rank:], pair_error / len(methods)) | defeats
+        return defeats
+
+    def _challenge(self, methods: Sequence[Method], error: float) -> dict[str, str]:
+        """The defeats by the first method, each with this chance of error."""
+        first, *others = methods
+        beaten = [other.worst.id for other in others if self._beats(first, other, error)]
+        # The error is shared unequally, which must not spare a method as bad as a beaten one.
+        return {
+            other.worst.id: first.worst.id
+            for other in others
+            if any(self.compared.is_never_better(self.of, other.worst.id, cell) for cell in beaten)
+        }
+
+    def _beats(self, method: Method, other: Method, error: float) -> bool:
+        # The same runs chose the other's worst attack, so the candidates share the error.
+        confidence = 1 - error / self._count_candidates(other)
+        # Any attack may be this method's true worst, so each of its cells must win.
+        paired = self.compared.paired
+        gaps = (paired(self.of, cell.id, other.worst.id, confidence) for cell in method.cells)
+        return all(_shows_lead(self._choose_interval(gap), self.of) for gap in gaps)
+
+    def _count_candidates(self, method: Method) -> int:
+        """The attacks that may be a method's worst, as their intervals meet that of the worst."""
+        gaps = (
+            subtract_unpaired(self._read(cell), self._read(method.worst))
+            for cell in method.cells[1:]
+        )
+        return 1 + sum(not _shows_lead(gap, self.of) for gap in gaps)
+
+    def _read(self, cell: CellResult) -> Mean:
+        return self._choose_interval(self.compared.mean(self.of, cell.id))
+
+    def _choose_interval(self, mean: Mean) -> Mean:
+        return mean.on_these_patients() if self.is_here else mean
+
+
+def find_winner(method: Method, ranking: Ranking) -> Method | None:
+    """The method that is shown to beat another on these patients; None if none is."""
+    results, best = ranking.results, ranking.methods[0]
+    if results.beaten_by is not None:
+        winner_id = results.beaten_by.get(method.worst.id)
+        return next((rival for rival in ranking.methods if rival.worst.id == winner_id), None)
+    # Earlier releases stored only the defeats for other patients, or no paired comparison at all.
+    if results.outranked is not None:
+        return best if method.worst.id in results.outranked else None
+    worst = restore_mean(method.worst.estimate)
+    gaps = (subtract_unpaired(restore_mean(estimate), worst) for estimate in best.estimates)
+    return best if all(_shows_lead(gap, method.worst.estimate.of) for gap in gaps) else None
+
+
+def _shows_lead(gap: Mean, of: str) -> bool:
+    """Whether a difference of a measure lies wholly on its better side."""
+    lead = gap.negate() if find_measure(of).better == "lower" else gap
+    return lead.compare(0) == "above"
