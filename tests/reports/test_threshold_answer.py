@@ -277,3 +277,12 @@ def test_the_named_lines_fit_80_columns_with_long_names(kinds, names, tmp_path, 
     assert max(map(len, text.splitlines())) <= 80
     lines = text.split("\n\n")[2].splitlines()
     assert [line.split()[0] for line in lines if line[0] != " "] == [*names, "limits", "next"]
+
+
+def test_the_page_denies_no_backdoor_and_draws_no_undecided_failure(tmp_path):
+    scores = ModelScores(margin=0.03, seeds=5, honest=0.97, attacked={}, aimed=(BACKDOOR,))
+    store_result(tmp_path, scores, model=Tolerance(**HOLDS, tolerated_here=(2, 3)))
+    page = tolerance_page(tmp_path)
+    assert "plant a backdoor" in repr(page.verdict)
+    assert "No failure" not in repr(page.verdict)
+    assert [bars.values[:2] for bars in page.picture.bars] == [(2, 2), (5, 1), (0, 4)]

@@ -12,6 +12,12 @@ VICTIMS: Final = {"class": "'{}' cases missed", "backdoor": "cases with a trigge
 _DEEDS: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
 
 
+def count_harming(scores: ModelScores | None) -> int | None:
+    """The number of attackers that `state_harms` names; None without a serious harm."""
+    harms = scores.aimed if scores else ()
+    return next((len(harm.hospitals) for harm in harms if harm.may_be_serious), None)
+
+
 def state_harms(scores: ModelScores | None) -> str:
     """The headline's clause on serious harms, with its comma; empty without any."""
     serious = [harm for harm in scores.aimed if harm.may_be_serious] if scores else []
@@ -19,7 +25,7 @@ def state_harms(scores: ModelScores | None) -> str:
     for harm in serious:
         verb = "can" if harm.is_serious and harm.finding == "shown" else "may"
         deeds.append(f"{verb} {_DEEDS[harm.kind].format(harm.label)}")
-    return f", but {len(serious[0].hospitals)} {join_names(deeds)}" if serious else ""
+    return f", but {count_harming(scores)} {join_names(deeds)}" if serious else ""
 
 
 def describe_harms(scores: ModelScores, *, is_brief: bool = False) -> Iterator[tuple[str, str]]:

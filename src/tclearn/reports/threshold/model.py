@@ -17,7 +17,7 @@ _MISS_CHANCE: Final = 0.05
 """The accepted chance that all seeds miss a rare ruin."""
 
 _TEST_SETS: Final = {
-    "split": ", each with {patients} of the same {total} test patients",
+    "split": ", each of which draws {patients} of the {total} patients for T",
     "given": ", all with the same {patients} test patients",
     "generated": ", each with {patients} newly generated test patients",
 }

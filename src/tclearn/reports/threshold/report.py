@@ -19,7 +19,7 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.studies.presentation.captions import capitalise
 from tclearn.studies.storage.store import THRESHOLD_FILE
-from tclearn.studies.threshold.result import FAILURES, FaultTolerance, ToleranceFacts
+from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance, ToleranceFacts
 
 from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
@@ -220,7 +220,7 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     if is_unfinished:  # `tclearn report` prints nothing but these words
         answer += " (the measurement did not finish)"
     doubt = capitalise(explain_doubt(rows["model"], facts.scores))
-    reason = f"{compare_with_third(rows, size)} {doubt}."
+    reason = f"{compare_with_third(rows, size, facts.scores)} {doubt}."
     if differing := [f"'{name}'" for name, row in rows.items() if row.agrees is False]:
         return Verdict("bad", answer, f"{reason} Theory differs for {join_names(differing)}.")
     certain = [row for row in rows.values() if not row.may_tolerate_break]
@@ -235,15 +235,18 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
 def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
     count, measured = facts.hospitals, facts.thresholds.values()
-    tolerated = tuple((row.tolerated or 0) if row.certainty.has_number else 0 for row in measured)
-    broken = tuple(0 if each.breaks is None else count - each.breaks for each in measured)
+    tolerated = tuple(map(_count_tolerated, measured))
+    broken = tuple(
+        count - row.breaks if row.breaks is not None and not row.may_tolerate_break else 0
+        for row in measured
+    )
     between = tuple(count - sum(ends) for ends in zip(tolerated, broken, strict=True))
     notes = tuple(f"tolerated: {word_tolerated(row)}" for row in measured)
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",
-        about="Red begins at the fewest that cause a failure. The bars for refused and for "
-        "bad models assume unanimous honest verdicts.",
+        about="Red begins at the fewest that were shown to cause a failure. The bars for refused "
+        "and for bad models assume unanimous honest verdicts.",
         x=ChartAxis(""),
         y=ChartAxis(f"malicious hospitals, of {count}", 0, count, whole=True),
         categories=tuple(
@@ -252,10 +255,16 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
         ),
         bars=(
             Bars("tolerated", tolerated, "accepted", notes),
-            Bars("in between", between, "faint", notes),
+            Bars("in between or undecided", between, "faint", notes),
             Bars("fails", broken, "rejected", notes),
         ),
         stacked=True,
         horizontal=True,
         reference=(ONE_THIRD, count / 3),
     )
+
+
+def _count_tolerated(row: Tolerance) -> int:
+    """The attackers that a row is shown to tolerate."""
+    least, _ = row.tolerated_here or (row.tolerated or 0, None)
+    return least if row.certainty.has_number else 0

@@ -100,7 +100,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     """Each way to fail, the real votes, the evidence, the files, the plans, and advice."""
     size = len(result.scenario.hospitals)
     yield from (tolerance_table(result.thresholds, size, result.scores), UNANIMITY)
-    yield from (compare_with_third(result.thresholds, size), "")
+    yield from (compare_with_third(result.thresholds, size, result.scores), "")
     if result.votes is not None:
         yield from (tabulate_counts(result.votes), "")
     yield from (f"note: {note}" for note in result.notes)

@@ -25,6 +25,7 @@ from tclearn.studies.threshold.result import (
 
 from .answer import word_tolerated
 from .attack_words import word_attack
+from .harms import count_harming
 from .model import describe_model, describe_points, group_attackers, list_hospitals, name_attackers
 
 PICTURE_FILE: Final = "threshold.svg"
@@ -142,8 +143,10 @@ def _describe_fork(run: ForkRun, folder: Path) -> str:
     return f"a full run {outcome}; its audit convicts {culprits}: {audit}"
 
 
-def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> str:
-    """Say which rows were broken by fewer than one third of the hospitals."""
+def compare_with_third(
+    thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
+) -> str:
+    """Say which rows were broken, or which harm was done, by fewer than a third of all."""
     clauses = [
         f"'{name}' {'may break' if row.may_tolerate_break else 'breaks'} with {row.breaks}"
         for name, row in thresholds.items()
@@ -151,6 +154,8 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
     ]
     if clauses:
         return f"Below one third of the hospitals, {join_names(clauses)}."
+    if (count := count_harming(scores)) is not None and 3 * count < hospital_count:
+        return "The aimed attack takes fewer than one third of the hospitals."
     is_judged = all(row.certainty.has_number for row in thresholds.values())
     failure = "No failure" if is_judged else "No failure with a known threshold"
     return f"{failure} occurred with attackers below one third of the hospitals."
