@@ -3,7 +3,6 @@
 Hospitals are state machines that answer at once, so none needs a simpy process.
 """
 
-from collections import Counter
 from collections.abc import Callable, Iterable
 from math import inf
 from typing import Any
@@ -18,16 +17,13 @@ class SimpyClock:
 
     def __init__(self, now_us: int = 0) -> None:
         self._env = simpy.Environment(now_us)
+        self.now_us = now_us
+        """The simulated time."""
         self.horizon_us = now_us
         """The time of the last scheduled event."""
         self._stopped = False
-        self._cancellations: Counter[object] = Counter()
+        self._cancellations: dict[object, int] = {}
         """By owner. simpy cannot withdraw a timeout, so a call checks this count when it is due."""
-
-    @property
-    def now_us(self) -> int:
-        """The simulated time."""
-        return int(self._env.now)
 
     @property
     def quiet(self) -> bool:
@@ -38,18 +34,22 @@ class SimpyClock:
         self, delay_us: int, act: Callable[..., None], *values: Any, owner: Any = None
     ) -> None:
         """Call a function later."""
-        cancellations = self._cancellations[owner]
+        time_us = self.now_us + delay_us
+        # A tuple is cheaper than a closure, and a slot has about 16 n² deliveries.
+        call = time_us, act, values, owner, self._cancellations.get(owner, 0)
+        self._env.timeout(delay_us, call).callbacks.append(self._fire)
+        if time_us > self.horizon_us:
+            self.horizon_us = time_us
 
-        def fire(_: simpy.Event) -> None:
-            if self._cancellations[owner] == cancellations:
-                act(*values)
-
-        self._env.timeout(delay_us).callbacks.append(fire)
-        self.horizon_us = max(self.horizon_us, self.now_us + delay_us)
+    def _fire(self, event: Any) -> None:
+        time_us, act, values, owner, cancellations = event.value
+        self.now_us = time_us
+        if self._cancellations.get(owner, 0) == cancellations:
+            act(*values)
 
     def cancel(self, owner: object) -> None:
         """Cancel the pending calls of an owner; they remain as events that do nothing."""
-        self._cancellations[owner] += 1
+        self._cancellations[owner] = self._cancellations.get(owner, 0) + 1
 
     def post(
         self, sender: str, message: Any, targets: Iterable[Target], delays_us: Iterable[int]

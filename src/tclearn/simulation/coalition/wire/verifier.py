@@ -22,7 +22,6 @@ from tclearn.ledger.format.norm import (
     NormRule,
     ProofFile,
     check_update_proof,
-    decode_proof_file,
 )
 from tclearn.ledger.format.notice import Notice
 from tclearn.ledger.format.restart import derive_signing_id
@@ -77,7 +76,8 @@ class Verifier:
         """The statements that passed `check`, with their keys: all receivers get the same object.
         """
         self._verified: set[tuple[PublicKey, Digest]] = set()
-        self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
+        self._proven: dict[NodeId, tuple[object, ProofFile]] = {}
+        """The last valid proof of each author, after the arguments with which it was checked."""
 
     def forget(self) -> None:
         """Free the cache of verified signatures, when no message is under way."""
@@ -208,13 +208,13 @@ class Verifier:
         Raises:
             Violation: ``BAD_PROOF_FILE`` or ``BAD_PROOF``.
         """
-        key = (entry, slot, parent, base, sha256(content))
-        if key in self._proven:
-            return decode_proof_file(content)
+        # All receivers get the same file, so comparing it is far quicker than hashing it.
+        claim = rule, entry, slot, parent, base, content
+        known = self._proven.get(entry.author)
+        if known is not None and known[0] == claim:
+            return known[1]
         file = check_update_proof(rule, entry, slot, parent, base, content)
-        if len(self._proven) >= _REMEMBERED_MAX:
-            self._proven.clear()
-        self._proven.add(key)
+        self._proven[entry.author] = claim, file
         return file
 
     def _signing_id(self, slot: int) -> Digest:
