@@ -21,11 +21,10 @@ from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
 from tclearn.fl.models.model import from_bytes
 from tclearn.fl.privacy.membership_inference import attack_auc, patient_losses
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
-from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 
 from .estimation.sides import compare
-from .execution.replication import learn_or_simulate, simulate_in_memory
+from .execution.replication import learn_or_simulate
 from .statistics import mean_interval, t_quantile
 
 CONFIDENCE: Final = 0.95
@@ -172,10 +171,7 @@ def _never_seen(timeline: Timeline) -> Timeline:
 def _attack(
     scenario: Scenario, coalition: Coalition, withdrawn: Sequence[Samples], unseen: Samples
 ) -> _Attacked:
-    if unsupported_reason(scenario) is None:
-        outcome, _ = learn_or_simulate(scenario, coalition)
-    else:
-        outcome = simulate_in_memory(scenario, coalition)
+    outcome, _ = learn_or_simulate(scenario, coalition)
     spec = coalition.plan.model
     weights = from_bytes(spec, outcome.model)
     members = np.concatenate([patient_losses(spec, weights, each) for each in withdrawn])

@@ -69,8 +69,8 @@ def test_with_unequal_hospitals_sampling_and_fedadam_attackers_predict_the_model
         last_plans[observed.slot] = observed, submitted
         return assign(observed, submitted)
 
-    def note_model(plan, state, *arguments):
-        model = build_model(plan, state, *arguments)
+    def note_model(plan, state, *arguments, **options):
+        model = build_model(plan, state, *arguments, **options)
         slot = state.height + 1
         if slot in last_plans and model.file:
             observed, submitted = last_plans[slot]

@@ -1,5 +1,6 @@
 """The foundings and runs that a measurement shares, against runs that share nothing."""
 
+import json
 from dataclasses import replace
 from uuid import uuid4
 
@@ -46,3 +47,19 @@ def test_a_study_of_another_name_gets_the_runs_of_the_search():
     ((run,),) = scorer.engine.run(task, [NO_ATTACK], [0], is_screen=False)
     renamed = replace(task, scenario=task.scenario.model_copy(update={"name": "votes"}))
     assert scorer.engine.submit(replications, renamed, 0, 1).result() is run.batch
+
+
+@pytest.mark.parametrize(
+    ("attack", "settings", "cause"),
+    [
+        ("silence", ("selection={}",), None),
+        ("nan", ("privacy={epsilon: 8}", "selection={}", "protocol.quarantine_after=1"), "privacy"),
+    ],
+)
+def test_the_search_takes_a_full_run_exactly_if_a_study_does(attack, settings, cause):
+    small = "hospitals=4", "rounds=3", "training.steps=2", "signature=Ed25519"
+    control = scorer_of(FEDAVG, *small, *settings).control.task
+    task = AttackPlan.alike(Role(attack), ["hospital-3"]).apply_to(control)
+    batch = replicate(task, 0, 1, uuid4())
+    assert batch == replications(task, 0, 1)
+    assert json.loads(batch.lines[0]).get("untimely_setting") == cause

@@ -2,7 +2,8 @@
 
 `bootstrap` makes a coalition from a scenario, `run` simulates it, and `outcome` is the result.
 `provisioning` gives each hospital its own part of the coalition.
-`fl_only` trains without messages or signatures. Each subpackage imports only later ones:
+`fl_only` trains without messages or signatures, and `exact_learning` says whether that suffices.
+Each subpackage imports only later ones:
 
     monitor      invariants and result rows, observed from outside the hospitals
     hospital     the payload: opens slots, handles messages, validates, appends blocks

@@ -84,7 +84,10 @@ def run_replication(
     else:
         outcome, setting = simulate_in_memory(scenario, coalition, on_model), None
 
-    row = dict(measure_run(scenario, outcome, coalition, fidelity, curve.scores.values()))
+    # A full run may stop before the rounds that a discarded attempt at learning has scored.
+    round_count = max((row.round_count for row in outcome.rounds), default=0)
+    scores = [score for number, score in curve.scores.items() if number <= round_count]
+    row = dict(measure_run(scenario, outcome, coalition, fidelity, scores))
     if tested_backdoors and row["trigger_rate"] is None:
         row["trigger_rate"] = measure_control(outcome, coalition, tested_backdoors)
     if setting is not None:
@@ -100,22 +103,13 @@ def learn_or_simulate(
     Returns:
         The outcome, and the setting or kind of fault for which it took a full run, if any.
     """
-    from tclearn.simulation.coalition.fl_only import (
-        has_only_silent_leaders,
-        learn,
-        spends_budget_in_time,
-    )
-    from tclearn.simulation.coalition.timeouts import find_untimely_setting
+    from tclearn.simulation.coalition.exact_learning import learn_exactly
 
+    learned = learn_exactly(scenario, coalition, on_model=on_model)
+    if not isinstance(learned, str):
+        return learned, None
     kinds = (fault.kind for fault in scenario.faults if fault.kind in FULL_RUN_FAULTS)
-    kind = None if has_only_silent_leaders(scenario) else next(kinds, None)
-    setting = kind or find_untimely_setting(scenario, coalition)
-    if setting is None:
-        outcome = learn(scenario, coalition, on_model=on_model)
-        if not spends_budget_in_time(scenario, outcome):
-            return outcome, None
-        setting = "privacy"
-    return simulate_in_memory(scenario, coalition, on_model), setting
+    return simulate_in_memory(scenario, coalition, on_model), next(kinds, learned)
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":

@@ -180,7 +180,7 @@ class WorstAttackSearch:
         plans = [*poisons, *self._list_withholdings_of(SABOTAGE, count)]
         attack = self._compare(plans, seeds).attack
 
-        # Silence needs full runs, so it is chosen only if it breaks the margin here.
+        # Silence may need full runs, so it is chosen only if it breaks the margin here.
         silences = self._list_withholdings_of("silence", count)[:1]
         self.tried.update(silences)
         (drop,) = list_drops(self._scorer.honest(seeds), *self._scorer.attacked([attack], seeds))

@@ -1,7 +1,7 @@
 """The attackers who poison nothing: they send no update, or disturb the sum of the others.
 
-These faults need full runs. Only a few teams therefore try them, on one seed, and a plan gets more
-seeds only while it breaks the margin.
+These faults may need full runs. Only a few teams therefore try them, on one seed, and a plan gets
+more seeds only while it breaks the margin.
 """
 
 from collections.abc import Iterator, Sequence

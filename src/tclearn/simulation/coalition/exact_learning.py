@@ -1,0 +1,59 @@
+"""Decides whether learning alone gives the models and the measures of a full run."""
+
+from collections.abc import Callable
+
+from tclearn.config.faults import Silence
+from tclearn.config.scenario import Scenario
+from tclearn.ledger.state import ChainState
+
+from .bootstrap import Coalition
+from .fl_only import learn, unsupported_reason
+from .outcome import Outcome
+from .silent_leaders import agrees_in_time, is_plain_absence
+from .timeouts import find_untimely_setting
+
+
+def learn_exactly(
+    scenario: Scenario,
+    coalition: Coalition,
+    *,
+    on_slot: Callable[[ChainState], None] = lambda _: None,
+    on_model: Callable[[int, bytes], None] | None = None,
+    estimates_costs: bool = False,
+) -> Outcome | str:
+    """Return the outcome of `learn`, or else the setting or fault that needs a full run.
+
+    Some causes show only afterwards, when the observers have already been called.
+    """
+    other_faults = tuple(fault for fault in scenario.faults if not isinstance(fault, Silence))
+    has_silence = len(other_faults) < len(scenario.faults)
+    if reason := unsupported_reason(scenario.model_copy(update={"faults": other_faults})):
+        return reason
+    if has_silence and not is_plain_absence(scenario):
+        return "silence"
+    if setting := find_untimely_setting(scenario, coalition):
+        return setting
+
+    states: list[ChainState] = []
+
+    def observe(state: ChainState) -> None:
+        on_slot(state)
+        if has_silence:
+            states.append(state)
+
+    outcome = learn(
+        scenario, coalition, on_slot=observe, on_model=on_model, estimates_costs=estimates_costs
+    )
+    if has_silence and not agrees_in_time(scenario, coalition, outcome, states):
+        return "silence"
+    return "privacy" if _spends_budget_in_time(scenario, outcome) else outcome
+
+
+def _spends_budget_in_time(scenario: Scenario, outcome: Outcome) -> bool:
+    """Whether the outcome of `learn` may differ from a full run's, because of a quarantine.
+
+    In its slot, the authors of `fedavg` train in vain. Those who finish before it is decided spend
+    some of their privacy budget, and only simulated time can say who does.
+    """
+    has_notice = any(row.about and not row.ends_round for row in outcome.rounds)
+    return has_notice and scenario.privacy is not None and scenario.training.scheme == "fedavg"
