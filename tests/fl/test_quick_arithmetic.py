@@ -13,7 +13,7 @@ from tclearn.fl.update import l2_norm, scale_by_largest
 pin()
 
 
-@pytest.fixture(params=[(1, 5), (7, 62), (19, 2 * 16384 + 1), (5, 3 * 16384 + 37)], ids=str)
+@pytest.fixture(params=[(1, 5), (7, 62), (40, 2 * 16384 + 1), (5, 3 * 16384 + 37)], ids=str)
 def rows(request):
     return torch.randn(request.param, generator=torch.Generator().manual_seed(0))
 

@@ -4,12 +4,18 @@ import hashlib
 import json
 
 import pytest
+import torch
 
 from tclearn.fl.attacks.attack import Attack
+from tclearn.fl.models.model import parameter_count
+from tclearn.ledger import chain
+from tclearn.ledger.format.block import core_hash
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning import batch_training
+from tclearn.simulation.coalition.learning.building import build_model
+from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate
 from tests.support.fl_only import played
 from tests.support.settings import merge
 
@@ -61,6 +67,20 @@ def test_colluders_train_only_if_the_result_is_read(monkeypatch, faults, spared_
     monkeypatch.setattr(Attack, "reads_only_honest", False)
     plain = learn(chosen, bootstrap(chosen))
     assert (quick.model, quick.updates) == (plain.model, plain.updates)
+
+
+def test_other_updates_of_the_same_authors_do_not_get_the_cached_model():
+    chosen = scenario()
+    coalition = bootstrap(chosen)
+    plan = coalition.plan
+    state = chain.start(coalition.genesis, core_hash(coalition.genesis.core))
+
+    def build(value):
+        delta = torch.full([parameter_count(plan.model)], value)
+        updates = [PlainUpdate(author, delta, 1) for author in chosen.hospitals]
+        return build_model(plan, state, coalition.first_model.file, updates).file
+
+    assert build(0.5) == build(0.5) != build(0.25)
 
 
 def test_a_full_run_hashes_an_update_equally_often_with_more_hospitals(monkeypatch):
