@@ -94,3 +94,23 @@ def test_another_processor_repeats_the_simulation_of_a_reproduced_run(tmp_path, 
     assert (status, report["replayed"]["blocks"]) == (0, 20)
     (run / "run.json").write_text(json.dumps(summary(run) | {"simulated_us": 1}))
     assert audit(run, *L5, "--tolerance", "1%")[0] == 3
+
+
+OWN_ATTACK = """
+import os
+
+def poison_update(update, chance):
+    return update + float(os.environ.get("ROUNDING_ERROR", 0))
+"""
+
+
+def test_a_tolerance_accepts_an_own_attack_that_rounds_otherwise(tmp_path, monkeypatch):
+    (tmp_path / "own.py").write_text(OWN_ATTACK)
+    fault = "faults: [{kind: poison, hospital: 2, attack: own, file: own.py}]"
+    (tmp_path / "small.yaml").write_text(SMALL + fault)
+    words = "run", "small.yaml", "--out", "run", "--allow-code", "--workers", "1"
+    tclearn(*words, cwd=tmp_path, variables={"ROUNDING_ERROR": str(GRID_STEP)})
+    here = replace(provenance(), environment={"processor": "other"})
+    monkeypatch.setattr(inputs, "provenance", lambda: here)
+    words = tmp_path / "run", *L5, "--allow-code"
+    assert (audit(*words)[0], audit(*words, "--tolerance", "0.1%")[0]) == (3, 0)

@@ -14,7 +14,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
-from .differences import Comparisons, Kind
+from .differences import Comparisons, Kind, is_built_in_on_cpu
 from .report import Progress, ReplayReportBuilder
 from .rounding import Gap
 from .signers import Signers
@@ -49,7 +49,9 @@ class Recomputation:
         if inputs.unopened or not self.comparisons.all_reproduced or self.tolerated_models:
             return "not everything before it was reproduced"
         # No tolerance applies to a simulation, so it must not undo what the auditor has accepted.
-        is_exact = inputs.coalition.plan.model.is_portable and not self.tally.tolerated
+        # An own attack computes in float32, even if the model is portable.
+        is_portable = inputs.coalition.plan.model.is_portable
+        is_exact = is_portable and is_built_in_on_cpu(inputs.scenario) and not self.tally.tolerated
         if inputs.other_environment and self.comparisons.has_tolerance and not is_exact:
             return "this machine may round differently, and no tolerance applies to a simulation"
         return None
