@@ -336,7 +336,9 @@ def test_every_public_name_of_a_release_exists(stored, unpack, written_today):
     _, printed_keys = read_today(unpack(NEWEST))
     with chdir(folder), warnings.catch_warnings(action="ignore", category=DeprecationWarning):
         names = {*names, *REMOVED, *printed_keys, *probe.python_names(imports)}
-    missing = [line for line in public if line not in names and not line.startswith("type ")]
+    # The record of 0.9.0 has the digests of its own models as keys.
+    expected = [line for line in public if not line.startswith("type ")]
+    missing = [line for line in expected if names.isdisjoint({line, probe.generalise(line)})]
     assert not missing, "\n".join(missing)
 
 

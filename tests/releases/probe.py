@@ -85,7 +85,7 @@ def stored_names() -> Iterator[str]:
     ]
     for path in filter(Path.is_file, files):
         place = "/".join(path.parts[:1] + path.parts[2:])
-        place = re.sub(r"(sha256|cells|evidence|checkpoints|inputs)/.*", r"\1/*", _general(place))
+        place = re.sub(r"(sha256|cells|evidence|checkpoints|inputs)/.*", r"\1/*", generalise(place))
         yield f"file {place}"
         if path.suffix == ".csv":
             header = next(csv.reader(path.read_text("utf-8").splitlines()))
@@ -166,7 +166,9 @@ def _expanded(word: str) -> str:
     return str(min(Path().glob(word), default=word)) if "*" in word else word
 
 
-def _general(text: str) -> str:
+def generalise(text: str) -> str:
+    """Replace the parts of a name that are values of one run: digests and hospitals."""
+    text = re.sub(r"\b[0-9a-f]{64}\b", "DIGEST", text)
     return re.sub(r"hospital-\d+([./]twin)?", "HOSPITAL", text)
 
 
@@ -177,7 +179,7 @@ def _leaves(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
             yield from _leaves(item, f"{path}[]")
     elif isinstance(value, dict):
         for key, item in value.items():
-            below = f"{path}.{_general(key)}".lstrip(".")
+            below = f"{path}.{generalise(key)}".lstrip(".")
             yield below, item
             yield from _leaves(item, below)
 
