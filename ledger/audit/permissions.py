@@ -7,6 +7,7 @@ from typing import Final
 from ..codes import Code
 from ..storage.durability import is_denied
 from .finding import Finding
+from .replica import FINDING_COUNT_MAX, ReplicaAudit
 
 DENIED: Final = "This account has no permission to read"
 """The beginning of the sentence about such files."""
@@ -18,6 +19,26 @@ _READ_FAILURES: Final = frozenset(
 def lacks_permission(run: Path, finding: Finding) -> bool:
     """Whether a finding says only that this account may not read its file."""
     return finding.code in _READ_FAILURES and is_denied(run / finding.file)
+
+
+def is_only_denied(run: Path, replica: ReplicaAudit) -> bool:
+    """Whether a replica has findings, and missing permissions explain them all."""
+    findings = replica.findings
+    if not 0 < len(findings) < FINDING_COUNT_MAX:  # a full list may have left out other damage
+        return False
+    # The files of a kept copy are named as the user gave them.
+    root = run if replica.directory.is_relative_to(run) else Path()
+    return all(lacks_permission(root, finding) for finding in findings)
+
+
+def excuse_denied(run: Path, replicas: Sequence[ReplicaAudit]) -> list[Finding]:
+    """Take back and return the findings of replicas whose only fault is a missing permission."""
+    excused = []
+    for replica in replicas:
+        if is_only_denied(run, replica):
+            excused += replica.findings
+            replica.drop_findings()
+    return excused
 
 
 def describe_denied(findings: Sequence[Finding]) -> Iterator[str]:
