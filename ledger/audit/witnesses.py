@@ -99,15 +99,23 @@ def _report_unread_journals(
     missing = set(state.witnesses) - cosigners - {owner}
     unheard = [witness for witness in without_journal if witness.owner in missing]
     is_closed = any(is_denied(witness.directory / WITNESS_STATE_FILE) for witness in unheard)
-    # A shared copy has no journals, and an owner that nobody hears gets no cosignatures. But an
-    # owner that has cosigned the last checkpoint of a witness was in touch with it.
-    in_touch = [witness for witness in unheard if owner in witness.cosigners]
+    # A shared copy has no journals, and an owner that nobody hears gets no cosignatures.
+    in_touch = [witness for witness in unheard if _has_heard_at_end(witness, owner)]
     if state.ended and logs[0].signed_size and (is_closed or len(in_touch) > len(cosigners)):
         yield (
             f"The newest checkpoint of {owner} is not cosigned by "
             f"{_join({witness.owner for witness in unheard})}, whose journals cannot be read here. "
             "They may have been slow or unwilling, or the log was rewritten."
         )
+
+
+def _has_heard_at_end(witness: ReplicaAudit, owner: NodeId) -> bool:
+    """Whether an owner has signed a witness's last checkpoint or, if it may not, its end block."""
+    state = witness.state
+    if state is None or not state.ended or owner in state.witnesses:
+        return owner in witness.cosigners
+    seal = block_at(witness.directory, state.height).seal
+    return owner in {verdict.node for verdict in seal.verdicts} | {vote.node for vote in seal.votes}
 
 
 def compare_with_copies(replicas: Sequence[ReplicaAudit], copies: Sequence[ReplicaAudit]) -> None:

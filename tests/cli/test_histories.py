@@ -43,6 +43,7 @@ ledger: {{checkpoint_every: 1}}
 NAMES = H1, H2, H3, H4 = [f"hospital-{number}" for number in (1, 2, 3, 4)]
 SETTINGS = {
     "plain": [],
+    "two witnesses": ["ledger.witnesses=2"],
     "encrypted": ["rounds=1", "protection={transport: hybrid, trust: B}"],
     "private": ["rounds=2", "withdraw=[{patients: ['8'], hospital: hospital-2, from_round: 2}]"],
     "gpu": [
@@ -184,6 +185,21 @@ def test_the_reference_update_of_a_gpu_run_is_trained_on_the_cpu(runs):
 def test_a_replay_does_not_take_an_unread_model_for_the_same(runs):
     with denied(runs["plain"].glob("blobs/sha256/*/*")):
         assert tclearn("replay", runs["plain"]).returncode == 3
+
+
+def test_an_unread_checkpoint_breaks_no_policy(runs, tmp_path):
+    run = runs["plain"]
+    policy = tmp_path / "policy"
+    policy.write_text(tclearn("ledger", "policy", run).stdout, "utf-8")
+    replica = run / "ledger" / H1
+    with denied([replica / "checkpoint", *replica.glob("checkpoints/*")]):
+        assert audit(run, "--policy", policy)[0] == 3
+
+
+def test_an_unread_file_of_a_kept_copy_is_no_damage(runs, copy_of, tmp_path):
+    kept = copy_of("plain")
+    with denied([kept / "ledger" / H1 / "checkpoint"]):
+        assert audit(runs["plain"], "--replica", kept.name, cwd=tmp_path)[0] == 3
 
 
 def test_a_missing_permission_excuses_no_other_damage(copy_of):
@@ -346,6 +362,15 @@ def test_a_rewrite_is_not_valid_where_the_journals_are_closed_or_absent(copy_of,
     forget_journals(run)
     assert any("Too few witnesses" in limit for limit in audit(run)[1]["not_ruled_out"])
     assert (audit(run, "--level", "L5")[0], tclearn("replay", run).returncode) == (1, 1)
+
+
+def test_a_rewrite_by_an_owner_who_is_no_witness_is_not_valid(copy_of):
+    run = copy_of("two witnesses")
+    forget_journals(run)
+    assert audit(run)[0] == 0
+    rewrite(run, [H4])
+    status, report = audit(run)
+    assert (status, [H4 in gap for gap in report["incomplete_because"]]) == (3, [True])
 
 
 @pytest.mark.parametrize(("liars", "have_cosigned"), [((H2, H3), False), ((H2, H3, H4), True)])
