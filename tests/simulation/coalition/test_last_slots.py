@@ -128,3 +128,26 @@ def test_a_hospital_learns_of_its_leave_although_the_deciding_votes_are_withheld
     played = liar.play(tmp_path)
     assert played.types[3] == "membership"
     assert list_unfinished(played) == []
+
+
+BIAS = {"kind": "bias", "hospital": 2, "verdict": "accept"}
+EMPTY_LAST_SLOTS = {"hospitals": 7, "faults": [BIAS, crash(H3, 0), crash(H4, 0)]}
+SEALED_LEAVE = {
+    "hospitals": 5,
+    "protection": SEALED,
+    "notices": [{"kind": "leave", "hospital": 5, "from_round": 2}],
+    "faults": [BIAS, crash(H1, 0, 40_000_000)],
+}
+LATE_QUARANTINE = {
+    "notices": [{"kind": "opinion", "hospital": 1, "from_round": 2}],
+    "faults": [{"kind": "poison", "hospital": 2, "attack": "nan"}, crash(H3, 0)],
+}
+
+
+@pytest.mark.parametrize(
+    ("keys", "sent_by_release"), [(EMPTY_LAST_SLOTS, 98), (SEALED_LEAVE, 74), (LATE_QUARANTINE, 74)]
+)
+def test_runs_of_0_9_that_ended_send_as_many_statements_as_then(tmp_path, keys, sent_by_release):
+    data = {"source": "breast-cancer", "semantics": 8}
+    played = run(tmp_path, **COMMON | keys | {"rounds": 2, "data": data})
+    assert len(played.lines("send")) == sent_by_release
