@@ -110,6 +110,20 @@ def test_a_planned_rotation_allows_no_replacement(tmp_path, has_key):
     assert "BAD_MEMBERSHIP" in list_refusal_codes(liar)
 
 
+def test_a_hospital_with_a_twin_keeps_its_next_key_for_the_planned_rotation(tmp_path):
+    """The twin's updates look like those of a thief, but no replacement is announced."""
+    world = found(
+        rounds=4,
+        training={"scheme": "fedavg"},
+        recall={},
+        notices=[planned("rotate", LIAR, 4)],
+        faults=[{"kind": "twin", "hospital": LIAR}],
+    )
+    liar = Liar(world)
+    assert liar.play(tmp_path).verdicts["termination"] == "held"
+    assert liar.state_of(H3).members.nodes[LIAR] == world.coalition.later_keys[LIAR][0].public_key
+
+
 # Unlearning
 
 

@@ -51,6 +51,8 @@ class KeyWatch:
         signer = self._incarnation.signer
         if not self._forged or self._replacement_decided or signer.next_key == signer.key:
             return None
+        if (Action.REPLACE, incarnation.node) not in incarnation.shared.announced_keys:
+            return None  # its next key is for a planned rotation, and is no spare
         reason = f"leaked key: we did not make our update at height {min(self._forged)}"
         keys = Member(incarnation.node, signer.next_key, incarnation.cosigner.key)
         return membership(Action.REPLACE, incarnation.node, reason, keys)
