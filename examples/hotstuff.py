@@ -22,6 +22,12 @@ NOTHING = (-1, None)
 NEXT = {"prepare": "pre-commit", "pre-commit": "commit"}
 
 
+def is_well_formed(message):
+    """Whether a message has the fields of its phase. Padded votes would overfill `Persist`."""
+    expected = [int] if message.phase in ("new-view", "proposal") else []
+    return isinstance(message, Message) and list(map(type, message.more)) == expected
+
+
 class Protocol:
     """The protocol state of one hospital."""
 
@@ -42,7 +48,7 @@ class Protocol:
                 return self.enter(0)
             case Justified(value=value):
                 self.justified.append(value)
-            case Receive(sender=sender, statement=message):
+            case Receive(sender=sender, statement=message) if is_well_formed(message):
                 self.take(sender, message)
             case TimerExpired(timer=view) if not self.decided and int(view) == self.view:
                 return self.enter(self.view + 1)

@@ -23,6 +23,12 @@ from tclearn.protocols import (
 NEVER = -1
 
 
+def is_well_formed(message):
+    """Whether a message has the fields of its phase. Padded votes would overfill `Persist`."""
+    expected = [int] if message.phase == "proposal" else []
+    return isinstance(message, Message) and list(map(type, message.more)) == expected
+
+
 class Protocol:
     """The protocol state of one hospital."""
 
@@ -46,7 +52,7 @@ class Protocol:
                 self.justified.append(value)
                 return self.propose() + self.look()
             case Receive(sender=sender, statement=message):
-                return self.take(sender, message)
+                return self.take(sender, message) if is_well_formed(message) else ()
             case TimerExpired(timer=timer):
                 phase, number = timer.split()
                 return self.late(phase, int(number))
@@ -156,7 +162,7 @@ class Protocol:
         """Vote on what was proposed (lines 22 to 43)."""
         heard = self.messages.get(("proposal", self.round), ())
         proposal = next((m for n, m in heard if n == self.proposer(self.round)), None)
-        if proposal is None or proposal.value is None or len(proposal.more) != 1:
+        if proposal is None or proposal.value is None:
             return ()
         value, since = proposal.value, proposal.more[0]
         if self.phase == "propose":

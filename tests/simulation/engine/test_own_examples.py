@@ -14,6 +14,7 @@ from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.user_code.plugins import PluginError, load_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.loading.scenario import parse
+from tclearn.protocols import Growing, Message, Persist
 from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.properties import Property as Explored
@@ -24,7 +25,21 @@ from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import parse as parse_study
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.storage.identity import compute_identity
-from tests.support.own_code import EXAMPLES, allowed, written
+from tests.support.own_code import (
+    EXAMPLES,
+    H1,
+    H2,
+    H3,
+    H4,
+    A,
+    allowed,
+    given,
+    heard,
+    machine,
+    may,
+    opened,
+    written,
+)
 from tests.support.trials import MINUTE_US, coalition, faults, names, run, silent, status, violated
 
 PROTOCOLS = tuple(str(EXAMPLES / f"{name}.py") for name in ("tendermint", "hotstuff", "vote"))
@@ -118,3 +133,21 @@ def test_a_protocol_counts_by_whatever_quorum_sets_are_declared() -> None:
     for protocol in PROTOCOLS:
         outcome = run(Trial(sets, protocol, faults=silent(hospitals[3:]), time_limit_us=MINUTE_US))
         assert status(outcome, Property.TERMINATION) is Status.HELD
+
+
+@pytest.mark.parametrize(("name", "phase"), [("tendermint", "prevote"), ("hotstuff", "prepare")])
+def test_a_liar_cannot_pad_the_write_ahead_log(name: str, phase: str) -> None:
+    vote = Message(1, phase, 0, A)
+    outputs = given(
+        machine(str(EXAMPLES / f"{name}.py")),
+        opened(H2),
+        may(A),
+        heard(H2, Message(1, "proposal", 0, A, ("no round",))),
+        heard(H2, Message(1, "proposal", 0, A, (-1,))),
+        heard(H2, Message(1, phase, 0, A, (bytes(8000),))),
+        heard(H2, Growing(1, phase, 0, A)),
+        heard(H3, vote),
+        heard(H4, vote),
+    )
+    (persist,) = (output for output in outputs if isinstance(output, Persist))
+    assert persist.statements == ((H1, vote), (H3, vote), (H4, vote))
