@@ -59,7 +59,7 @@ class DroppedSettingWarning(UserWarning):
 
 
 class BugWarning(RuntimeWarning):
-    """The program has broken a rule of its own, and the run goes on. Any test fails on this."""
+    """The program has broken a rule of its own, and the run goes on."""
 
 
 class SimulationError(Error):
