@@ -149,3 +149,8 @@ def test_pdflatex_compiles_every_character_for_which_no_other_engine_is_named(re
 
 def test_a_score_at_the_end_of_its_range_shows_both_limits():
     assert format_compactly({"value": 0, "low": 0, "high": 708_000}, SCORE) == "0.0 (0.0 to 70.8)"
+
+
+def test_the_skewed_interval_of_identical_scores_shows_both_limits():
+    estimate = {"value": 100_000, "low": 29_000, "high": 737_000}
+    assert format_compactly(estimate, SCORE) == "10.0 (2.9 to 73.7)"

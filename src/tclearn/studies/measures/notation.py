@@ -8,8 +8,10 @@ from .definition import Quantity
 
 _DECIMALS_MAX: Final = 6
 _SIGNIFICANT_DIGITS: Final = 4
-_SKEW_MAX: Final = 10
+_SKEW_MAX: Final = 2
 """The largest ratio of the sides of an interval that is written with ±."""
+_CLIPPED_SKEW_MAX: Final = 10
+"""That ratio if the interval ends with its range, as at 100 %, which a reader expects."""
 _WIDE_POINTS: Final = 10
 """The width of an interval, in points, from which its rate is written without decimals."""
 
@@ -42,7 +44,7 @@ def format_interval(low: float | None, high: float | None, quantity: Quantity) -
 def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
     """Write an entry of a table whose title has the unit: `97.1 ± 1.2`, but a rate in full.
 
-    The ± gives the longer side. A nearly one-sided interval shows its limits: `0.0 (0.0 to 7.1)`.
+    The ± gives the longer side. A skewed interval shows its limits: `0.0 (0.0 to 7.1)`.
     """
     value, low, high = estimate["value"], estimate["low"], estimate["high"]
     if value is None or quantity.is_rate:
@@ -52,7 +54,8 @@ def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
     if low is None or high is None:
         return text
     shorter, longer = sorted((value - low, high - value))
-    if longer <= _SKEW_MAX * shorter:
+    is_clipped = low == quantity.least or high == quantity.most
+    if longer <= (_CLIPPED_SKEW_MAX if is_clipped else _SKEW_MAX) * shorter:
         return f"{text} ± {_write(longer, quantity, decimals)}"
     return "{} ({} to {})".format(*_write_numbers(estimate, quantity))
 
