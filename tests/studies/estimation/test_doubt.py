@@ -98,3 +98,8 @@ def test_a_reference_may_be_a_number_that_an_axis_sets():
     assert study.references["0002-f002"] == "0002-f000"
     with pytest.raises(ScenarioError, match="it has 0, 1, 2"):
         planned(STUDY, *settings, "question.against={faulty: 3}")
+
+
+def test_a_negative_lead_is_refused_rather_than_ignored():
+    with pytest.raises(ScenarioError, match="by: cannot be negative"):
+        judge(f"{A_IS_LESS[0]}, by: -5 s", FAST, SLOW)

@@ -194,6 +194,9 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
             )
         elif expected.by is not None and not {"less_than", "more_than"} & set(cell_keys):
             yield (*path, "by"), "requires 'less_than' or 'more_than'"
+        elif isinstance(expected.by, str) and parse_bound(expected.by)[0] < 0:
+            # A plain negative number has always counted as 0, and such files must still load.
+            yield (*path, "by"), "cannot be negative; the relation gives the direction"
 
 
 def _breaks_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Problem]:
