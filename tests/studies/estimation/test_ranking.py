@@ -236,3 +236,11 @@ def test_the_tutorial_names_the_mean_as_beaten(tmp_path):
     beaten = [cell.axes["defence"] for cell in results.cells if cell.id in results.beaten_by]
     assert beaten == ["mean"]
     assert "beats 'mean' on these patients" in describe_finding(results)
+
+
+@pytest.mark.parametrize("of", ["test_best", "final_score"])
+def test_a_finding_without_a_jackknife_stays_with_the_given_patients(of):
+    plan = planned(STUDY, "sweep={rounds: [1, 2]}", f"question.of={of}")
+    sets = {name: {"origin": "given", "patients": 100, "other_patients": 400} for name in "GT"}
+    results = summarise_scores([90 + NOISE, 50 - NOISE], plan, sampling=sets)
+    assert "cover no others" in describe_finding(results)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from math import inf
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
 from tclearn.formatting.humanize import (
     abbreviate_names,
@@ -32,9 +32,6 @@ from .placements import describe_placements, describe_stranding
 
 KeyResult: TypeAlias = tuple[str, str, str]
 """A label, a value and a note."""
-
-_WITHOUT_JACKKNIFE: Final = ("trigger_rate", "test_best")
-"""The measures whose intervals on a given T hold only for its own patients."""
 
 
 def describe_finding(
@@ -171,15 +168,15 @@ def _name_best(ranking: Ranking) -> str:
 def _state_reach(ranking: Ranking, beaten: Sequence[Method]) -> str:
     """End a sentence on beaten methods, and say whether it carries over to other patients."""
     results, cell = ranking.results, ranking.methods[0].worst
-    set_name = find_measure(cell.estimate.of).measured_on
-    patients = cell.sets.get(set_name or "")
+    measure = find_measure(cell.estimate.of)
+    patients = cell.sets.get(measure.measured_on or "")
     if results.beaten_by is None or patients is None or patients["origin"] == "generated":
         return "."
     others = "other patients"
     lasting = [method for method in beaten if method.worst.id in (results.outranked or ())]
     if patients["origin"] == "given":
         others = "other test patients"
-        if set_name != "T" or cell.estimate.of in _WITHOUT_JACKKNIFE:
+        if not measure.has_jackknife:
             return " on these patients. The intervals cover no others."
     if not lasting:
         return f" on these patients. That is not shown for {others}."
