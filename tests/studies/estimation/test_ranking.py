@@ -224,6 +224,7 @@ def test_a_ranking_notes_attackers_of_random_size(partition, seeds, is_noted):
     plan = planned(STUDY, fault, f"scenario.data={{partition: {partition}}}")
     notes = summarise([80] * 6, plan, seeds=seeds).notes
     assert any("attackers' sizes" in note for note in notes) == is_noted
+    assert not any("faulty.placement" in note for note in notes)
 
 
 @pytest.mark.slow

@@ -155,7 +155,7 @@ def compare_with_third(
     if clauses:
         return f"Below one third of the hospitals, {join_names(clauses)}."
     if (count := count_harming(scores)) is not None and 3 * count < hospital_count:
-        return "The aimed attack takes fewer than one third of the hospitals."
+        return "The targeted attack used fewer than one third of the hospitals."
     is_judged = all(row.certainty.has_number for row in thresholds.values())
     failure = "No failure" if is_judged else "No failure with a known threshold"
     return f"{failure} occurred with attackers below one third of the hospitals."
