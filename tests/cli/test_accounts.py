@@ -179,7 +179,12 @@ WIDE = "network.latency={distribution: constant, value: 200 ms}"
             ],
             [],
         ),
-        (Cause.LATE_CANDIDATE, [WIDE, "protocol.proposal_timeout=50 ms", "time_limit=20 s"], []),
+        (
+            Cause.LATE_CANDIDATE,
+            # With some seeds, SCP's nomination waits for a late proposal, and the run succeeds.
+            [WIDE, "protocol.proposal_timeout=50 ms", "time_limit=20 s", "seed=0"],
+            [],
+        ),
         (
             Cause.LATE_UPDATES,
             [
