@@ -68,7 +68,11 @@ class Task(ABC):
 
     @abstractmethod
     def loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
-        """Return the mean loss of a batch."""
+        """Return the mean loss of a batch; equal arguments give equal results."""
+
+    def unseeded_loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
+        """As `loss`, but a random one draws anew, so the caller must seed the global generators."""
+        return self.loss(outputs, targets)
 
     def fit(self, targets: Targets) -> "Task":
         """Return the task with the constants that it takes from the targets of G."""
@@ -95,7 +99,7 @@ class Task(ABC):
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """Return what the score `name` needs of each row; here its loss."""
         rows = zip(outputs[:, None], targets[:, None], strict=True)
-        return np.array([[float(self.loss(*row))] for row in rows])
+        return np.array([[float(self.unseeded_loss(*row))] for row in rows])
 
     def score(self, name: str, tallies: Tallies) -> int | None:
         """Return a score in millionths, 0 to 1,000,000; higher is better. Here it is exp(-loss).

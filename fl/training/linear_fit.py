@@ -209,7 +209,7 @@ def _differentiate_task(
     with torch.enable_grad():
         leaf = torch.tensor(outputs, dtype=dtype, requires_grad=True)
         losses = [
-            task.loss(own.T.index_select(0, rows), targets[rows]) * len(rows)
+            task.unseeded_loss(own.T.index_select(0, rows), targets[rows]) * len(rows)
             for own, rows in zip(leaf, row_sets, strict=True)
         ]
         (gradient,) = torch.autograd.grad(losses, leaf)

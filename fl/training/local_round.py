@@ -78,7 +78,7 @@ class LocalRound:
         """Return the task's mean loss of a batch, with the class weights if there are any."""
         outputs = read_logits(outputs)
         if self._class_weights is None:
-            return self._spec.task.loss(outputs, targets)
+            return self._spec.task.unseeded_loss(outputs, targets)
         # torch's own mean divides by the batch's weights, which cancels them in small batches.
         weights = self._class_weights.to(outputs)
         return cross_entropy(outputs, targets, weights, reduction="none").mean()

@@ -17,6 +17,7 @@ from tclearn.cli.libraries import _try_imports
 from tclearn.config.overrides.python_overrides import to_cli_settings
 from tclearn.config.user_code.plugins import load_plugin
 from tclearn.fl.models.generators import read_generators, seeded
+from tclearn.loading.own_task import OwnTask
 from tclearn.simulation.coalition.learning.plugins import load_attacks
 from tclearn.studies.definition import source as studies
 from tclearn.studies.definition.plan import plan
@@ -98,6 +99,23 @@ def test_global_randomness_follows_from_the_seed(tmp_path, capsys, name, setting
     assert len(draws[0]) > 1
     assert draws[0].isdisjoint(draws[1])
     assert tclearn.audit(run, level="L5", allow_code=True, workers=1)
+
+
+def test_a_random_loss_draws_anew_only_for_a_caller_that_seeds(tmp_path):
+    code = """
+    import torch
+    class Task:
+        def output_shape(self, targets):
+            return (1,)
+        def loss(self, outputs, targets):
+            return outputs.mean() * torch.rand(())
+    """
+    batch = torch.ones(2, 1, requires_grad=True), torch.ones(2, 1)
+    with allowed(), seeded(1):
+        task = OwnTask(written(tmp_path, "task.py", code))
+        first = task.loss(*batch)
+        assert task.unseeded_loss(*batch) != task.unseeded_loss(*batch)
+        assert task.loss(*batch) == first
 
 
 def test_a_file_without_a_name_gives_all_its_attacks(tmp_path):

@@ -77,6 +77,10 @@ class OwnTask(Task):
         return tuple(map(int, sizes))
 
     def loss(self, outputs: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
+        with seeded(0):
+            return self.unseeded_loss(outputs, targets)
+
+    def unseeded_loss(self, outputs: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
         loss = self._call("loss", outputs.clone(), targets.clone())
         if (
             not isinstance(loss, torch.Tensor)
@@ -105,7 +109,8 @@ class OwnTask(Task):
 
     def tally(self, name: str, outputs: torch.Tensor, targets: torch.Tensor) -> Tallies:
         if name not in self._own_scores:
-            return super().tally(name, outputs, targets)
+            with seeded(0):
+                return super().tally(name, outputs, targets)
         tallies = self._call_for_array("tally", name, outputs.clone(), targets.clone())
         if tallies.shape[:1] != outputs.shape[:1]:
             self._refuse("tally", "some numbers for each row", tallies)
@@ -140,8 +145,7 @@ class OwnTask(Task):
 
     def _call(self, method: str, *arguments: object) -> Any:
         call = partial(getattr(self._own, method), *arguments)
-        # A training has seeded the generators for its loss, and each step must draw anew.
-        with nullcontext() if method == "loss" and torch.is_grad_enabled() else seeded(0):
+        with nullcontext() if method == "loss" else seeded(0):
             return self._plugin.calling(call, f"in {method}", LEARNING_SECONDS_MAX)
 
     def _call_for_array(self, method: str, *arguments: object) -> NDArray[np.float64]:

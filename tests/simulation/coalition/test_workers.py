@@ -162,14 +162,24 @@ def train(model, round):
 """
 
 
-def test_what_a_users_task_keeps_of_the_targets_travels(workers, monkeypatch, tmp_path):
-    (tmp_path / "task.py").write_text(SCALED_TASK)
+def check_own_task(code, settings, workers, monkeypatch, folder):
+    (folder / "task.py").write_text(code)
     rows = "".join(f"{row % 7},{row % 11},{row % 7 * 5}\n" for row in range(300))
-    (tmp_path / "table.csv").write_text(f"a,b,y\n{rows}")
+    (folder / "table.csv").write_text(f"a,b,y\n{rows}")
     keys = {"rounds": 1, "task": "task.py", "data": {"source": "table.csv", "targets": ["y"]}}
-    (tmp_path / "own.yaml").write_text(json.dumps(SMALL | keys))
+    (folder / "own.yaml").write_text(json.dumps(SMALL | keys | settings))
     with allowed():
-        check_same(load(tmp_path / "own.yaml"), workers, monkeypatch)
+        check_same(load(folder / "own.yaml"), workers, monkeypatch)
+
+
+def test_what_a_users_task_keeps_of_the_targets_travels(workers, monkeypatch, tmp_path):
+    check_own_task(SCALED_TASK, {}, workers, monkeypatch, tmp_path)
+
+
+@pytest.mark.parametrize("settings", [{}, {"privacy": {"epsilon": 8}}])
+def test_a_random_loss_draws_the_same_in_a_worker(workers, monkeypatch, tmp_path, settings):
+    code = SCALED_TASK.replace("self.shifted(outputs)", "outputs * torch.rand_like(outputs)")
+    check_own_task(code, settings, workers, monkeypatch, tmp_path)
 
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
