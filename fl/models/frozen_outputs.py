@@ -61,10 +61,15 @@ class FrozenOutputs:
 
     def __init__(self) -> None:
         self._reuse: dict[Hashable, Reuse] = {}
+        """What the trial allows for each kind of call: a part, its settings and a layout."""
         self._roundings: dict[Hashable, bytes | None] = {}
+        """The result of `probe_rounding`, by kind of call and size of batch."""
         self._outputs: dict[Hashable, torch.Tensor] = {}
+        """Of batches and of single rows. Callers get copies, and only `clear` removes any."""
         self._kept_bytes = 0
+        """The size of `_outputs`, at most `KEPT_BYTES_MAX`."""
         self._is_inside_part = False
+        """Whether a part is being looked up; the parts within it then bypass the cache."""
 
     def clear(self) -> None:
         """Free the outputs; the findings of the trials stay."""

@@ -29,6 +29,7 @@ class _Inspector(pickle.Pickler):
     def __init__(self) -> None:
         super().__init__(io.BytesIO())
         self._by_storage: dict[int, torch.Tensor] = {}
+        """The first tensor that was seen in each storage, by its address."""
 
     def persistent_id(self, value: object) -> int | None:
         if isinstance(value, FunctionType):

@@ -114,6 +114,7 @@ class PreprocessingModel(nn.Module):
         self._other_codes = {
             at: each["other"] for at, each in enumerate(columns) if "other" in each
         }
+        """The code of the pooled rare categories, by the position of their column."""
         self._task = inputs.task
         self._file_options = inputs.file_options
         self._has_image_files = inputs.has_image_files

@@ -109,8 +109,10 @@ class LastLoaded:
 
     def __init__(self) -> None:
         self._module: nn.Module | None = None
+        """The result of loading `_weights` in `_mode`; None before the first call."""
         self._mode: GradientMode | None = None
         self._weights: Tensors = {}
+        """A copy, because the caller may change its weights in place."""
 
     def get(
         self,

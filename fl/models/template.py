@@ -32,6 +32,7 @@ class Template:
         self.original = self.construct()
         """The module as it was constructed; it is never called or changed."""
         self._is_copyable = reuse and is_copyable(self.original)
+        """Whether a copy can stand in for a construction; once false, it stays so."""
         self.for_scoring = self.new_module()
         """The module that is called with the weights of any model; it is never trained."""
         self.outputs = FrozenOutputs()

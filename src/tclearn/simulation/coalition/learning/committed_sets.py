@@ -116,7 +116,9 @@ class GlobalRecords(CommittedSet):
     def __init__(self, records: RecordSet, salts: SetSalts, rules: BlockRules) -> None:
         super().__init__(records, salts, rules)
         self._scores: dict[tuple[Samples, Digest], int] = {}
+        """In millionths, by the version of G and the digest of the model file."""
         self._last_checked: Samples | None = None
+        """The latest G that has passed `_check_withdrawals`."""
 
     def at(self, state: ChainState) -> Samples:
         """The blocks of G that the members have voted for, without withdrawn patients."""

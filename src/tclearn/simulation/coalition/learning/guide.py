@@ -93,7 +93,7 @@ class GuidedRound:
         self._update = update
         self._length = l2_norm(update)
         self._last_losses: dict[bytes, dict[int, float]] = {}
-        """Those of the last direction: all hospitals check the same sum."""
+        """The losses by factor, for the last direction only: all hospitals check the same sum."""
 
     def take_step(
         self, mean: torch.Tensor, share: float, stated: GuidedStep | None = None

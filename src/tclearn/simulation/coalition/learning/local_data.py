@@ -45,9 +45,12 @@ class LocalData:
         """The plan, with the G of this round."""
         self._own = own
         self._share = own.share
+        """The training set and the L of this round."""
         self._initial = own.share.train
+        """The training set before any withdrawal, from which `restrict` selects."""
         self._training = training
         self._committed: tuple[OwnRecords, ChainState] | None = None
+        """The arguments of the last `load_round`; None unless records are kept in blocks."""
 
     @property
     def local_set(self) -> Samples:

@@ -42,7 +42,9 @@ class LoopStates:
         self._data = data
         self._first = genesis_hash
         self._heads: dict[str, Digest] = {}
+        """The head at which each instance stands; a new one begins at the genesis."""
         self._states: dict[Digest, StatesAtHead] = {}
+        """By head. After `place`, it has only heads at which an instance stands."""
 
     def seen_by(self, instance: str) -> StatesAtHead:
         """The states of all instances at the head where this one stands."""

@@ -69,6 +69,7 @@ class LastUpdates:
 
     def __init__(self) -> None:
         self._read_from: tuple[ModelSpec, Norm | None, SentUpdates] | None = None
+        """The arguments that gave `_updates`; a failed reading changes neither."""
         self._updates: tuple[PlainUpdate, ...] = ()
 
     def read(

@@ -98,19 +98,28 @@ def postpones_round(core: Core) -> bool:
 
 _Name = tuple[int, str]
 """The slot of an update, and a text that identifies its entry."""
+_Submission = tuple[int, str]
+"""The slot of an update, and the instance that sent it."""
 
 
 class UpdateLog:
     """Collects the updates that are submitted during a run."""
 
     def __init__(self) -> None:
-        self._submitted: dict[tuple[int, str], tuple[str, Origin]] = {}
+        self._submitted: dict[_Submission, tuple[str, Origin]] = {}
+        """The text that identifies each update's entry, and its origin without the integers."""
         self._refused: dict[_Name, set[str]] = {}
+        """The instances that found an update's proof invalid."""
         self._outcomes: dict[_Name, UpdateOutcome] = {}
+        """What blocks say of updates; one that is missing here was left out."""
         self._weights: dict[_Name, float | None] = {}
-        self._unsaved: set[tuple[int, str]] = set()
+        """The weight of each update in its candidate; None if the rules have reported none."""
+        self._unsaved: set[_Submission] = set()
+        """The keys of `_submitted` that have changed since the last `take_unsaved`."""
         self._postponed_slots: set[int] = set()
-        self._collected = 0  # the slot of the last collection, in which its updates were submitted
+        """The slots in which, on some branch, another block took the place of a round."""
+        self._collected = 0
+        """The slot of the last collection, in which its updates were submitted."""
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
