@@ -18,7 +18,7 @@ from ..errors import LedgerError, Violation
 from ..format.checkpoint import Checkpoint, log_origin
 from ..state import ChainState
 from ..storage.durability import is_denied
-from ..storage.segments import WITNESS_STATE_FILE
+from ..storage.segments import CHECKPOINT_FILE, WITNESS_STATE_FILE
 from ..storage.sign_state import read_cosigned
 from .compare import find_divergence
 from .continuations import hash_content, read_prefix
@@ -53,7 +53,7 @@ def _report_withheld(
     """An owner stores a checkpoint before it asks for cosignatures, so it cannot lack one."""
     size = max(log.signed_size for log in logs)
     sizes = {witness.owner: head.size for witness, head in noted.items() if head.size > size}
-    if sizes:
+    if sizes and not any(is_denied(log.directory / CHECKPOINT_FILE) for log in logs):
         yield (
             f"The newest checkpoint of {logs[0].owner} covers {size} blocks, but {_join(sizes)} "
             f"noted cosigning one of {max(sizes.values())}. Later checkpoints may have been "

@@ -193,7 +193,25 @@ def test_an_unread_checkpoint_breaks_no_policy(runs, tmp_path):
     policy.write_text(tclearn("ledger", "policy", run).stdout, "utf-8")
     replica = run / "ledger" / H1
     with denied([replica / "checkpoint", *replica.glob("checkpoints/*")]):
-        assert audit(run, "--policy", policy)[0] == 3
+        status, report = audit(run, "--policy", policy)
+    assert status == 3
+    assert not any("removed" in gap for gap in report["incomplete_because"])
+
+
+@pytest.mark.parametrize("closed", [H1, f"{H1}/00000000.seg"])
+def test_the_first_answer_names_an_unread_replica(runs, closed):
+    with denied([runs["plain"] / "ledger" / closed]):
+        first, second, *_ = tclearn("audit", runs["plain"]).stdout.splitlines()
+    assert H1 in first
+    assert second.startswith("The other 3 copies")
+
+
+def test_a_replica_outside_a_run_is_advised_no_command_that_needs_one(library_run, tmp_path):
+    replica = library_run("two-thirds-twin").path / "ledger" / H1
+    inside = shutil.copytree(replica, tmp_path / "run" / "ledger" / H1)
+    outside = shutil.copytree(replica, tmp_path / H1)
+    assert "ledger show" in tclearn("audit", inside, "--verbose").stdout
+    assert "ledger show" not in tclearn("audit", outside, "--verbose").stdout
 
 
 def test_an_unread_file_of_a_kept_copy_is_no_damage(runs, copy_of, tmp_path):

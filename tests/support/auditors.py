@@ -49,6 +49,7 @@ def denied(paths):
         patch("os.open", guard(os.open, opens=True)),
         patch("io.open", guard(io.open, opens=True)),
         patch("os.scandir", guard(os.scandir, opens=True)),
+        patch("os.listdir", guard(os.listdir, opens=True)),
         patch("os.stat", guard(os.stat, opens=False)),
     ):
         yield

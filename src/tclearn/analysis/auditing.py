@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS, SEMANTICS_OF_RELEASES
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
@@ -158,6 +159,8 @@ def _list_words(options: AuditOptions, files: Sequence[tuple[str, Path | None]])
     for option, path in files:
         if path is not None:
             yield from (option, str(path))
+    if options.level >= Level.L4 and code_is_allowed():
+        yield "--allow-code"
 
 
 def _parse_tolerance(share: str | float) -> int:

@@ -49,9 +49,9 @@ def run_with_errors(folder, steps_by_author, *settings):
         return recorded(folder, *settings, text=SMALL)
 
 
-def assert_only_not_reproduced(run):
+def assert_only_not_reproduced(run, *options):
     for words in ("audit", run, *L5), ("replay", run):
-        done = tclearn(*words)
+        done = tclearn(*words, *options)
         assert (done.returncode, done.stdout.count("Possible causes")) == (3, 1), done.stdout
         (advice,) = (line for line in done.stdout.splitlines() if "--tolerance" in line)
         assert tclearn(*split_command(advice)[1:]).returncode == 0
@@ -112,5 +112,4 @@ def test_a_tolerance_accepts_an_own_attack_that_rounds_otherwise(tmp_path, monke
     tclearn(*words, cwd=tmp_path, variables={"ROUNDING_ERROR": str(GRID_STEP)})
     here = replace(provenance(), environment={"processor": "other"})
     monkeypatch.setattr(inputs, "provenance", lambda: here)
-    words = tmp_path / "run", *L5, "--allow-code"
-    assert (audit(*words)[0], audit(*words, "--tolerance", "0.1%")[0]) == (3, 0)
+    assert_only_not_reproduced(tmp_path / "run", "--allow-code")

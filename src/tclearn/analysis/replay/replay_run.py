@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import ACCEPT_ROUNDING, Finding
@@ -138,6 +139,7 @@ def replay(
         return result
     words = ["tclearn", "audit", str(run), *ACCEPT_ROUNDING]
     words += [] if data is None else ["--data", str(data)]
+    words += ["--allow-code"] if code_is_allowed() else []
     return replace(result, rounding_command=command_line(words))
 
 

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from tclearn.crypto.digest import sha256
+from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
 from tclearn.ledger.audit.finding import Finding
@@ -34,6 +35,7 @@ from tclearn.simulation.engine.directory import TRACE_FILE
 from tclearn.simulation.engine.findings import Ending, Status
 from tclearn.simulation.engine.resume_point import BARRIER_FOLDER
 from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.measurements.performance_files import tabulate_scores
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.stored.preprocessing_file import PREPROCESSING_FILE, parse_content
 from tclearn.simulation.runs.summary import (
@@ -125,16 +127,22 @@ def compare_results(
         unrepeatable += places
         tally.stated = ", ".join((*places, tally.stated))
     causes = find_other_kernels(stated, scenario, coalition, workers)
+    has_other_kernels = bool(causes)
     has_other_baselines = _list_failed_baselines(stated) != _list_failed_baselines(summary)
     if has_other_baselines:
         causes.append("a baseline that failed on one machine only, as for lack of memory")
 
+    def is_excused(file: str, mismatch: Mismatch) -> bool:
+        if not _OF_BASELINES[file].match(mismatch.place):
+            return False
+        return has_other_kernels or (file == SUMMARY_FILE and _may_follow_from_failure(mismatch))
+
     def report(file: str, mismatches: Iterable[Mismatch]) -> None:
         if causes and file in _OF_BASELINES:
             listed = list(mismatches)
-            excusable = [each for each in listed if _OF_BASELINES[file].match(each.place)]
+            excusable = [each for each in listed if is_excused(file, each)]
             report_mismatches(file, excusable, inputs, tally, causes)
-            mismatches = [each for each in listed if not _OF_BASELINES[file].match(each.place)]
+            mismatches = [each for each in listed if not is_excused(file, each)]
         report_mismatches(file, mismatches, inputs, tally)
 
     try:
@@ -149,9 +157,10 @@ def compare_results(
     for name in _list_results(scratch.path):
         if name == PREPROCESSING_FILE and not (run / name).exists():
             continue  # it states nothing, because the preprocessing is then fitted again
-        if name == SCORES_FILE and has_other_baselines:  # it may have other columns
-            tally.not_reproduced(name, causes)
-            continue
+        if name == SCORES_FILE and has_other_baselines and stated.performance is not None:
+            # It may have other columns than ours, but must repeat the summary, which was compared.
+            table = csv_text(tabulate_scores(stated.performance.scores))
+            (scratch.path / name).write_bytes(table.encode())
         try:
             mismatches = _compare_file(scratch.path / name, run / name)
             report(name, _pass_over_absent(name, mismatches, inputs, tally))
@@ -161,6 +170,12 @@ def compare_results(
 
 def _list_failed_baselines(summary: Summary) -> list[str]:
     return [warning for warning in summary.warnings or () if BASELINE_FAILED in warning]
+
+
+def _may_follow_from_failure(mismatch: Mismatch) -> bool:
+    """A baseline that fails loses its scores, and changes no score of another one."""
+    is_score = mismatch.place.startswith(("test_score.", "performance."))
+    return not is_score or mismatch.ours is None or mismatch.theirs is None
 
 
 def _pass_over_absent(

@@ -23,14 +23,22 @@ def describe_copies(report: AuditReport) -> Iterator[str]:
     yield from _describe_damage(report.damaged)
     if report.missing:
         yield f"{_name_copies(report.missing, 'is', 'are')} missing."
+    if unread := _list_unread(report):
+        yield f"{_name_copies(unread, 'has', 'have')} no block that can be read here."
     if len(report.branches) > 1:
         yield from _describe_branches(report.branches)
     elif report.branches:
         yield from _describe_agreement(report, report.branches[0])
-    elif report.damaged and report.level >= Level.L1:
+    elif report.damaged and not unread and report.level >= Level.L1:
         yield "No copy is intact."
     if report.replicas[0].covered.anchor and not report.findings and not report.gaps:
         yield "The ledger matches your anchor."
+
+
+def _list_unread(report: AuditReport) -> set[str]:
+    """The copies that are empty or closed to this account, and not known to be damaged."""
+    without_blocks = {replica.node for replica in report.replicas if not replica.size}
+    return without_blocks - {damage.replica for damage in report.damaged}
 
 
 def _describe_damage(damaged: Sequence[Damage]) -> Iterator[str]:
@@ -52,7 +60,7 @@ def _describe_damage(damaged: Sequence[Damage]) -> Iterator[str]:
 def _describe_agreement(report: AuditReport, branch: Branch) -> Iterator[str]:
     longest = [name for name, height in branch.heights.items() if height == branch.height]
     behind = [name for name in branch.heights if name not in longest]
-    has_others = bool(behind or report.damaged or report.missing)
+    has_others = bool(behind or report.damaged or report.missing or _list_unread(report))
     if behind:
         ends = sorted({branch.heights[name] for name in behind})
         where = f"block {ends[0]}" if len(ends) == 1 else f"blocks {ends[0]} to {ends[-1]}"

@@ -222,11 +222,13 @@ def _list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[Text]
 
 def _list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
     """Yield a sentence and a command for each hospital that a quorum excluded without proof."""
+    run = place.subject.root
     for each in report.excluded:
-        block = ["tclearn", "ledger", "show", str(place.subject.root), str(each.height)]
         charge = f"{each.node}: {each.code}, as the chain records at height {each.height}"
-        command = command_line([*block, "--replica", each.replica])
-        yield from (f"{charge}; the evidence file is missing or damaged", Span(command, code=True))
+        yield f"{charge}; the evidence file is missing or damaged"
+        if run / LEDGER_FOLDER / each.replica in place.subject.replicas:  # `ledger` needs a run
+            block = ["tclearn", "ledger", "show", str(run), str(each.height)]
+            yield Span(command_line([*block, "--replica", each.replica]), code=True)
 
 
 def group_findings(report: AuditReport, place: ReportPaths) -> Iterator[str]:
