@@ -23,6 +23,7 @@ class FalseVerdicts:
     def __init__(self, verify: Verify) -> None:
         self._verify = verify
         self._by_signer: dict[tuple[Digest, NodeId], dict[int, Accusation]] = {}
+        """By launch id and hospital, the first false verdict of each slot that it really signed."""
 
     @property
     def by_culprit(self) -> dict[tuple[Digest, NodeId], list[Accusation]]:

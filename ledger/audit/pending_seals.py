@@ -33,7 +33,9 @@ class PendingSeals:
     def __init__(self, verifier: SignatureVerifier) -> None:
         self._verifier = verifier
         self._seals: deque[tuple[RecordPlace, list[_Flaw]]] = deque()
+        """The seals that were not reported yet, the oldest first."""
         self._check_count = 0
+        """Always the total length of the lists in `_seals`."""
 
     def add(
         self,

@@ -50,6 +50,7 @@ class KnownRoots:
         self.matched_size = 0
         """The size of the last root that fitted, before the first one that did not."""
         self._has_differed = False
+        """Once a root has not fitted, `matched_size` grows no more."""
 
     def compare(self, tree: MerkleTree) -> list[tuple[KnownRoot, Violation]]:
         """Consume the known roots that the log has reached, and return those that differ from it.

@@ -55,8 +55,11 @@ class Declarations:
         self._scenario = scenario
         self._attacks = [each for each in scenario.faults if isinstance(each, Poison)]
         self._without_update = list(self._attacks)
+        """The declared attacks for which no update has been seen so far."""
         self._updates: dict[tuple[NodeId, Showing], set[int]] = defaultdict(set)
+        """The heights of the updates under a declared attack, by author and by what they show."""
         self._notices: dict[About, set[int]] = defaultdict(set)
+        """The heights of the notices on each topic, whether accepted or rejected."""
         self._has_review = False
 
     def add_block(self, step: ChainStep) -> None:

@@ -114,9 +114,12 @@ class Comparisons:
         self._tolerance_ppm = tolerance_ppm
         self._may_round_otherwise = may_round_otherwise(inputs)
         self._causes = innocent_causes(inputs)
+        """Innocent reasons for a difference; with any, only the public files give findings."""
         self._sources = ["other sources of tclearn"] * inputs.other_sources
         self._reproduced: set[tuple[Kind, NodeId]] = set()
+        """The signers with an equal statement of a kind; each is a control unless one differs."""
         self._differing: dict[Kind, dict[NodeId, _Differing]] = {}
+        """By kind and signer; it has no empty entry."""
 
     @property
     def all_reproduced(self) -> bool:

@@ -32,6 +32,7 @@ class Registers:
         self._secrets = {} if data is None else data.secrets
         self._lists = {node: _read_list(work, node) for node in self._hospitals}
         self._opens_newest_root: dict[NodeId, bool] = {}
+        """Whether a hospital's secret opens that root on any of its replicas; absent if untried."""
 
     def find_records(self, node: NodeId, round_number: int) -> Records | None:
         """The records that a hospital lists for a round; None if its list is of another."""

@@ -31,8 +31,11 @@ class Signers:
         self._scope = scope
         self._others = others
         self._keys: Keyring | None = None
+        """The keys along the chain up to `_step`; both are None before the genesis."""
         self._step: ChainStep | None = None
+        """The last block, whose seal `answers` reads."""
         self._hashes: list[Digest] = []
+        """The core hashes by height, including that of `_step`."""
 
     def follow(self, step: ChainStep) -> None:
         """Take in the next block."""

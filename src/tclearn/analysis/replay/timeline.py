@@ -130,8 +130,11 @@ class Timeline:
     moments: list[TimelineEvent] = field(default_factory=list)
     """The collected events, in the order of time."""
     _slots: dict[str, int] = field(default_factory=dict)
+    """By instance, the slot that it has begun last."""
     _heights: dict[str, int] = field(default_factory=dict)
+    """By instance, the height that it has appended last."""
     _line: int = 0
+    """The number of the last trace line, counting those of unselected instances."""
 
     @property
     def complete(self) -> bool:

@@ -30,6 +30,8 @@ from .rounding import SetRounding, measure_rounding
 
 Validators = Mapping[NodeId, Validator]
 """Each hospital's validator at one height of one chain."""
+_VerdictKey = tuple[NodeId, Digest, AcceptanceThreshold]
+"""A hospital, a candidate's digest, and the hospital's threshold, which differs between forks."""
 
 
 class ValidationCache:
@@ -42,12 +44,18 @@ class ValidationCache:
         self._blobs = blobs
         self._files: dict[Digest, bytes] = {}
         self._scores: dict[Digest, int | None] = {}
-        self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
-        self._accepted: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validator] = {}
+        """By model file, its score on the current G; None if it holds no model of ours."""
+        self._validations: dict[_VerdictKey, Validation] = {}
+        self._accepted: dict[_VerdictKey, Validator] = {}
+        """Each hospital's validator after the acceptance of a candidate."""
         self._rebuilt: dict[tuple[Digest, Digest], Rebuilt | None] = {}
+        """By chain head and candidate's digest; None if its files cannot be read."""
         self._long_steps: dict[tuple[Digest, Digest], LongStep | None] = {}
+        """By chain head and model file; None unless the step is known to exceed the limit."""
         self._roundings: dict[tuple[Digest, Samples], int] = {}
+        """By model file and set, how far rounding can move the score."""
         self._followed: tuple[Digest, Validators] | None = None
+        """The chain head whose G is in `_plan`, with its validators; `forget` keeps it."""
         self.validation_count = 0
         """Validations that were computed."""
 
