@@ -48,6 +48,7 @@ class Broadcaster:
         self._processor = processor
         self._interposer = interposer
         self._supporting: dict[Statement, Supporting] = {}
+        """What was sent with each own statement of the open slot; retransmissions carry it too."""
         self._receivers: dict[Statement, frozenset[NodeId]] = {}
         """The receivers of each statement that is not sent to all peers."""
         self.adversary: AdversaryPlugin | None = None

@@ -29,7 +29,9 @@ class Inbox:
         self.latest = 0
         """The highest slot in any message: peers may have decided all slots before it."""
         self._waiting: dict[int, list[tuple[str, HostMessage]]] = {}
+        """By slot, the messages with their senders, in order of arrival."""
         self._counts: Counter[str] = Counter()
+        """By sender, its messages in `_waiting`; never more than `WAITING_MAX`."""
 
     def keep(self, slot: int, sender: str, message: HostMessage) -> bool:
         """Keep a message of a later slot; False if there is no room."""
@@ -84,10 +86,13 @@ class Synchroniser:
         self._timers = timers
         self._processor = processor
         self._broadcaster = broadcaster
-        self._patience_us = self._pause_us = context.patience_us
+        self._patience_us = context.patience_us
+        self._pause_us = context.patience_us
+        """The current interval between retransmissions."""
         self._loses_messages = context.loses_messages
         self._message_faults = context.message_faults
         self._asked = 0
+        """The number of requests so far, which selects the peer that is asked for decisions."""
 
     def forget(self) -> None:
         """Send the next request for decisions to the first peer."""

@@ -18,7 +18,9 @@ class Timers:
         self._clock = clock
         self._expire = expire
         self._running: dict[str, tuple[int, int, int]] = {}
+        """By name, the expiry time, the slot and the serial number."""
         self._number = 0
+        """The last serial number. It tells a timer from a replaced one, which still wakes."""
 
     def set(self, name: str, slot: int, delay_us: int) -> None:
         """Start a timer, replacing one of the same name."""

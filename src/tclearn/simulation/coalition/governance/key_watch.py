@@ -24,9 +24,13 @@ class KeyWatch:
     def __init__(self, incarnation: Incarnation) -> None:
         self._incarnation = incarnation
         self._forged: set[int] = set()
+        """The heights with an update in this hospital's name that it did not make."""
         self._replacement_decided = False
+        """Whether a block has accepted or rejected this hospital's spare key."""
         self._contributed: dict[NodeId, list[int]] = {}
+        """By author, the heights of its updates since its key was last replaced."""
         self._under_replaced_key: dict[NodeId, list[int]] = {}
+        """By author, the heights of its updates under the key that was replaced last."""
 
     def settle(self, core: Core) -> None:
         """Process a new block."""

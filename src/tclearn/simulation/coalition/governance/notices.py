@@ -77,6 +77,7 @@ class NoticePool:
         self._experts = Experts(incarnation)
         losses = (each for each in scenario.notices if topic_of(each) == ("replace", node))
         self._lost_from = min((each.from_round for each in losses), default=None)
+        """The round from which this hospital lacks its first key; None if it never loses it."""
         recalls_follow = self.recalls is not None and replica.state.height > 0
         for block in replica.blocks() if recalls_follow else replica.notices:
             self._settle_own(block.core)

@@ -36,10 +36,15 @@ class RecallManager:
             for report, target in zip(section.reported, targets, strict=True)
             if not report.to or incarnation.node in report.to
         ]
+        """The triggers reported to this hospital, each with the round from which it knows it."""
         self._harm: Harm | None = None
+        """The finding of the last examination, until a rollback or a refusal closes it."""
         self._examined_round: int | None = None
+        """The number of rounds at the last examination; None after a start."""
         self._alarmed = False
+        """Whether the trace has an alarm since the last rollback or refusal."""
         self._refused: set[tuple[RecallGround, int]] = set()
+        """The ground and target height of each own recall that was rejected; none is repeated."""
 
     def settle(self, core: Core) -> None:
         """Process a new block."""

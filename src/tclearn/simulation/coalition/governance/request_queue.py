@@ -50,7 +50,9 @@ class RequestQueue:
         self._heard: _Requests = {}
         """The newest message of each request, late or not; the oldest request comes first."""
         self._rollback_height: int | None = None
+        """The height of the last accepted rollback, whoever asked for it."""
         self._split_votes: dict[About, SplitVotes] = {}
+        """By topic, how often and when last its verdicts were split; see `_is_backing_off`."""
         for block in incarnation.replica.notices:
             self.settle(block.core)
         if scenario.ledger.barrier_every is not None:

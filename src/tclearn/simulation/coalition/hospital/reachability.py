@@ -54,7 +54,9 @@ class Reachability:
         self._resume = resume
         self._interval_us = incarnation.shared.scenario.protocol.read_only_after_us
         self._has_probed = False
+        """Whether a probe was sent in the open slot; only then does silence count."""
         self._responders: set[NodeId] = set()
+        """This hospital, and those that have answered since the last probe."""
 
     def open(self) -> Effects:
         """Watch a new slot. A new block proves no quorum: a single peer may have passed it on."""

@@ -60,6 +60,7 @@ class TrainingRound:
         self._own_contribution: Pending[Contribution] | None = None
         """This hospital's update, while it is being proven."""
         self._contributions: dict[NodeId, Contribution] = {}
+        """At the leader, the first valid update of each author, its own among them."""
         self._senders: set[NodeId] = set()
         """The hospitals whose update has arrived, valid or not."""
         self._contributions_to_rank: Sequence[Contribution] = ()

@@ -11,14 +11,16 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.seal import VoteSeal
 
+_Subject = tuple[Digest, Digest | None]
+"""What the votes of a certificate sign: a core hash and a restart nonce."""
+
 
 class VotePool:
     """The verified votes for the block after this hospital's last one."""
 
     def __init__(self) -> None:
-        self._by_peer: dict[NodeId, tuple[tuple[Digest, Digest | None], tuple[VoteSeal, ...]]] = {}
-        """Each peer's latest certificate, with the core hash and restart nonce that it signs. One
-        entry for each peer keeps a liar from displacing the others."""
+        self._by_peer: dict[NodeId, tuple[_Subject, tuple[VoteSeal, ...]]] = {}
+        """Each peer's latest certificate. With one entry for each, a liar displaces no other."""
 
     def join(self, peer: NodeId, block: Block, value: Digest) -> Block:
         """Keep the votes of a block, which the caller has verified; return it with all known."""

@@ -64,13 +64,17 @@ class Cosigner:
         self._store = store
         self._witness_state = WitnessState(store.guard(WITNESS_STATE_FILE), durable=False)
         self._cosigned_sizes: dict[NodeId, int] = {}
+        """By witness, the size of our log that it claims to have cosigned; proofs start there."""
         self._head: Checkpoint | None = None
+        """The newest checkpoint of our log; None until one is signed after a start."""
         self._head_witnesses: frozenset[NodeId] = frozenset()
         """The witnesses of the head."""
         self._cosignatures: dict[NodeId, Cosignature] = {}
+        """The verified signatures of the head, our own among them."""
         self._requests: dict[int, HeadMessage] = {}
         """The requests to cosign the head, by the size that the witness has cosigned."""
         self._written_count = 0
+        """How many of `_cosignatures` have been written by `keep_head`."""
 
     @property
     def key(self) -> PublicKey:
@@ -155,7 +159,9 @@ class Cosigner:
 
         # A witness that refuses names the size from which it needs a consistency proof.
         if answer.cosignature is None:
-            must_ask_again = self._cosigned_sizes.get(witness, 0) != answer.size <= head.size
+            assumed_size = self._cosigned_sizes.get(witness, 0)
+            # We cannot prove consistency with a log that is longer than ours.
+            must_ask_again = answer.size != assumed_size and answer.size <= head.size
             self._cosigned_sizes[witness] = answer.size
             return must_ask_again
 

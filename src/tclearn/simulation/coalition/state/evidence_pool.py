@@ -78,6 +78,7 @@ class EvidencePool:
         self._motions: dict[NodeId, Motion] = {}
         """By culprit, the notice and the file of the first evidence against it."""
         self._updates: dict[NodeId, tuple[_UpdateFields, bytes]] = {}
+        """By author, its first update in the last slot in which it had one, with the signature."""
 
     def store(self, kept: KeptEvidence) -> None:
         """Write the evidence to disk, before a barrier clears the memory."""

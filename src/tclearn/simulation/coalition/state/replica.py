@@ -51,6 +51,7 @@ class LiveReplica:
         self.round_counts = array("q", [0])
         """By height, the rounds of learning that have ended."""
         self._collection_files: CollectionFiles | None = None
+        """The cache of `collection_files`, which every new block clears."""
         self.store = store
         """The records, with the checkpoints and guards beside them."""
         self.blobs = blobs
