@@ -320,7 +320,10 @@ def _fit(
 ) -> torch.Tensor:
     """Fit a learner's linear model to its joined rows; float32[n_params]."""
     class_weights = weigh_classes(training, samples, spec.class_count)
-    model = fit_linear(spec.task, spec.class_count, samples, learner.assign_folds(), class_weights)
+    folds = learner.assign_folds()
+    model = fit_linear(
+        spec.task, spec.class_count, samples, folds, class_weights, is_portable=spec.is_portable
+    )
     if learner.served_counts is not None:
         # By Bayes' rule, another prevalence changes only the intercepts. Class weights do not
         # correct it already: they are the same for all hospitals, whatever their own mix.

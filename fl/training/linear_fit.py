@@ -5,7 +5,7 @@ weights. SciPy's L-BFGS minimises it, so the result depends on no learning rate,
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import Any, Final, TypeAlias
 
@@ -48,17 +48,23 @@ def fit_linear(
     samples: Samples,
     folds: NDArray[np.intp],
     class_weights: torch.Tensor | None = None,
+    *,
+    is_portable: bool = False,
 ) -> torch.Tensor:
     """Return the biases and then the weights of the fitted model, float32[n_params].
 
     Args:
         folds: The fold of each row, from 0.
         class_weights: The weight of each class in the loss, float32[classes].
+        is_portable: Whether to skip the directions that the loss ignores. The optimum is zero in
+            them, but on a few separable rows L-BFGS would enlarge a processor's rounding there.
     """
     make_loss = partial(_make_loss, task, samples, class_weights)
     # The number of threads would change the last bits, and a user's loss may draw random numbers.
     with _find_thread_pools().limit(limits=1, user_api="blas"), seeded(0):
-        design = _build_design(samples)
+        design = _build_design(samples, drops_empty_axes=is_portable)
+        if is_portable and task is CLASSIFICATION:
+            design = replace(design, centres_outputs=True)
         penalty = _FIRST_PENALTY
         start = np.zeros((1, output_count, len(design.columns)))
         if folds.any():  # there are at least two folds
@@ -89,6 +95,8 @@ class _Design:
     """The mean of each original feature."""
     axes: _Array | None
     """The rotation, [features, features]; None if there are too many features."""
+    centres_outputs: bool = False
+    """Whether each column's coefficients keep a sum of zero, because a softmax ignores that sum."""
 
     def predict(self, coefficients: _Array) -> _Array:
         """Return the outputs [models, outputs, rows] of coefficients [models, outputs, columns]."""
@@ -104,7 +112,7 @@ class _Design:
         return torch.tensor(np.concatenate([biases, weights.ravel()]), dtype=torch.float32)
 
 
-def _build_design(samples: Samples) -> _Design:
+def _build_design(samples: Samples, *, drops_empty_axes: bool) -> _Design:
     columns = np.ones((1 + samples.features.shape[1], len(samples)))
     features = columns[1:]  # a view, so the steps below fill `columns`
     features[:] = samples.features[:].T
@@ -113,6 +121,10 @@ def _build_design(samples: Samples) -> _Design:
     axes = None
     if len(features) <= _ROTATED_COLUMNS_MAX:
         axes = np.linalg.eigh(features @ features.T).eigenvectors
+        if drops_empty_axes:
+            # The variances ascend, and n centred rows span at most n - 1 axes.
+            empty_count = max(0, len(features) - (len(samples) - 1))
+            axes[:, :empty_count] = 0
         features[:] = axes.T @ features
     return _Design(columns, means, axes)
 
@@ -173,7 +185,10 @@ def _minimise(
         gradient = (errors.reshape(-1, columns.shape[1]) @ columns.T).reshape(start.shape)
         shrinkage = penalties * coefficients
         value += float(np.vdot(shrinkage, coefficients)) / 2
-        return value, ((gradient + shrinkage) * units).ravel()
+        gradient += shrinkage
+        if design.centres_outputs:
+            gradient -= gradient.mean(axis=1, keepdims=True)
+        return value, (gradient * units).ravel()
 
     result = minimize(
         objective,

@@ -31,19 +31,39 @@ def with_targets(features, targets):
     return Samples(features, np.zeros(ROWS, np.int64), targets=targets.astype(np.float32))
 
 
-def predict(task, count, samples, folds=ONE_FOLD, class_weights=None):
-    model = fit_linear(task, count, samples, folds, class_weights)
+def predict(task, count, samples, folds=ONE_FOLD, **options):
+    model = fit_linear(task, count, samples, folds, **options)
     return model[:count] + torch.tensor(samples.features) @ model[count:].view(count, -1).T
 
 
-@pytest.mark.parametrize(("width", "weights"), [(6, [1, 1, 1]), (6, [3, 1, 0.5]), (310, [1, 1, 1])])
-def test_classes_get_the_risks_of_scikit_learn(width, weights):
+@pytest.mark.parametrize("is_portable", [False, True])
+@pytest.mark.parametrize(
+    ("width", "weights"), [(6, [1, 1, 1]), (6, [3, 1, 0.5]), (250, [1, 1, 1]), (310, [1, 1, 1])]
+)
+def test_classes_get_the_risks_of_scikit_learn(width, weights, is_portable):
     features, outcomes = draw(width, 3)
     samples = Samples(features, outcomes.argmax(axis=1))
     reference = LogisticRegression(C=0.1, class_weight=dict(enumerate(weights)), solver="newton-cg")
     expected = reference.fit(features.astype(float), samples.labels).predict_proba(features)
-    found = predict(CLASSIFICATION, 3, samples, class_weights=torch.tensor(weights))
+    found = predict(
+        CLASSIFICATION, 3, samples, class_weights=torch.tensor(weights), is_portable=is_portable
+    )
     assert found.softmax(1).numpy() == pytest.approx(expected, abs=0.005)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_portable_fit_of_few_separable_rows_does_not_enlarge_rounding(seed):
+    labels = np.arange(16) % 2
+    noise = np.random.default_rng(seed).normal(size=(16, 30)) * np.geomspace(0.01, 1, 30)
+    features = noise + labels[:, None] / 2
+
+    def fit(rows):
+        samples = Samples(features[rows].astype(np.float32), labels[rows])
+        return fit_linear(CLASSIFICATION, 2, samples, rows % 5, is_portable=True).numpy()
+
+    rows = np.arange(16)
+    # Another order of rows rounds the sums differently, as another processor does.
+    assert fit(rows[::-1]) == pytest.approx(fit(rows), abs=1e-5)
 
 
 def test_a_regression_is_a_ridge_regression():
