@@ -108,7 +108,7 @@ def test_members_that_need_another_hospital_as_a_relay_are_linked_directly():
             "{quorum_sets: {default: {threshold: 3, validators: [a, b, c, d, e]}}}",
             "equivocation",
             1,
-            ("protocol.rule=two-thirds", "protocol.quorum_sets={}"),
+            ("protocol.rule=two-thirds",),
         ),
         ("{name: scp}", "silence", 2, None),
     ],

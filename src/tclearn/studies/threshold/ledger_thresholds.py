@@ -43,7 +43,6 @@ ATTACKS: Final = {
 
 _CHANGES: Final = (
     ("two-thirds quorums", ("protocol.rule=two-thirds",)),
-    ("two-thirds quorums", ("protocol.rule=two-thirds", "protocol.quorum_sets={}")),
     ("SCP with two-thirds quorums", ("protocol={name: scp}",)),
     ("PBFT", ("protocol={name: pbft}",)),
 )
