@@ -64,7 +64,7 @@ def test_each_call_from_python_says_it(mount, capfd):
     small = {"sweep": {"hospitals": [4]}, "replications": 2, "expect": []}
     tclearn.study("round-latency", settings=small, workers=1)
     said = capfd.readouterr().err
-    assert (said.count("power failure"), said.count("cannot lock")) == (3, 2)
+    assert (said.count("power failure"), said.count("cannot lock")) == (3, 3)
 
 
 @pytest.mark.parametrize("what", ["folders", "files", "locks"])
