@@ -57,7 +57,9 @@ def test_what_the_patient_opens_is_what_the_model_says(hidden: tuple[int, ...]) 
         assert decrypt_score(form, key, result) == pytest.approx(expected, abs=0.01, rel=1e-3)
     beside = key.decrypt(result)[1:]
     assert np.abs(beside).mean() > 2.0 ** (form.parameters.integer_bits - 4)
-    assert abs(decrypt_score(form, CkksKey(form.parameters), result) - expected) > 1
+    # A wrong key gives a random number, which now and then lies near the score.
+    guesses = [decrypt_score(form, CkksKey(form.parameters), result) for _ in range(5)]
+    assert np.median([abs(guess - expected) for guess in guesses]) > 1
 
 
 @pytest.mark.parametrize("parameters", [LINEAR, SQUARES, PARAMETERS])
