@@ -112,7 +112,7 @@ def test_a_second_vote_that_completes_a_quorum_decides_unless_the_slot_is_decide
 
 def test_a_flood_of_values_does_not_block_a_decision() -> None:
     machine = node()
-    flood = [Vote(1, Digest(number.to_bytes(32))) for number in range(20)]
+    flood = [Vote(1, Digest(number.to_bytes(32))) for number in range(1010)]
     drive(machine, *(says(E, vote) for vote in flood))
     vote = Vote(1, ACCEPTED)
     outputs = drive(machine, *(says(other, vote) for other in (A, C, D, E)))

@@ -83,6 +83,19 @@ def test_other_updates_of_the_same_authors_do_not_get_the_cached_model():
     assert build(0.5) == build(0.5) != build(0.25)
 
 
+def test_without_admission_only_an_update_that_is_not_finite_is_refused():
+    chosen = scenario()
+    coalition = bootstrap(chosen)
+    plan = coalition.plan
+    state = chain.start(coalition.genesis, core_hash(coalition.genesis.core))
+    deltas = torch.full([len(chosen.hospitals), parameter_count(plan.model)], 0.5)
+    deltas[0, 0] = torch.nan
+    deltas[1] *= -50
+    updates = [PlainUpdate(*pair, 1) for pair in zip(chosen.hospitals, deltas, strict=True)]
+    built = build_model(plan, state, coalition.first_model.file, updates)
+    assert built.kept == chosen.hospitals[1:]
+
+
 def test_a_full_run_hashes_an_update_equally_often_with_more_hospitals(monkeypatch):
     update_bytes = 4 * (31 * 600 + 601 * 2)
     sizes = []

@@ -53,7 +53,7 @@ def count_beaten(leads, seed_count, trial_count, *overrides, sets=SPLIT):
     return np.array(counts)
 
 
-@pytest.mark.parametrize(("seed_count", "sets"), [(5, {}), (24, SPLIT)])
+@pytest.mark.parametrize(("seed_count", "sets"), [(5, {}), (24, {}), (24, SPLIT)])
 @pytest.mark.campaign
 def test_equal_methods_seldom_beat_each_other(seed_count, sets):
     assert np.mean(count_beaten(0, seed_count, tries(400, 4000), sets=sets) > 0) <= 0.05
