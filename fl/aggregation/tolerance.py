@@ -20,7 +20,7 @@ _ROWS_MIN: Final[Mapping[object, tuple[int, int]]] = {
 """The a and b of each rule that needs a·f + b rows."""
 
 
-class Tolerance(NamedTuple):
+class RuleTolerance(NamedTuple):
     """What one rule of a chain tolerates if all updates arrive."""
 
     rule: str
@@ -59,13 +59,13 @@ def read_bucket_size(arguments: Mapping[str, Any]) -> int:
 
 def list_tolerances(
     chain: Sequence[str], update_count: int, faulty: int, arguments: Mapping[str, Any]
-) -> Iterator[Tolerance]:
+) -> Iterator[RuleTolerance]:
     """Yield what each rule of a chain tolerates, if it is told to expect `faulty` attackers."""
     updates_per_row = 1
     for rule in chain:
         row_count = -(-update_count // updates_per_row)  # the last bucket may be smaller
         tolerated = fit_faulty(rule, row_count, faulty)
         rows_min = min(row_count, count_rows_min(rule, tolerated))
-        yield Tolerance(rule, row_count, tolerated, (rows_min - 1) * updates_per_row + 1)
+        yield RuleTolerance(rule, row_count, tolerated, (rows_min - 1) * updates_per_row + 1)
         if rule == "bucketing":
             updates_per_row *= read_bucket_size(arguments)

@@ -1,11 +1,11 @@
 """A call from Python gets the conditions of a command, and leaves its caller's as they were."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 
 from tclearn import system
 from tclearn.config.user_code.permission import code_allowed
-from tclearn.fl.models.generators import seeded
+from tclearn.config.user_code.plugins import seeded_for_code
 from tclearn.fl.training.process_settings import borrowed_settings
 
 from .signals import write_stderr
@@ -16,7 +16,7 @@ def library_call(*, allow_code: bool = False) -> Iterator[None]:
     """Set the permission for code, threads and determinism, and report what a file system lacks."""
     with (
         code_allowed(allow_code),
-        seeded(0) if allow_code else nullcontext(),
+        seeded_for_code(0),
         borrowed_settings(),
         system.reporting_unsupported(write_stderr),
     ):

@@ -84,8 +84,7 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
         if takes_round:
             given["round"] = _make_round(inputs, reports.append)
         bound = replace(function, made=partial(function.made, **given))
-        seed = 0 if inputs.facts is None else inputs.facts.seed
-        returned = call_without_rng(bound, seed, updates.clone(), inputs.faulty)
+        returned = call_without_rng(bound, inputs.seed, updates.clone(), inputs.faulty)
         rows = () if last else (-1,)
         # A rule that divides by the length of an update of zeros has met an attack, and must not
         # stop the run. The votes reject a model that is not finite.

@@ -222,12 +222,10 @@ class Signer:
         except ConflictError:
             return None
 
-    def forget_before(self, slot: int, *, ended: bool = False) -> None:
-        """Never sign again before a recorded slot. If the ledger has `ended`, shrink the file."""
+    def forget_before(self, slot: int) -> None:
+        """Never sign again before a recorded slot."""
         self._state.forget_justifications(slot)
         self._state.forget_before(slot)
-        if ended:
-            self._state.compact()
 
     def compact(self) -> None:
         """Drop what is forgotten from the file too."""
