@@ -27,9 +27,9 @@ from tclearn.ledger.format.norm import derive_proof_params
 from tclearn.ledger.poisoner_search import Roster, Search, search_after
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
-from tclearn.simulation.coalition.learning.candidates import make_candidate
-from tclearn.simulation.coalition.learning.prover import OwnRandomness, Prover
-from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.learning.combination.candidates import make_candidate
+from tclearn.simulation.coalition.learning.training.prover import OwnRandomness, Prover
+from tclearn.simulation.coalition.learning.validation.validator import Validator
 from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
 
 POISONER = NodeId("hospital-4")

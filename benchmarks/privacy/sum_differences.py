@@ -23,7 +23,7 @@ from tclearn.fl.models.model import from_bytes, to_bytes
 from tclearn.fl.update import apply
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
+from tclearn.simulation.coalition.learning.validation.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.provisioning import make_batch_training
 
 ROUNDS: Final = (1, 2, 4, 8)

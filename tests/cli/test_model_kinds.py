@@ -26,7 +26,7 @@ from tclearn.loading.data import split_cohort
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.architecture import build_architecture, first_model_seed
-from tclearn.simulation.coalition.learning.first_model import is_reference
+from tclearn.simulation.coalition.learning.validation.first_model import is_reference
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow

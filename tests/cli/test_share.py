@@ -17,7 +17,7 @@ import tclearn as api
 from tclearn.crypto.digest import digest
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.data import cohort_seed, load_timeline
-from tclearn.simulation.coalition.learning.salts import sets_digest
+from tclearn.simulation.coalition.learning.records.salts import sets_digest
 from tests.support.program import one_object, tclearn
 from tests.support.systems import needs_links
 

@@ -74,7 +74,10 @@ def test_a_moved_module_can_be_imported_from_its_moved_package(tmp_path):
         ("config.load", "loading.scenario"),
         ("config.data", "loading.data"),
         ("studies.engines.local", "osutil.engines.local"),
-        ("simulation.coalition.learning.judge", "simulation.coalition.learning.validator"),
+        (
+            "simulation.coalition.learning.judge",
+            "simulation.coalition.learning.validation.validator",
+        ),
     ],
 )
 def test_a_module_that_moved_again_keeps_its_name_of_release_0_3_0(old, new):

@@ -35,7 +35,7 @@ from tclearn.ledger.secure_aggregation.messages import (
 from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 from tclearn.ledger.state import ChainState, epoch_of
-from tclearn.simulation.coalition.learning.prover import commit_widely
+from tclearn.simulation.coalition.learning.training.prover import commit_widely
 from tests.support.forge import Forge, grow, small_rule, start, values_of
 
 COUNT, THRESHOLD = 5, 4

@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from tclearn.loading.data import split_cohort
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.learning.architecture import build_architecture
-from tclearn.simulation.coalition.learning.precision import is_portable
+from tclearn.simulation.coalition.learning.setup.precision import is_portable
 from tests.support.library_runs import SHORT_FORMS, run_once
 from tests.support.places import ROOT
 from tests.support.program import environment, summary

@@ -14,7 +14,7 @@ from tclearn.ledger.evidence import files
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
-from tclearn.simulation.coalition.learning import prover
+from tclearn.simulation.coalition.learning.training import prover
 from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.runs.stored.walk import walk
 

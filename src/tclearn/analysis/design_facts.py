@@ -14,7 +14,7 @@ from tclearn.consensus.quorums.analysis.deadline import after
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import percent
 from tclearn.ledger.state import ChainState
-from tclearn.simulation.coalition.learning.sum_sizes import count_unmasking_min
+from tclearn.simulation.coalition.learning.combination.sum_sizes import count_unmasking_min
 from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.stored.walk import ChainStep, walk

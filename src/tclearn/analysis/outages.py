@@ -11,7 +11,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.selection import count_authors_min
 from tclearn.ledger.state import ChainState
-from tclearn.simulation.coalition.learning.sum_sizes import count_summed_min
+from tclearn.simulation.coalition.learning.combination.sum_sizes import count_summed_min
 
 from .quorums.graph import list_group_members
 

@@ -5,7 +5,23 @@ from typing import Final
 PACKAGES: Final = ("consensus", "crypto", "fl", "ledger", "scenarios")
 """The packages that 0.1.0 installed at the top level, and 0.2.0 below `tclearn`."""
 
+_LEARNING: Final = "simulation.coalition.learning"
+_LEARNING_PARTS: Final = {
+    "attacks": "colluders hiding joint_attack poisoning training_job vote_preview",
+    "combination": "building candidates own_rules step_limit sum_sizes",
+    "records": "committed_data committed_sets own_records salts withdrawn_rows",
+    "setup": "local_training norm_planning own_code_trial planning privacy step_trial",
+    "training": "batch_training local_data loop_states own_training prover trainer update_log",
+    "validation": "first_model triggers validator",
+}
+"""The modules that went into each subpackage of `_LEARNING`."""
+
 MOVED: Final = {
+    **{
+        f"{_LEARNING}.{module}": f"{_LEARNING}.{part}.{module}"
+        for part, modules in _LEARNING_PARTS.items()
+        for module in modules.split()
+    },
     "analysis.exploration.workers": "osutil.engines.batches",
     "config.answers": "loading.answers",
     "config.checks": "config.constraints.checks",
@@ -242,8 +258,8 @@ MOVED: Final = {
     "scenarios.coalition.hospital.judgement": "simulation.coalition.hospital.validation",
     "scenarios.coalition.hospital.member": "simulation.coalition.hospital.hospital",
     "scenarios.coalition.hospital.reception": "simulation.coalition.hospital.message_checks",
-    "scenarios.coalition.learning.judge": "simulation.coalition.learning.validator",
-    "scenarios.coalition.learning.learner": "simulation.coalition.learning.trainer",
+    "scenarios.coalition.learning.judge": "simulation.coalition.learning.validation.validator",
+    "scenarios.coalition.learning.learner": "simulation.coalition.learning.training.trainer",
     "scenarios.coalition.learning.own_learning": "simulation.coalition.learning.plugins",
     "scenarios.coalition.learning_alone": "simulation.coalition.fl_only",
     "scenarios.coalition.on_test": "simulation.coalition.evaluation",

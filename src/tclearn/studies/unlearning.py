@@ -21,7 +21,7 @@ from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
 from tclearn.fl.models.model import from_bytes
 from tclearn.fl.privacy.membership_inference import attack_auc, patient_losses
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
-from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
 
 from .estimation.sides import compare
 from .execution.replication import learn_or_simulate

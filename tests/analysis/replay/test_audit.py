@@ -51,9 +51,9 @@ from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_rec
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.batch_training import BatchTraining
-from tclearn.simulation.coalition.learning.candidates import claim_of, model_file
-from tclearn.simulation.coalition.learning.validator import Validator, stated_scores
+from tclearn.simulation.coalition.learning.combination.candidates import claim_of, model_file
+from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
+from tclearn.simulation.coalition.learning.validation.validator import Validator, stated_scores
 from tclearn.simulation.runs.reading import inputs as replay_inputs
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.writing import running

@@ -13,7 +13,7 @@ from tclearn.fl.models.model import from_bytes, to_bytes
 from tclearn.simulation.coalition.aggregation import base, clear
 from tclearn.simulation.coalition.hospital import validation
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
-from tclearn.simulation.coalition.learning.trainer import Trainer
+from tclearn.simulation.coalition.learning.training.trainer import Trainer
 from tclearn.simulation.coalition.state import draft_rules
 from tclearn.simulation.runs.reading import inputs
 from tests.support.campaign import tries
@@ -218,7 +218,7 @@ def test_a_later_version_finds_a_multiplied_model_beside_a_declared_attacker(tmp
 
 def test_an_attack_that_a_later_version_does_not_repeat_is_named(tmp_path, monkeypatch):
     run = run_with(tmp_path, lambda _: None, [ATTACKER])
-    poison = "tclearn.simulation.coalition.learning.batch_training.poison_delta"
+    poison = "tclearn.simulation.coalition.learning.training.batch_training.poison_delta"
     monkeypatch.setattr(poison, lambda _attack, delta, *_: 3 * delta)
     report = audit(run, AUDITORS[1], None)
     assert report.exit_status == 0

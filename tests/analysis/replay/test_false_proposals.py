@@ -9,7 +9,7 @@ from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.hospital import validation
-from tclearn.simulation.coalition.learning.building import Flaw, build_model
+from tclearn.simulation.coalition.learning.combination.building import Flaw, build_model
 from tclearn.simulation.runs.reading import inputs
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ import pytest
 from tclearn.config.provenance import provenance
 from tclearn.fl.aggregation import chain
 from tclearn.fl.precision import GRID_STEP
-from tclearn.simulation.coalition.learning.batch_training import BatchTraining
+from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
 from tclearn.simulation.runs.reading import inputs
 from tests.support.auditors import audit
 from tests.support.program import summary, tclearn

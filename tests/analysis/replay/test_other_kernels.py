@@ -19,7 +19,7 @@ from tclearn.config.provenance import provenance
 from tclearn.fl.models.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero_moments
 from tclearn.fl.training import numerics
 from tclearn.simulation.coalition import bootstrap
-from tclearn.simulation.coalition.learning.batch_training import BatchTraining
+from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
 from tclearn.simulation.runs.reading import inputs
 from tests.support.program import in_a_process, one_object, tclearn
 

@@ -13,8 +13,11 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning.building import build_model
-from tclearn.simulation.coalition.learning.candidates import make_candidate, negate_weights
+from tclearn.simulation.coalition.learning.combination.building import build_model
+from tclearn.simulation.coalition.learning.combination.candidates import (
+    make_candidate,
+    negate_weights,
+)
 from tclearn.simulation.coalition.workers import NO_WORKERS
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.stored.recorded import read_run_scenario

@@ -9,7 +9,7 @@ import pytest
 
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.trainer import Trainer
+from tclearn.simulation.coalition.learning.training.trainer import Trainer
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import RunDirectory

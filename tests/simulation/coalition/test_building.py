@@ -16,8 +16,12 @@ from tclearn.ledger.format.block import core_hash
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.building import ModelBuilder, build_model
-from tclearn.simulation.coalition.learning.colluders import ObservedRound, Sender, VoteLimits
+from tclearn.simulation.coalition.learning.attacks.colluders import (
+    ObservedRound,
+    Sender,
+    VoteLimits,
+)
+from tclearn.simulation.coalition.learning.combination.building import ModelBuilder, build_model
 from tclearn.simulation.coalition.learning.plain_updates import LastUpdates, PlainUpdate
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
 from tests.support.coalition_runs import QUICK

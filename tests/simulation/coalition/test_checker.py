@@ -16,7 +16,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, MembershipNotice
 from tclearn.ledger.reputation import Rejection
-from tclearn.simulation.coalition.learning.poisoning import Poisoning
+from tclearn.simulation.coalition.learning.attacks.poisoning import Poisoning
 from tclearn.simulation.coalition.monitor.checker import InvariantChecker
 from tclearn.simulation.coalition.monitor.lost_rounds import judge_learning
 from tclearn.simulation.engine.findings import CONDITIONAL, Invariant, InvariantFinding, Status

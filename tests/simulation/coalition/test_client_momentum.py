@@ -28,7 +28,7 @@ from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn, models_by_round
-from tclearn.simulation.coalition.learning import batch_training
+from tclearn.simulation.coalition.learning.training import batch_training
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.fl_only import check_equal

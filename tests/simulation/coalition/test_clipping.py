@@ -15,7 +15,7 @@ from tclearn.ledger.format.block import core_hash
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning.building import build_model
+from tclearn.simulation.coalition.learning.combination.building import build_model
 from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate
 from tests.support.engine import MADE_BY
 from tests.support.seven_hospitals import accuracy_of, learn_with, poison, scenario_with

@@ -11,8 +11,8 @@ from tclearn.fl.validation.adaptive_thresholds import MeasuredChange
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning.first_model import is_reference
-from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD, Validator
+from tclearn.simulation.coalition.learning.validation.first_model import is_reference
+from tclearn.simulation.coalition.learning.validation.validator import FIRST_THRESHOLD, Validator
 from tests.support.pretrained import write_pretrained
 from tests.support.program import tclearn
 

@@ -16,7 +16,7 @@ from tclearn.ledger.format.versions import FORMATS
 from tclearn.loading.data import cohort_seed
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
 from tclearn.simulation.runs.reading.commitments import find_changed_lists, find_differences
 from tests.support.engine import SMALL, run
 from tests.support.forge import start

@@ -18,10 +18,13 @@ from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning.building import Flaw, build_model, find_flaw
-from tclearn.simulation.coalition.learning.candidates import make_candidate, model_candidate
+from tclearn.simulation.coalition.learning.combination.building import Flaw, build_model, find_flaw
+from tclearn.simulation.coalition.learning.combination.candidates import (
+    make_candidate,
+    model_candidate,
+)
 from tclearn.simulation.coalition.learning.plan import RoundRules
-from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
+from tclearn.simulation.coalition.learning.validation.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
 from tclearn.simulation.coalition.wire.block_builder import accepted_core
 from tclearn.simulation.runs.reading.commitments import find_differences

@@ -16,8 +16,8 @@ from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.hospital.hospital import Hospital
-from tclearn.simulation.coalition.learning.own_training import OwnTraining
-from tclearn.simulation.coalition.learning.prover import OwnRandomness
+from tclearn.simulation.coalition.learning.training.own_training import OwnTraining
+from tclearn.simulation.coalition.learning.training.prover import OwnRandomness
 from tclearn.simulation.coalition.monitor.run_monitor import RunMonitor
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.state.private import OwnDisk

@@ -7,7 +7,7 @@ import pytest
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning.batch_training import BatchTraining
+from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
 
 pytestmark = pytest.mark.slow
 

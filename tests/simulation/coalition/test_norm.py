@@ -18,7 +18,7 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning import norms
-from tclearn.simulation.coalition.learning.building import build_model
+from tclearn.simulation.coalition.learning.combination.building import build_model
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory

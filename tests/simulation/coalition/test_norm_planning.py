@@ -10,7 +10,7 @@ from tclearn.fl.quantize import Rounding
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.format.norm import RULE, derive_proof_params
 from tclearn.loading.scenario import parse, scenario_digest
-from tclearn.simulation.coalition.learning.norm_planning import make_norm
+from tclearn.simulation.coalition.learning.setup.norm_planning import make_norm
 from tests.support.engine import SMALL, run
 
 pytestmark = pytest.mark.slow

@@ -12,7 +12,7 @@ from tclearn.fl.models.model import flatten, from_bytes
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning.own_code_trial import try_own_code
+from tclearn.simulation.coalition.learning.setup.own_code_trial import try_own_code
 from tclearn.studies.measures.of_defences import UPDATES
 from tclearn.studies.measures.run_readings import RunReadings
 from tests.support.own_code import EXAMPLES, allowed

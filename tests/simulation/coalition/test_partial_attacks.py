@@ -8,7 +8,7 @@ from tclearn.fl.attacks.attack import collude
 from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.models.model import ModelSpec
 from tclearn.loading.scenario import parse
-from tclearn.simulation.coalition.learning.poisoning import plan_poisonings
+from tclearn.simulation.coalition.learning.attacks.poisoning import plan_poisonings
 
 MODEL = ModelSpec("mlp", 2, 2, (1,))
 TYPICAL = torch.tensor([1.0, -7, 2, 3, 6, 4, 5])

@@ -13,7 +13,7 @@ from tclearn.fl.attacks.attack import Attack, collude, poison_delta, poison_samp
 from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
-from tclearn.simulation.coalition.learning.own_rules import load_rule
+from tclearn.simulation.coalition.learning.combination.own_rules import load_rule
 from tclearn.simulation.coalition.learning.plugins import load_attacks, load_check
 from tests.support.own_code import EXAMPLES, allowed, written
 

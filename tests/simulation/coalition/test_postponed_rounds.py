@@ -9,7 +9,11 @@ from tclearn import load_run
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.format.block import RecordType
 from tclearn.reports.chain.blocks import read_steps
-from tclearn.simulation.coalition.learning.update_log import Origin, UpdateLog, postpones_round
+from tclearn.simulation.coalition.learning.training.update_log import (
+    Origin,
+    UpdateLog,
+    postpones_round,
+)
 from tests.support.recorded import recorded
 
 pytestmark = pytest.mark.slow

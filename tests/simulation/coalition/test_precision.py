@@ -9,7 +9,7 @@ from tclearn import load_run
 from tclearn.config.errors import MisfitError
 from tclearn.fl.models.model import ModelSpec
 from tclearn.loading.scenario import load
-from tclearn.simulation.coalition.learning.precision import is_portable
+from tclearn.simulation.coalition.learning.setup.precision import is_portable
 from tests.support.portable import computes_portably
 from tests.support.program import tclearn
 

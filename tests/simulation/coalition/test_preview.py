@@ -10,7 +10,7 @@ from tclearn.fl.aggregation.chain import RULES
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition import fl_only
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.colluders import ObservedRound
+from tclearn.simulation.coalition.learning.attacks.colluders import ObservedRound
 from tests.support.campaign import thinned
 from tests.support.own_code import EXAMPLES, allowed
 

@@ -12,7 +12,10 @@ from tclearn.simulation.coalition.aggregation.encrypted import EncryptedAggregat
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.costs import PROFILES, load_profile
 from tclearn.simulation.coalition.hospital.open_slot import OpenSlot
-from tclearn.simulation.coalition.learning.sum_sizes import count_colluders_max, find_safe_openers
+from tclearn.simulation.coalition.learning.combination.sum_sizes import (
+    count_colluders_max,
+    find_safe_openers,
+)
 from tclearn.simulation.coalition.wire.joint_key import read_encrypted
 from tclearn.simulation.coalition.wire.messages import UpdateMessage
 from tclearn.simulation.coalition.wire.sum_messages import PartialMessage

@@ -23,8 +23,8 @@ from tclearn.ledger.storage.segments import BUDGET_FILE
 from tclearn.loading.data import load_timeline
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning import batch_training
-from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.learning.training import batch_training
+from tclearn.simulation.coalition.learning.validation.validator import Validator
 from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 

@@ -19,7 +19,7 @@ from tclearn.ledger.storage.record_list import encode_record_list, read_record_l
 from tclearn.ledger.storage.salt_secrets import read_salt_secrets
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
 from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 

@@ -17,7 +17,7 @@ from tclearn.ledger.format.block import core_hash
 from tclearn.ledger.poisoner_search import Search, SearchStage
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.scenario import parse
-from tclearn.simulation.coalition.learning.prover import Prover
+from tclearn.simulation.coalition.learning.training.prover import Prover
 from tclearn.simulation.coalition.state.block_checks import check_proofs
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.verifier import Verifier
@@ -156,7 +156,7 @@ def test_the_audit_finds_a_false_count(exposed):
 @pytest.mark.parametrize("aggregation", ["clear", "masking"])
 def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
     monkeypatch.setattr(
-        "tclearn.simulation.coalition.learning.candidates.short_count_in", lambda *_: 0
+        "tclearn.simulation.coalition.learning.combination.candidates.short_count_in", lambda *_: 0
     )
     with pytest.warns(BugWarning):  # no fault says that a leader lies
         done = run(

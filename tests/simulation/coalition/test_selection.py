@@ -20,9 +20,9 @@ from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.hospital import validation
-from tclearn.simulation.coalition.learning import building
-from tclearn.simulation.coalition.learning.building import build_model
-from tclearn.simulation.coalition.learning.candidates import list_submitted
+from tclearn.simulation.coalition.learning.combination import building
+from tclearn.simulation.coalition.learning.combination.building import build_model
+from tclearn.simulation.coalition.learning.combination.candidates import list_submitted
 from tclearn.simulation.runs.writing.selection_quorum import check_smallest_quorum
 from tests.support.engine import MADE_BY, check_harmless, crash, faults, run
 from tests.support.fl_only import check_equal

@@ -18,7 +18,7 @@ from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.storage.sign_state import ConflictError, SignState
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.learning.validation.validator import Validator
 from tclearn.simulation.engine.trace import json_line
 from tclearn.simulation.runs.measurements.wiretap import to_wire_value
 from tests.support.coalition_runs import QUICK, run

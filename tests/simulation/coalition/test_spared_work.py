@@ -13,9 +13,9 @@ from tclearn.ledger.format.block import core_hash
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.learning import batch_training
-from tclearn.simulation.coalition.learning.building import build_model
+from tclearn.simulation.coalition.learning.combination.building import build_model
 from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate
+from tclearn.simulation.coalition.learning.training import batch_training
 from tests.support.fl_only import played
 from tests.support.settings import merge
 

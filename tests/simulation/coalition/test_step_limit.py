@@ -11,10 +11,13 @@ from tclearn.fl.validation.validate import Reason, Validation
 from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round
-from tclearn.simulation.coalition.learning.first_model import find_floor
-from tclearn.simulation.coalition.learning.step_limit import fit_to_limit, refuse_long_step
-from tclearn.simulation.coalition.learning.step_trial import TRIAL_ROUNDS_MAX
-from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.learning.combination.step_limit import (
+    fit_to_limit,
+    refuse_long_step,
+)
+from tclearn.simulation.coalition.learning.setup.step_trial import TRIAL_ROUNDS_MAX
+from tclearn.simulation.coalition.learning.validation.first_model import find_floor
+from tclearn.simulation.coalition.learning.validation.validator import Validator
 from tests.support.fl_only import check_equal
 from tests.support.own_code import allowed, written
 from tests.support.seven_in_turn import UNLIMITED, WIDE, learned, poison, seven

@@ -9,7 +9,11 @@ import torch
 from tclearn import load_run
 from tclearn.fl.quantize import Quantizer, clip_delta
 from tclearn.fl.update import l2_norm
-from tclearn.simulation.coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
+from tclearn.simulation.coalition.learning.training.update_log import (
+    Origin,
+    UpdateOutcome,
+    UpdateRow,
+)
 from tclearn.simulation.runs.stored.tables import COLUMNS
 from tclearn.simulation.runs.writing.metrics import write_tables
 from tests.support.engine import Run, crash, faults, run

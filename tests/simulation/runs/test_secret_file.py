@@ -7,9 +7,9 @@ import pytest
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap, files_key
-from tclearn.simulation.coalition.learning import prover
 from tclearn.simulation.coalition.learning.plan import RoundRules
-from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
+from tclearn.simulation.coalition.learning.training import prover
+from tclearn.simulation.coalition.learning.validation.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
 from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.interruption import run_with_copy

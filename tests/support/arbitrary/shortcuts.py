@@ -4,7 +4,7 @@ from dataclasses import is_dataclass
 
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.coalition.aggregation import encrypted
-from tclearn.simulation.coalition.learning import prover
+from tclearn.simulation.coalition.learning.training import prover
 from tclearn.simulation.coalition.wire.joint_key import SumKeys
 
 from .variants import list_parts

@@ -113,7 +113,7 @@ def _recompute(
     engine: EngineChoice,
 ) -> None:
     """Recompute the verdicts of one chain; at L5 also its training and, if possible, the run."""
-    from tclearn.simulation.coalition.learning.step_trial import asks_for_step_limit
+    from tclearn.simulation.coalition.learning.setup.step_trial import asks_for_step_limit
     from tclearn.simulation.runs.writing.worker_choice import open_workers
 
     from .differences import Comparisons

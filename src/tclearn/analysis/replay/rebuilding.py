@@ -14,7 +14,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.learning.building import (
+from tclearn.simulation.coalition.learning.combination.building import (
     BuiltModel,
     Flaw,
     Total,

@@ -16,7 +16,7 @@ from tclearn.ledger.storage.durability import is_absent
 from tclearn.ledger.storage.folder_names import owner_of, private_file
 from tclearn.ledger.storage.record_list import RECORDS_FILE, RecordList, read_record_list
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE
-from tclearn.simulation.coalition.learning.salts import RandomSalts, Records
+from tclearn.simulation.coalition.learning.records.salts import RandomSalts, Records
 
 from .recomputation import Recomputation
 

@@ -38,8 +38,8 @@ from tclearn.simulation.coalition.hospital.validation import (
     PENDING_REASON,
     refusal_scores,
 )
-from tclearn.simulation.coalition.learning.building import Flaw, are_close
-from tclearn.simulation.coalition.learning.validator import stated_scores
+from tclearn.simulation.coalition.learning.combination.building import Flaw, are_close
+from tclearn.simulation.coalition.learning.validation.validator import stated_scores
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep
 
 from .differences import Kind

@@ -7,7 +7,7 @@ from tclearn.config.schema.units import PPM
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.codes import Code
 from tclearn.ledger.format.step_limit import StepLimit
-from tclearn.simulation.coalition.learning.step_trial import find_step_limit
+from tclearn.simulation.coalition.learning.setup.step_trial import find_step_limit
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.runs.reading.inputs import RunInputs
 

@@ -13,8 +13,8 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.learning.norms import proof_randomness
-from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
-from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
+from tclearn.simulation.coalition.learning.training.trainer import TrainedUpdate, Trainer
+from tclearn.simulation.coalition.learning.validation.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
 from tclearn.simulation.coalition.workers import Pending, Workers
 from tclearn.simulation.runs.stored.walk import ChainStep

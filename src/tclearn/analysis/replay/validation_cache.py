@@ -18,12 +18,12 @@ from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.step_length import LongStep, find_long_step
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.learning.candidates import claim_of
-from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.combination.candidates import claim_of
+from tclearn.simulation.coalition.learning.combination.step_limit import refuse_long_step
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
-from tclearn.simulation.coalition.learning.step_limit import refuse_long_step
-from tclearn.simulation.coalition.learning.triggers import refuse_backdoor
-from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.validation.triggers import refuse_backdoor
+from tclearn.simulation.coalition.learning.validation.validator import Validator
 
 from .rebuilding import Rebuilt, rebuild
 from .rounding import SetRounding, measure_rounding

@@ -22,7 +22,7 @@ from tclearn.ledger.state import ChainState
 from tclearn.loading.data import split_cohort
 from tclearn.osutil.files import check_new, write_new
 from tclearn.osutil.unpacked import check_changeable
-from tclearn.simulation.coalition.learning.withdrawn_rows import (
+from tclearn.simulation.coalition.learning.records.withdrawn_rows import (
     count_remaining,
     list_remaining_rows,
 )

@@ -25,7 +25,7 @@ from tclearn.ledger.state import ChainState
 from tclearn.loading.data import split_cohort
 from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.coalition.learning.architecture import build_architecture
-from tclearn.simulation.coalition.learning.precision import is_portable
+from tclearn.simulation.coalition.learning.setup.precision import is_portable
 from tclearn.simulation.runs.reading.models import (
     RecordedModel,
     check_frozen,

@@ -54,7 +54,7 @@ def remedy_rule(scenario: Scenario, absent_count: int) -> Remedy:
 
 def remedy_sum(scenario: Scenario, absent_count: int) -> Remedy:
     """The change after which the hospitals that came can form a masked or encrypted sum."""
-    from tclearn.simulation.coalition.learning.sum_sizes import count_encrypted_min
+    from tclearn.simulation.coalition.learning.combination.sum_sizes import count_encrypted_min
 
     count, protection = len(scenario.founders), scenario.protection
     present_count = count - absent_count
@@ -73,7 +73,7 @@ def remedy_sum(scenario: Scenario, absent_count: int) -> Remedy:
 
 def remedy_key(scenario: Scenario, faults: Iterable[Fault]) -> Remedy | None:
     """The change that opens sums without the holder of a single key; None if it had no outage."""
-    from tclearn.simulation.coalition.learning.sum_sizes import find_key_holder
+    from tclearn.simulation.coalition.learning.combination.sum_sizes import find_key_holder
 
     protection = scenario.protection
     if protection is None or protection.aggregation != "he-single-key":

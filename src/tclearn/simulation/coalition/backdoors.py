@@ -17,7 +17,7 @@ from tclearn.fl.models.model import Weights
 from tclearn.fl.tasks import MILLION
 
 from .bootstrap import Coalition
-from .learning.poisoning import read_target
+from .learning.attacks.poisoning import read_target
 
 
 def list_planted(coalition: Coalition) -> list[Target]:

@@ -58,19 +58,19 @@ from .keys import (
     voting_key,
     witness_key,
 )
-from .learning.candidates import model_file
-from .learning.committed_data import CommittedData
-from .learning.local_training import check_device
+from .learning.attacks.poisoning import Poisoning, plan_poisonings, reported_targets
+from .learning.combination.candidates import model_file
 from .learning.plan import TrainingPlan
-from .learning.planning import (
+from .learning.records.committed_data import CommittedData
+from .learning.records.salts import draw_secrets
+from .learning.scorable import check_withdrawals
+from .learning.setup.local_training import check_device
+from .learning.setup.planning import (
     make_comparison_rule,
     make_first_model,
     make_training_plan,
 )
-from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
-from .learning.salts import draw_secrets
-from .learning.scorable import check_withdrawals
-from .learning.step_trial import TrialProgress, adopt_step_limit, find_step_limit
+from .learning.setup.step_trial import TrialProgress, adopt_step_limit, find_step_limit
 from .wire.joint_key import SumKeys
 
 

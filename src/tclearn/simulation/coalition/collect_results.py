@@ -21,7 +21,7 @@ from .evaluation import evaluate_on_test
 from .governance.agenda import Agenda
 from .governance.request_queue import request_wait_us
 from .hospital.hospital import Hospital
-from .learning.privacy import budget_findings, privacy_loss
+from .learning.setup.privacy import budget_findings, privacy_loss
 from .monitor.outages import observe_outages
 from .monitor.requests import judge_requests, list_open_requests
 from .monitor.run_monitor import RunMonitor

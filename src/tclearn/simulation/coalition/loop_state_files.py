@@ -12,7 +12,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.state import ChainState
 
 from ..engine.directory import BARRIER_STATE_FILE, BEHIND_STATE_FILE, RunStore
-from .learning.loop_states import LoopStates
+from .learning.training.loop_states import LoopStates
 
 
 def save_states(directory: RunStore, name: str, states: Mapping[str, LoopState]) -> None:

@@ -15,8 +15,8 @@ from ..engine.network import Traffic
 from ..engine.payload import Work
 from .accounts import Accounts, SlotLoss
 from .evaluation import HeldOutScores
-from .learning.privacy import PrivacyLoss
-from .learning.update_log import UpdateRow
+from .learning.setup.privacy import PrivacyLoss
+from .learning.training.update_log import UpdateRow
 
 
 @dataclass(frozen=True, slots=True)

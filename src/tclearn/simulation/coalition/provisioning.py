@@ -11,16 +11,16 @@ from tclearn.ledger.format.notice import Action
 from ..adversaries import FaultTimeline
 from ..engine.directory import RunStore
 from .bootstrap import Coalition
-from .learning.batch_training import BatchTraining
-from .learning.local_data import OwnData
-from .learning.loop_states import LoopStates
-from .learning.own_training import OwnTraining
-from .learning.planning import for_one_hospital
-from .learning.prover import OwnRandomness
+from .learning.attacks.training_job import TrainingJob
+from .learning.attacks.vote_preview import Voters
 from .learning.round_numbers import RoundNumbers
-from .learning.trainer import Trainer
-from .learning.training_job import TrainingJob
-from .learning.vote_preview import Voters
+from .learning.setup.planning import for_one_hospital
+from .learning.training.batch_training import BatchTraining
+from .learning.training.local_data import OwnData
+from .learning.training.loop_states import LoopStates
+from .learning.training.own_training import OwnTraining
+from .learning.training.prover import OwnRandomness
+from .learning.training.trainer import Trainer
 from .state.announced_keys import AnnouncedKeys
 from .state.private import OwnDisk, PrivateContext
 from .workers import NO_WORKERS, Workers

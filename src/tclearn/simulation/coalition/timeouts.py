@@ -13,7 +13,7 @@ from tclearn.config.schema.timeouts import may_grow
 from ..engine.network.bounds import round_up_to_seconds
 from ..engine.timeouts import lengthen_timeouts
 from .bootstrap import Coalition
-from .learning.building import building_us
+from .learning.combination.building import building_us
 from .round_times import RoundTimes, count_rows, count_validated, estimate_round
 
 UNEXTENDED_MAX: Final = 2**22

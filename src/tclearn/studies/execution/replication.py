@@ -143,7 +143,7 @@ def simulate_in_memory(
 def found_coalition(scenario: Scenario) -> "Coalition":
     """Set up the coalition of a scenario, and try the user's code on it."""
     from tclearn.simulation.coalition.bootstrap import bootstrap
-    from tclearn.simulation.coalition.learning.own_code_trial import try_own_code
+    from tclearn.simulation.coalition.learning.setup.own_code_trial import try_own_code
 
     coalition = bootstrap(scenario)
     try_own_code(scenario, coalition.plan, coalition.cohort)

@@ -10,7 +10,7 @@ import numpy as np
 from tclearn.fl.evaluation.performance import Metric
 from tclearn.ledger.wire import Purpose
 from tclearn.simulation.coalition.evaluation import HeldOutScores
-from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
+from tclearn.simulation.coalition.learning.training.update_log import UpdateOutcome, UpdateRow
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.engine.payload import Work
 

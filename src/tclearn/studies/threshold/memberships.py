@@ -18,7 +18,7 @@ from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.membership import DECLARED, Membership, founding_membership, memberships_after
 from tclearn.loading.scenario import parse, resolve_scenario
-from tclearn.simulation.coalition.learning.sum_sizes import count_unmasking_min
+from tclearn.simulation.coalition.learning.combination.sum_sizes import count_unmasking_min
 from tclearn.simulation.engine.directory import MemoryRun
 
 from .failed_changes import list_alternatives

@@ -21,12 +21,12 @@ from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext
 
 from ...engine.payload import Cost, Effects, Work
-from ..learning.candidates import model_candidate
-from ..learning.hiding import Turn
+from ..learning.attacks.hiding import Turn
+from ..learning.combination.candidates import model_candidate
 from ..learning.norms import ProvenUpdate
 from ..learning.plain_updates import PlainUpdate
-from ..learning.trainer import TrainedUpdate
-from ..learning.update_log import Origin
+from ..learning.training.trainer import TrainedUpdate
+from ..learning.training.update_log import Origin
 from ..state.slot import Slot
 from ..wire.messages import UpdateMessage
 from ..workers import Pending

@@ -7,11 +7,11 @@ from tclearn.fl.models.model import from_bytes
 from tclearn.fl.update import apply, update_digest
 
 from ...engine.payload import NO_COST, Cost, Effects, Work
-from ..learning.building import build_model
-from ..learning.candidates import list_submitted, make_candidate
+from ..learning.combination.building import build_model
+from ..learning.combination.candidates import list_submitted, make_candidate
 from ..learning.norms import ProvenUpdate, add_payloads
-from ..learning.trainer import TrainedUpdate
-from ..learning.triggers import responds_to_triggers
+from ..learning.training.trainer import TrainedUpdate
+from ..learning.validation.triggers import responds_to_triggers
 from ..wire.messages import UpdateMessage
 from ..workers import Pending
 from .base import Aggregation, Contribution

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ...engine.payload import Effects
-from ..learning.building import build_model
-from ..learning.candidates import make_candidate, negate_weights
+from ..learning.combination.building import build_model
+from ..learning.combination.candidates import make_candidate, negate_weights
 from .base import Contribution
 from .clear import ClearAggregation
 

@@ -19,8 +19,8 @@ from tclearn.ledger.secure_aggregation.masking import (
 from tclearn.ledger.state import epoch_of
 
 from ...engine.payload import Cost, Effects, Work
-from ..learning.sum_sizes import count_summed_min
-from ..learning.trainer import TrainedUpdate
+from ..learning.combination.sum_sizes import count_summed_min
+from ..learning.training.trainer import TrainedUpdate
 from ..wire.messages import UpdateMessage
 from ..workers import Pending
 from .base import Aggregation, Contribution, attestations_of

@@ -27,8 +27,8 @@ from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 
 from ...engine.payload import NO_COST, Cost, Effect, Effects, Post, Refused, Wait
-from ..learning.building import Total, build_model
-from ..learning.candidates import make_candidate, model_candidate
+from ..learning.combination.building import Total, build_model
+from ..learning.combination.candidates import make_candidate, model_candidate
 from ..state.memory import UnmaskingProgress
 from ..state.slot import Slot
 from ..wire.handlers import handles

@@ -18,7 +18,7 @@ from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround
 from tclearn.ledger.models import AcceptedModel, Models
 
-from ..learning.triggers import trigger_of
+from ..learning.validation.triggers import trigger_of
 from ..state.incarnation import Incarnation
 
 _COMPARABLE_PPM: Final = 50_000

@@ -17,7 +17,7 @@ from tclearn.ledger.format.recall import CHECKED, TRUSTED, RecallEvidence, Recal
 from tclearn.ledger.state import ChainState
 
 from ...engine.payload import Compute, Effects, Work
-from ..learning.triggers import is_valid_trigger, target_of, trigger_of
+from ..learning.validation.triggers import is_valid_trigger, target_of, trigger_of
 from ..state.incarnation import Incarnation
 from .examination import Examination, Harm
 from .key_watch import KeyWatch

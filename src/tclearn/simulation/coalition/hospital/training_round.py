@@ -23,8 +23,8 @@ from ..aggregation.framing import ByzantineAggregation
 from ..aggregation.masked import MaskedAggregation
 from ..aggregation.sabotage import SabotagedEncryption, SabotagedMasking, is_sabotaging
 from ..governance.agenda import Agenda
-from ..learning.building import building_us
-from ..learning.privacy import BUDGET_SPENT
+from ..learning.combination.building import building_us
+from ..learning.setup.privacy import BUDGET_SPENT
 from ..state.draft_rules import find_invited
 from ..state.memory import Training
 from ..state.slot import Slot

@@ -23,11 +23,11 @@ from tclearn.ledger.state import ChainState
 from ..aggregation.epochs import matches_own_keys
 from ..governance.notices import NoticePool
 from ..governance.topics import notice_topic
-from ..learning.building import Flaw, Inputs, Total, build_model, building_us, find_flaw
-from ..learning.candidates import claim_of
-from ..learning.step_limit import refuse_long_step
-from ..learning.triggers import refuse_backdoor
-from ..learning.validator import stated_scores
+from ..learning.combination.building import Flaw, Inputs, Total, build_model, building_us, find_flaw
+from ..learning.combination.candidates import claim_of
+from ..learning.combination.step_limit import refuse_long_step
+from ..learning.validation.triggers import refuse_backdoor
+from ..learning.validation.validator import stated_scores
 from ..state.slot import Slot
 from ..wire.messages import EXHIBIT_SIGNATURES, Draft
 from ..workers import Pending

@@ -17,7 +17,7 @@ from tclearn.ledger.state import ChainState
 
 from ...adversaries.fault_log import FaultLog, Occasion
 from ..accounts import Accounts, Cause, HospitalAccount, LossAccount, ReceivedUpdates, SlotLoss
-from ..learning.update_log import Origin, UpdateOutcome, UpdateRow
+from ..learning.training.update_log import Origin, UpdateOutcome, UpdateRow
 from ..outcome import RoundRow
 from .causes import DecidedSlot, SlotEvents, ends_round, find_commonest, sort_names
 from .chain_follower import FollowedBlock

@@ -17,7 +17,7 @@ from tclearn.ledger.state import ChainState, build_roster
 
 from ..accounts import WITHHELD, Cause, ReceivedUpdates, SlotLoss
 from ..governance.agenda import is_training_over
-from ..learning.sum_sizes import count_summed_min
+from ..learning.combination.sum_sizes import count_summed_min
 
 
 @dataclass(slots=True)

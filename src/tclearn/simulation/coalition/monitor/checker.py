@@ -45,7 +45,7 @@ from tclearn.ledger.state import ChainState
 
 from ...engine.findings import CONDITIONAL, NOBODY, Invariant, InvariantFinding, Status
 from ...engine.trace import short
-from ..learning.poisoning import Poisoning
+from ..learning.attacks.poisoning import Poisoning
 
 _AT_REST = "no events remain"
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"

@@ -19,7 +19,7 @@ from tclearn.ledger.state import ChainState
 
 from ...adversaries import FaultTimeline
 from ...engine.findings import InvariantFinding
-from ..learning.update_log import Origin, UpdateLog
+from ..learning.training.update_log import Origin, UpdateLog
 from ..outcome import DefenceRow, RoundRow, VerdictRow
 from .accountant import Accountant, SlotAccount
 from .causes import ends_round

@@ -28,8 +28,8 @@ from tclearn.ledger.format.scalars import TEXT_SIZE_MAX
 from tclearn.ledger.membership import RefusedChange, names
 from tclearn.ledger.state import ChainState, build_roster
 
+from ..learning.combination.sum_sizes import count_encrypted_min
 from ..learning.participation import sample_authors
-from ..learning.sum_sizes import count_encrypted_min
 from ..wire.block_builder import rejected_core
 from ..wire.messages import Draft
 

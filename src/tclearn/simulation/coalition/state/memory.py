@@ -8,7 +8,7 @@ from tclearn.ledger.secure_aggregation.forwarding import Forwarding
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution
 from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 
-from ..learning.trainer import TrainedUpdate
+from ..learning.training.trainer import TrainedUpdate
 from ..workers import Pending
 
 

@@ -12,9 +12,9 @@ from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, encode_
 from tclearn.ledger.storage.stores import Blobs, LedgerStore
 
 from ...engine.directory import RunStore
-from ..learning.local_data import OwnData
-from ..learning.own_training import OwnTraining
-from ..learning.prover import OwnRandomness
+from ..learning.training.local_data import OwnData
+from ..learning.training.own_training import OwnTraining
+from ..learning.training.prover import OwnRandomness
 from ..wire.joint_key import SumKeys
 
 

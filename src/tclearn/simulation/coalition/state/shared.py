@@ -22,7 +22,7 @@ from ..accounts import ReceivedUpdates
 from ..costs import CostProfile
 from ..learning.plan import TrainingPlan
 from ..learning.round_numbers import RoundNumbers
-from ..learning.update_log import Origin
+from ..learning.training.update_log import Origin
 from ..wire.restarts import Restarts
 from ..wire.verifier import Verifier
 from ..workers import Workers

@@ -18,9 +18,9 @@ from tclearn.formatting.humanize import abbreviate_names, percent, plural
 from tclearn.ledger.format.block import RecordType
 
 from ...coalition.bootstrap import Coalition
-from ...coalition.learning.first_model import find_floor, is_reference
-from ...coalition.learning.step_trial import asks_for_step_limit
-from ...coalition.learning.update_log import UpdateOutcome, UpdateRow
+from ...coalition.learning.setup.step_trial import asks_for_step_limit
+from ...coalition.learning.training.update_log import UpdateOutcome, UpdateRow
+from ...coalition.learning.validation.first_model import find_floor, is_reference
 from ...coalition.outcome import Outcome
 from .rejected_rounds import list_honest_rounds
 

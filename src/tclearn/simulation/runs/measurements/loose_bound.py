@@ -15,7 +15,7 @@ from tclearn.config.schema.sections import ProofSection
 from tclearn.fl.models.model import parameter_count
 
 from ...coalition.learning.plan import TrainingPlan
-from ...coalition.learning.update_log import UpdateRow
+from ...coalition.learning.training.update_log import UpdateRow
 
 LOOSE_FACTOR: Final = 4
 """A bound is loose if it is more than this many times the median honest norm."""

@@ -18,7 +18,7 @@ from tclearn.formatting.humanize import percent
 from ...coalition.bootstrap import Coalition
 from ...coalition.evaluation import HeldOutScores
 from ...coalition.held_out import quality_score
-from ...coalition.learning.first_model import score_constant
+from ...coalition.learning.validation.first_model import score_constant
 
 CLEAR_ERRORS: Final = 2
 """The standard errors of a difference that a clear loss exceeds."""

@@ -25,7 +25,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 
 from ...coalition.bootstrap import Coalition, bootstrap
 from ...coalition.fl_only import models_by_round
-from ...coalition.learning.local_training import choose_device
+from ...coalition.learning.setup.local_training import choose_device
 from ..stored.walk import ChainStep, walk
 from ..summary_parts.records import RecordsResult, UnlearningCost, YearScore
 

@@ -18,7 +18,7 @@ from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
 from tclearn.loading.consent import listed_ids
 
-from ...coalition.learning.salts import draw_secrets
+from ...coalition.learning.records.salts import draw_secrets
 
 
 class PrivateInputs:

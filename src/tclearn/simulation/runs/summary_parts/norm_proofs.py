@@ -19,7 +19,7 @@ from .part import Detail, Lines, StoppedRun
 if TYPE_CHECKING:
     from tclearn.ledger.format.norm import NormRule
 
-    from ...coalition.learning.update_log import Origin
+    from ...coalition.learning.training.update_log import Origin
 
 _CLIP = re.compile(r"/clip=(0x1\.[0-9a-f]{13}p[+-][0-9]{1,3})/")
 """The bound in `fl.quantize.Quantizer.name`; that module loads torch, which an audit avoids."""

@@ -13,7 +13,7 @@ from .part import Detail, Lines, StoppedRun
 from .selection import NAMES_MAX
 
 if TYPE_CHECKING:
-    from ...coalition.learning.update_log import Origin, UpdateRow
+    from ...coalition.learning.training.update_log import Origin, UpdateRow
 
 _SHARE_MIN: Final = 0.6
 """An update that keeps less of its length counts as shortened a lot."""
@@ -55,7 +55,7 @@ def _find_typical_shares(updates: Sequence["UpdateRow"], faulty_count: int) -> M
     """
     from tclearn.fl.defences.clipping import find_factors
 
-    from ...coalition.learning.update_log import UpdateOutcome
+    from ...coalition.learning.training.update_log import UpdateOutcome
 
     rounds = defaultdict(list)
     for row in updates:

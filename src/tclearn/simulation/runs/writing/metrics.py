@@ -10,7 +10,7 @@ from typing import Any
 from tclearn.fl.readers.text import csv_text
 from tclearn.ledger.errors import StoreError
 
-from ...coalition.learning.update_log import UpdateRow
+from ...coalition.learning.training.update_log import UpdateRow
 from ...coalition.outcome import Outcome
 from ...engine.payload import Work
 from ..stored.tables import COLUMNS, Kind

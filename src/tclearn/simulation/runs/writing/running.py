@@ -132,7 +132,7 @@ def run(
     from tclearn.loading.data import remark_on_preparation
 
     from ...coalition.bootstrap import bootstrap
-    from ...coalition.learning.own_code_trial import try_own_code
+    from ...coalition.learning.setup.own_code_trial import try_own_code
     from ..measurements.network_warnings import foresee_short_timeouts
     from ..stored.preprocessing_file import write_preprocessing
     from ..stored.secret_file import write_secret

@@ -17,7 +17,7 @@ from tclearn.osutil.workers import default_worker_count
 
 from ...coalition.baselines import count_authors
 from ...coalition.bootstrap import Coalition
-from ...coalition.learning.own_code_trial import loop_remembers
+from ...coalition.learning.setup.own_code_trial import loop_remembers
 from ...coalition.workers import NO_WORKERS, Workers
 
 _OPERATIONS_PER_S: Final = 10**10

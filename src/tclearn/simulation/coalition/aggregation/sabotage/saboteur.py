@@ -7,7 +7,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.state import build_roster, epoch_of
 
 from ....adversaries import FaultTimeline
-from ...learning.sum_sizes import count_summed_min
+from ...learning.combination.sum_sizes import count_summed_min
 from ...state.slot import Slot
 
 

@@ -11,7 +11,7 @@ from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessag
 from tclearn.ledger.state import build_roster
 
 from ....engine.payload import NO_COST, Cost, Effects, Post
-from ...learning.candidates import negate_weights
+from ...learning.combination.candidates import negate_weights
 from ...state.slot import Slot
 from ..colluding_answers import make_balancing_claim, replace_claim
 from ..unmasking import Unmasking

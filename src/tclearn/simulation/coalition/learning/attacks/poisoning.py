@@ -40,7 +40,7 @@ from tclearn.fl.data import Cohort
 from tclearn.fl.models.model import ModelSpec
 from tclearn.ledger.poisoner_search import SearchStage
 
-from .plugins import load_attacks
+from ..plugins import load_attacks
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,10 +7,10 @@ from tclearn.fl.attacks.public_round import PublicRound, StepOf
 from tclearn.fl.data import Samples
 from tclearn.fl.models.model import flatten, from_bytes
 
-from .plan import TrainingPlan
-from .plugins import with_public
+from ..combination.step_limit import author_limits
+from ..plan import TrainingPlan
+from ..plugins import with_public
 from .poisoning import Poisoning
-from .step_limit import author_limits
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,7 +26,7 @@ from tclearn.fl.validation.validate import (
     score_on_global,
 )
 
-from .plan import TrainingPlan
+from ..plan import TrainingPlan
 
 TIMES_TOLERANCE: Final = 3
 """The loss on G, in tolerances, beyond which an update is not shortened."""

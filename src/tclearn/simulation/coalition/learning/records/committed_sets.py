@@ -25,13 +25,13 @@ from tclearn.ledger.format.data_blocks import (
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.state import ChainState
 
-from .plan import TrainingPlan
+from ..plan import TrainingPlan
+from ..scorable import explain_withdrawal, score_global_set
 from .salts import (
     Records,
     SetSalts,
     keyed_records,
 )
-from .scorable import explain_withdrawal, score_global_set
 
 FileOf = Callable[[ModelFile], bytes]
 """Reads a model that the chain names."""

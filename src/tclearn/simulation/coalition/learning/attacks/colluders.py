@@ -24,11 +24,11 @@ from tclearn.fl.update import l2_norm, subtract_base
 from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.selection import MILLION
 
-from .building import ModelBuilder, ModelTensors, keep_finite, stack_updates
+from ..combination.building import ModelBuilder, ModelTensors, keep_finite, stack_updates
+from ..norms import Norm, make_rounding_rng
+from ..plain_updates import PlainUpdate
+from ..plan import TrainingPlan
 from .hiding import Deltas, Turn
-from .norms import Norm, make_rounding_rng
-from .plain_updates import PlainUpdate
-from .plan import TrainingPlan
 
 
 @dataclass(frozen=True, slots=True)

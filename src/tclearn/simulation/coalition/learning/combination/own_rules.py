@@ -25,7 +25,7 @@ from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.models.model import ModelSpec, parameter_count, shapes
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 
-from .plugins import call_without_rng, to_tensor
+from ..plugins import call_without_rng, to_tensor
 
 KEY_BYTES_MAX: Final = 100
 """The longest key of a state. With it, the header of a file has room for all its tensors."""

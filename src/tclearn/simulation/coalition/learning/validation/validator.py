@@ -26,12 +26,12 @@ from tclearn.fl.validation.validate import (
 from tclearn.ledger.format.verdict_scores import THRESHOLDS
 from tclearn.ledger.state import ChainState
 
-from ..workers import NO_WORKERS, Pending, Workers
-from .candidates import make_candidate
-from .committed_sets import FileOf, GlobalRecords
+from ...workers import NO_WORKERS, Pending, Workers
+from ..combination.candidates import make_candidate
+from ..plan import TrainingPlan
+from ..records.committed_sets import FileOf, GlobalRecords
+from ..training.local_data import LocalData
 from .first_model import find_floor, is_reference
-from .local_data import LocalData
-from .plan import TrainingPlan
 
 FIRST_THRESHOLD: Final = AcceptanceThreshold(best_global_ppm=0, last_local_ppm=0)
 """The threshold before any model is known, which every score reaches."""

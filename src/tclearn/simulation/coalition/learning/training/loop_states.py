@@ -19,7 +19,7 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.state import ChainState
 
 if TYPE_CHECKING:
-    from .committed_data import CommittedData
+    from ..records.committed_data import CommittedData
 
 
 @dataclass(frozen=True, slots=True, eq=False)

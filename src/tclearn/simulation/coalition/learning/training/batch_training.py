@@ -32,19 +32,19 @@ from tclearn.fl.update import is_finite, subtract_base
 from tclearn.fl.validation.validate import AcceptanceThreshold
 from tclearn.ledger.state import ChainState
 
-from ..workers import Pending, Workers
-from .colluders import VoteLimits
-from .committed_sets import holdings_of
-from .hiding import Deltas, Turn
-from .joint_attack import JointAttack, find_vote_limits
+from ...workers import Pending, Workers
+from ..attacks.colluders import VoteLimits
+from ..attacks.hiding import Deltas, Turn
+from ..attacks.joint_attack import JointAttack, find_vote_limits
+from ..attacks.poisoning import Poisoning
+from ..attacks.training_job import TrainingJob, inform_attack
+from ..attacks.vote_preview import Voters
+from ..combination.step_limit import NOT_SHORTENED, Shortening, fit_to_limit
+from ..norms import Norm
+from ..plan import TrainingPlan, first_weights
+from ..records.committed_sets import holdings_of
+from ..round_numbers import RoundNumbers
 from .loop_states import LoopStates, StatesAtHead
-from .norms import Norm
-from .plan import TrainingPlan, first_weights
-from .poisoning import Poisoning
-from .round_numbers import RoundNumbers
-from .step_limit import NOT_SHORTENED, Shortening, fit_to_limit
-from .training_job import TrainingJob, inform_attack
-from .vote_preview import Voters
 
 ROUNDS_MAX: Final = 4
 """The number of rounds that are cached: hospitals may be at different ones."""

@@ -24,7 +24,7 @@ from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.step_limit import StepLimit
 
-from .plan import TrainingPlan, first_weights
+from ..plan import TrainingPlan, first_weights
 
 TIMES_TRIAL: Final = 4
 """The first limit, as a multiple of the trial's mean step if it falls, and else of its longest."""

@@ -39,11 +39,11 @@ from tclearn.ledger.selection import (
 )
 from tclearn.ledger.state import ChainState
 
-from ..costs import CostProfile
-from .guide import Guide
-from .norms import Norm
-from .plain_updates import PlainUpdate
-from .plan import TrainingPlan
+from ...costs import CostProfile
+from ..guide import Guide
+from ..norms import Norm
+from ..plain_updates import PlainUpdate
+from ..plan import TrainingPlan
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,11 +8,11 @@ from tclearn.fl.validation.validate import AcceptanceThreshold
 from tclearn.ledger.format.block import Core
 from tclearn.ledger.state import ChainState
 
-from ..workers import Pending
+from ...workers import Pending
+from ..attacks.hiding import Turn
+from ..attacks.poisoning import Poisoning
+from ..norms import Norm
 from .batch_training import BatchTraining, TrainingResult
-from .hiding import Turn
-from .norms import Norm
-from .poisoning import Poisoning
 
 
 class OwnTraining:

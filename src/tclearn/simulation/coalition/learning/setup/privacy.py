@@ -21,9 +21,9 @@ from tclearn.fl.privacy.dp import Level, Privacy, number_patients, step_count
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.data_blocks import rounded_count
 
-from ...engine.findings import Invariant, InvariantFinding, Status
-from .committed_data import CommittedData
-from .norms import Norm
+from ....engine.findings import Invariant, InvariantFinding, Status
+from ..norms import Norm
+from ..records.committed_data import CommittedData
 
 BUDGET_SPENT: Final = "privacy budget spent"
 """The reason of a hospital that may send no more updates."""

@@ -18,15 +18,15 @@ from tclearn.fl.validation.validate import AcceptanceThreshold
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.storage.budget import BudgetBook
 
-from ..workers import Pending
+from ...workers import Pending
+from ..attacks.hiding import Turn
+from ..attacks.poisoning import Poisoning, overstate
+from ..norms import make_rounding_rng
+from ..plain_updates import PlainUpdate
+from ..plan import RoundRules, TrainingPlan
 from .batch_training import TrainingResult
-from .hiding import Turn
 from .local_data import LocalData, OwnData
-from .norms import make_rounding_rng
 from .own_training import OwnTraining
-from .plain_updates import PlainUpdate
-from .plan import RoundRules, TrainingPlan
-from .poisoning import Poisoning, overstate
 from .update_log import Origin
 
 _cached_norm = lru_cache(1)(l2_norm)

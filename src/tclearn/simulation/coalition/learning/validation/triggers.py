@@ -10,7 +10,7 @@ from tclearn.fl.validation.validate import Reason, Validation
 from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.format.recall import Trigger
 
-from .plan import TrainingPlan
+from ..plan import TrainingPlan
 
 
 def trigger_of(target: Target, limit_ppm: int) -> Trigger:

@@ -12,7 +12,7 @@ from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import NormRule, short_count_in
 
-from .plan import TrainingPlan
+from ..plan import TrainingPlan
 
 
 def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:

@@ -13,10 +13,10 @@ from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext, mask_update
 
-from ..wire.joint_key import SumKeys, encrypt_opening
+from ...wire.joint_key import SumKeys, encrypt_opening
+from ..norms import ProvenUpdate, proof_randomness, prove_update
+from ..plan import RoundRules
 from .local_data import LocalData
-from .norms import ProvenUpdate, proof_randomness, prove_update
-from .plan import RoundRules
 from .trainer import TrainedUpdate
 
 _WIDENING = 12

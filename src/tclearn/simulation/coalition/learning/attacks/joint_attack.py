@@ -20,14 +20,14 @@ from tclearn.fl.precision import round_to_grid
 from tclearn.fl.validation.validate import AcceptanceThreshold, longest_step, min_global_score
 from tclearn.ledger.format.data_blocks import rounded_count
 
-from ..workers import Pending
-from .building import ModelBuilder
+from ...workers import Pending
+from ..combination.building import ModelBuilder
+from ..combination.step_limit import author_limits
+from ..norms import Norm
+from ..plan import TrainingPlan
 from .colluders import ObservedRound, Sender, VoteLimits, choose_attack
 from .hiding import Deltas, Turn
-from .norms import Norm
-from .plan import TrainingPlan
 from .poisoning import overstate
-from .step_limit import author_limits
 from .training_job import TrainingJob, inform_attack
 from .vote_preview import Voters, attack_vote
 

@@ -33,16 +33,16 @@ from tclearn.ledger.format.guide import GuideRule
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.format.selection import MILLION, ComparisonRule, SelectionRule
 
-from .architecture import build_architecture
-from .guide import Guide
+from ..architecture import build_architecture
+from ..combination.own_rules import load_rule
+from ..guide import Guide
+from ..plan import TrainingPlan, first_weights
+from ..plugins import Check, load_check
+from ..scorable import check_public_sets, score_global_set
 from .local_training import make_training_spec
 from .norm_planning import make_norm
-from .own_rules import load_rule
-from .plan import TrainingPlan, first_weights
-from .plugins import Check, load_check
 from .precision import is_portable
 from .privacy import calibrate_privacy
-from .scorable import check_public_sets, score_global_set
 
 COST_TOLERANCE: Final = 100
 """The millionths by which machines may differ on a cost; another order of summation gives 1."""

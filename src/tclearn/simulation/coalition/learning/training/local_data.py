@@ -14,10 +14,10 @@ from tclearn.ledger.format.data_blocks import DataStatement, rounded_count
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import Patients
 
-from .own_records import OwnRecords
+from ..plan import TrainingPlan
+from ..records.own_records import OwnRecords
+from ..records.withdrawn_rows import count_remaining, list_remaining_rows
 from .own_training import OwnTraining
-from .plan import TrainingPlan
-from .withdrawn_rows import count_remaining, list_remaining_rows
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

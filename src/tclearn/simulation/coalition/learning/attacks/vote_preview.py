@@ -28,9 +28,9 @@ from tclearn.fl.validation.validate import (
 )
 from tclearn.ledger.state import ChainState
 
-from ...adversaries import FaultTimeline
+from ....adversaries import FaultTimeline
+from ..records.own_records import OwnRecords
 from .colluders import ObservedRound
-from .own_records import OwnRecords
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -14,7 +14,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.scoring import Score, tally_constant
 from tclearn.fl.models.model import ModelSpec, from_bytes
 
-from .plan import TrainingPlan
+from ..plan import TrainingPlan
 
 _UNWEIGHTED_SCORES: Final = ("accuracy", "likelihood")
 """The scores that training with class weights lowers on purpose."""

@@ -13,9 +13,9 @@ from tclearn.fl.update import l2_norm
 from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
-from ...adversaries import FaultTimeline
-from .participation import sample_authors
-from .sum_sizes import count_summed_min
+from ....adversaries import FaultTimeline
+from ..combination.sum_sizes import count_summed_min
+from ..participation import sample_authors
 
 _VICTIMS_MAX: Final = 6
 """The hospitals that adaptive attackers try as victims; each costs a search for their update."""

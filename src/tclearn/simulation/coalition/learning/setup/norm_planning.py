@@ -16,7 +16,7 @@ from tclearn.fl.quantize import Quantizer, Rounding, default_rounding
 from tclearn.ledger.format.norm import EDITION, NormRule, derive_proof_params
 from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
 
-from .norms import Norm
+from ..norms import Norm
 
 _LAYERS = ("proof", "layers")
 _NAMES_SHOWN = 8

@@ -35,10 +35,10 @@ from tclearn.fl.models.plain_trial import change_weights, find_fault
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory, LoopState
 
-from .architecture import take_trial_rows
-from .own_rules import check_round_is_third, load_rule
-from .plan import TrainingPlan
-from .plugins import load_check
+from ..architecture import take_trial_rows
+from ..combination.own_rules import check_round_is_third, load_rule
+from ..plan import TrainingPlan
+from ..plugins import load_check
 
 _BATCHES: Final = 2
 """The batches on which a loop is tried first."""
