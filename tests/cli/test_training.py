@@ -231,3 +231,24 @@ def test_the_flower_port_trains_with_the_apps_own_task_file(tmp_path):
     assert status == 0
     assert "1 accepted, 0 rejected" in out
     assert (tmp_path / "run/inputs/flower_task.py").exists()
+
+
+def test_a_loop_need_not_take_a_step_at_a_small_first_hospital(tmp_path):
+    code = """
+    import torch
+
+    def train(model, round):
+        for inputs, targets in torch.utils.data.DataLoader(round.dataset, 16, drop_last=True):
+            model.zero_grad()
+            round.loss(model(inputs), targets).backward()
+            for weight in model.parameters():
+                weight.data -= 0.1 * weight.grad
+    """
+    sites = "a" * 24 + "bcd" * 60
+    rows = (f"{site},{row % 2 + row / 1000},{row % 2}\n" for row, site in enumerate(sites))
+    (tmp_path / "sites.csv").write_text("site,x,ill\n" + "".join(rows))
+    data = {"source": "sites.csv", "label": "ill", "site": "site"}
+    training = FEDAVG | {"loop": "mine.py", "baselines": "none"}
+    sections = {"hospitals": "by-site", "rounds": 1, "data": data, "training": training}
+    status, out = run(tmp_path, dedent(code), **sections)
+    assert status == 0, out

@@ -498,3 +498,5 @@
 - given: {faults: [{kind: own, hospital: 1, file: mute.py}], rounds: 3}
   fidelity: protocol
   acts: {<<: *when, faults.0.file: frank.py}
+- given: {data.source: dose-planning, data.prepare.scale: false, validation.score: return, training.epochs: 2}
+  idle: {training.momentum: 0.9, training.prox: 1, training.batch_size: 4}

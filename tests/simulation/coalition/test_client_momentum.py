@@ -11,6 +11,7 @@ import torch
 from torch.nn.functional import cross_entropy
 from torch.nn.utils import parameters_to_vector, vector_to_parameters
 
+from tclearn.analysis.leakage.matrix import observe
 from tclearn.config.rng import stream_seed
 from tclearn.fl.models.model import (
     as_module,
@@ -171,3 +172,14 @@ def test_a_run_with_proofs_survives_a_crash_a_rollback_and_a_stop(scenario, tmp_
     types = [step.block.core.type for step in walk(choose_reference(folder).directory)]
     assert RecordType.ACCEPTED in types[types.index(RecordType.ROLL_BACK) :]
     assert json.loads(called("audit", folder, "--level", "L5", "--json")[1])["verdict"] == "VALID"
+
+
+def test_momentum_hides_no_patient_from_gradient_inversion(scenario, tmp_path):
+    def invert(momentum):
+        training = {"batch_size": 1, "learning_rate": 0.01, "client_momentum": momentum}
+        folder = tmp_path / str(momentum)
+        run(scenario(hospitals=4, rounds=8, model={"kind": "logistic"}, training=training), folder)
+        matrix, _ = observe(folder, lambda *_: None, patients=True)
+        return matrix.rows[0].reconstruction.attack
+
+    assert invert(MOMENTUM) > invert(0) - 0.01

@@ -18,7 +18,7 @@ has the digest of its entry, a hidden one opens its commitment. Unverified resul
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, cast
+from typing import Final, TypeAlias, cast
 
 import numpy as np
 import torch
@@ -51,6 +51,9 @@ from .transcript import Name, ObserverTranscript, Payload, walk_message
 
 _OWN: Final = 0
 """The number of an author's own seed among those that it shares."""
+
+Change: TypeAlias = tuple[frozenset[NodeId], torch.Tensor]
+"""Some authors, and their change of the model up to a factor, float32[n_params]."""
 
 
 class Knowledge(ObserverTranscript):
@@ -89,19 +92,35 @@ class Knowledge(ObserverTranscript):
         for names, total in self._totals:
             self._keep_sum(names, self._decode_payload(total))
 
-    def changes(self, spec: ModelSpec) -> Iterator[tuple[frozenset[NodeId], torch.Tensor]]:
+    def changes(self, spec: ModelSpec, client_momentum: float = 0.0) -> Iterator[Change]:
         """Yield each change of the model that it knows, up to a factor, with the authors.
 
         These are single updates, sums less the updates that it knows, and differences of models.
+        With client momentum, it also yields what each adds to the last one of the same authors.
         """
+        # The series have different factors, so a change is compared only within its own.
+        for series in (self._read_deltas(spec), self._read_payloads(spec), self._read_steps(spec)):
+            previous: dict[frozenset[NodeId], torch.Tensor] = {}
+            for authors, change in series:
+                yield authors, change
+                if authors in previous:
+                    yield authors, change - client_momentum * previous[authors]
+                if client_momentum:
+                    previous[authors] = change
+
+    def _read_deltas(self, spec: ModelSpec) -> Iterator[Change]:
         for name, delta in self._deltas.items():
             with suppress(FlError):
                 yield frozenset([name[1]]), delta_from_bytes(spec, delta)
+
+    def _read_payloads(self, spec: ModelSpec) -> Iterator[Change]:
         singles = {frozenset([name]): payload for name, payload in self._payloads.items()}
         for names, payload in (self._remainders | singles).items():
             integers = collect(derive_proof_params(self._rule), payload)[: self._rule.length]
             values = torch.tensor(integers, dtype=torch.float32)
             yield frozenset(name[1] for name in names), values[: parameter_count(spec)]
+
+    def _read_steps(self, spec: ModelSpec) -> Iterator[Change]:
         for models, authors in self._steps.items():
             with suppress(KeyError, FlError):  # its base is unknown, or it is no model of this run
                 base, model = (flatten(from_bytes(spec, self._files[each])) for each in models)

@@ -53,7 +53,7 @@ def reconstruct(knowledge: Knowledge, inputs: RunInputs) -> Reconstruction | Non
     spec, cohort = inputs.coalition.plan.model, inputs.coalition.cohort
     shares = dict(zip(inputs.scenario.hospitals, cohort.shares, strict=True))
     nearest, control = dict[NodeId, torch.Tensor](), dict[NodeId, torch.Tensor]()
-    for authors, change in knowledge.changes(spec):
+    for authors, change in knowledge.changes(spec, inputs.scenario.training.client_momentum):
         rows = reconstruct_inputs(spec, change)
         for author in sorted(authors - knowledge.own) if len(rows) else ():
             for best, samples in ((nearest, shares[author].train), (control, cohort.test_set)):

@@ -74,7 +74,7 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
                 plugin.fail(f"{plugin.name} {fault}")
         if scenario.training.loop is not None:
             loop = load_plugin(scenario.training.loop, "train", repeatable=False)
-            warnings.append(_try_loop(loop, scenario, plan, cohort.shares[0].train))
+            warnings.append(_try_loop(loop, scenario, plan, cohort))
         if scenario.combination is not None:
             combination = scenario.combination
             for place, name in enumerate(combination.rules):
@@ -97,11 +97,11 @@ def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bo
         copy = load_plugin(scenario.training.loop, "train", repeatable=False, fresh=True)
         with_copy = replace(plan, training=replace(plan.training, loop=copy))
         with importable_by_children(copy):
-            return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is not None
+            return _try_loop(copy, scenario, with_copy, cohort) is not None
     return False
 
 
-def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, rows: Samples) -> str | None:
+def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str | None:
     """Repeat the first two rounds, as a hospital and its auditor will; a warning, or None."""
     # A loop that cannot train a baseline should fail now, and not after the last round.
     hospital = NO_HOSPITAL if scenario.training.baselines == "all" else scenario.hospitals[0]
@@ -113,8 +113,11 @@ def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, rows: Sample
         settings = replace(training, round_number=number)
         return train_module(plan.model, start, samples, settings, 0, memory), memory.state
 
+    rows = cohort.shares[0].train
     few = rows.take(np.arange(min(len(rows), _BATCHES * training.batch_size)))
-    for samples in (few, rows):  # few rows may have no gradient: censored patients, say
+    largest = max((share.train for share in cohort.shares), key=len)
+    # A small set may give no step: its patients are all censored, or do not fill a batch.
+    for samples in (few, rows, largest):
         first = train(samples, 1, base, {})
         if not _are_same(first, train(samples, 1, base, {})):
             loop.fail(f"{loop.name} {_LOOP_DIFFERS}")
