@@ -22,6 +22,7 @@ class LruCache(Generic[_Value]):
     _entries: dict[Hashable, tuple[_Value, int]] = field(default_factory=dict, init=False)
     """Each value with its size, the least recently used first."""
     _byte_count: int = field(default=0, init=False)
+    """The sum of those sizes; at most `bytes_max` between calls."""
 
     def get_or_compute(self, key: Hashable, compute: Callable[[], _Value]) -> _Value:
         """Return the value that is kept for a key, or else compute it."""

@@ -85,7 +85,7 @@ class Quantizer:
         if not 1 <= self.bound <= BOUND_MAX:
             raise SpecError(f"bound is 1 to {BOUND_MAX}, not {self.bound}")
         lengths, bounds = zip(*self.parts, strict=True)
-        if sum(lengths) != self.length or sum(each**2 for each in bounds) > self.bound**2:
+        if sum(lengths) != self.length or sum(bound**2 for bound in bounds) > self.bound**2:
             raise SpecError(
                 f"layers share {self.length} parameters and a norm of {self.bound}, "
                 f"unlike {self.layers}"

@@ -36,7 +36,7 @@ def find_frozen_parts(module: nn.Module) -> list[str]:
         and not any(tracking_layers(part))
         and "forward" not in vars(part)
         and not isinstance(part, torch.jit.ScriptModule)
-        and sum(each.numel() for each in part.parameters()) >= PARAMETERS_MIN
+        and sum(parameter.numel() for parameter in part.parameters()) >= PARAMETERS_MIN
     ]
 
 
@@ -164,7 +164,7 @@ class FrozenOutputs:
 
 
 def _list_addresses(part: nn.Module) -> list[int]:
-    return [each.data_ptr() for each in (*part.parameters(), *part.buffers())]
+    return [tensor.data_ptr() for tensor in (*part.parameters(), *part.buffers())]
 
 
 def _copy_with_layout(output: torch.Tensor) -> torch.Tensor:

@@ -132,8 +132,11 @@ class _Recorder(TorchFunctionMode):
         self.is_self_contained = True
         """Whether all tensors came from the inputs, and no value of theirs went to Python."""
         self.is_row_wise = True
-        self._inputs = {id(each): each for each in inputs}
+        """Whether all calls were of the functions in `_ROW_WISE`."""
+        self._inputs = {id(tensor): tensor for tensor in inputs}
+        """By id. Holding them keeps their ids from being reused."""
         self._results = weakref.WeakValueDictionary[int, torch.Tensor]()
+        """The returned tensors that something still refers to, by id."""
 
     def has_survivors(self) -> bool:
         """Whether a result was stored somewhere, as by a hook that collects features."""
@@ -147,13 +150,15 @@ class _Recorder(TorchFunctionMode):
         kwargs: dict[str, Any] | None = None,
     ) -> Any:
         used = map(id, _find_tensors([args, *(kwargs or {}).values()]))
-        are_known = all(each in self._inputs or each in self._results for each in used)
+        are_known = all(
+            tensor_id in self._inputs or tensor_id in self._results for tensor_id in used
+        )
         if not are_known or _READING_VALUES.fullmatch(func.__name__):
             self.is_self_contained = False
         result = func(*args, **(kwargs or {}))
         if not _ROW_WISE.fullmatch(func.__name__.strip("_")):
             self.is_row_wise = False
-        self._results.update({id(each): each for each in _find_tensors(result)})
+        self._results.update({id(tensor): tensor for tensor in _find_tensors(result)})
         return result
 
 
@@ -161,5 +166,5 @@ def _find_tensors(value: object) -> Iterator[torch.Tensor]:
     if isinstance(value, torch.Tensor):
         yield value
     elif isinstance(value, list | tuple):
-        for each in value:
-            yield from _find_tensors(each)
+        for item in value:
+            yield from _find_tensors(item)

@@ -103,7 +103,7 @@ class PreprocessingModel(nn.Module):
         self.classes: tuple[str, ...] = tuple(self.preprocessing["classes"])
         """The class of each score; empty for other tasks."""
         self.categories: Mapping[str, Mapping[str, float]] = {
-            each["name"]: each["categories"] for each in columns if "categories" in each
+            column["name"]: column["categories"] for column in columns if "categories" in column
         }
         """The code of each category, by column. Distinct numbers are their own codes."""
         self.disclosed = inputs.disclosed
@@ -112,7 +112,7 @@ class PreprocessingModel(nn.Module):
         self.model = model
         """The trained model, which takes preprocessed features."""
         self._other_codes = {
-            at: each["other"] for at, each in enumerate(columns) if "other" in each
+            at: column["other"] for at, column in enumerate(columns) if "other" in column
         }
         """The code of the pooled rare categories, by the position of their column."""
         self._task = inputs.task
@@ -120,16 +120,18 @@ class PreprocessingModel(nn.Module):
         self._has_image_files = inputs.has_image_files
         self._image_column = inputs.image_column
         self._rules, self._all_categories = inputs.rules, inputs.categories
-        codes = [columns[each["column"]].get("missing", []) for each in features]
+        codes = [columns[feature["column"]].get("missing", []) for feature in features]
         most = max([1, *map(len, codes)])
-        padded = [[*each, *[_NAN] * (most - len(each))] for each in codes]
+        padded = [[*markers, *[_NAN] * (most - len(markers))] for markers in codes]
         self._keep("missing_codes", padded, torch.float32)
-        self._keep("index", [each["column"] for each in features], torch.int64)
-        self._keep("category", [each.get("equals", _NAN) for each in features])
-        self._keep("impute", [each.get("impute", each.get("mean", _NAN)) for each in features])
-        self._keep("is_missing", ["is_missing" in each for each in features], torch.bool)
-        self._keep("mean", [each.get("mean", 0.0) for each in features])
-        self._keep("deviation", [each.get("deviation", 1.0) for each in features])
+        self._keep("index", [feature["column"] for feature in features], torch.int64)
+        self._keep("category", [feature.get("equals", _NAN) for feature in features])
+        self._keep(
+            "impute", [feature.get("impute", feature.get("mean", _NAN)) for feature in features]
+        )
+        self._keep("is_missing", ["is_missing" in feature for feature in features], torch.bool)
+        self._keep("mean", [feature.get("mean", 0.0) for feature in features])
+        self._keep("deviation", [feature.get("deviation", 1.0) for feature in features])
 
     def __getstate__(self) -> dict[str, Any]:
         """A pickle, such as that of `torch.save`, names only the categories that a card names."""
@@ -220,7 +222,7 @@ class PreprocessingModel(nn.Module):
 
         def stated(key: str, instead: float) -> torch.Tensor:
             numbers = scaling.get(key, [None] * channels)
-            column = [[instead if each is None else each] for each in numbers]
+            column = [[instead if number is None else number] for number in numbers]
             return torch.tensor(column, dtype=torch.float64, device=images.device)
 
         if "low" in scaling:
@@ -255,7 +257,9 @@ class PreprocessingModel(nn.Module):
     ) -> torch.Tensor:
         """Set each feature `is_other`: 1 where its column has a value that no feature names."""
         features = self.preprocessing["features"]
-        is_other = torch.tensor(["is_other" in each for each in features], device=values.device)
+        is_other = torch.tensor(
+            ["is_other" in feature for feature in features], device=values.device
+        )
         for column in self._other_codes:
             in_column = self.index == column
             is_named = torch.where(in_column & ~is_other, one_hot, 0).sum(1, keepdim=True) > 0
@@ -281,7 +285,9 @@ class PreprocessingModel(nn.Module):
         else:
             rows = NewRows.of_frame(cast("Mapping[str, Any]", frame))
         features = self.preprocessing["features"]
-        typical = {each["column"]: each["impute"] for each in features if "impute" in each}
+        typical = {
+            feature["column"]: feature["impute"] for feature in features if "impute" in feature
+        }
         columns = []
         for index, name in enumerate(self.columns):
             rule = self._rules.get(index, ColumnRule(MissingValues(())))
@@ -290,7 +296,9 @@ class PreprocessingModel(nn.Module):
                 known, pools = self._all_categories[index], index in self._other_codes
                 matched = read_new_categories(rows, heading, known, rule, pools=pools)
                 codes, other = self.categories[name], self._other_codes.get(index, _NAN)
-                columns.append([codes.get(each, other) if each else _NAN for each in matched])
+                columns.append(
+                    [codes.get(category, other) if category else _NAN for category in matched]
+                )
             else:
                 values = read_new_numbers(rows, heading, rule, typical.get(index, 0))
                 markers = list(rule.gaps.numbers) if rule.limits else []

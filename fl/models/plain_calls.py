@@ -62,11 +62,11 @@ def backpropagate(loss: torch.Tensor, leaves: Sequence[torch.Tensor]) -> list[to
 
     `autograd.grad` would miss the parameters under reentrant gradient checkpointing.
     """
-    for each in leaves:
-        each.grad = None
+    for leaf in leaves:
+        leaf.grad = None
     torch.autograd.backward(loss)
     return [
-        torch.zeros_like(each) if each.grad is None else each.grad.to_dense() for each in leaves
+        torch.zeros_like(leaf) if leaf.grad is None else leaf.grad.to_dense() for leaf in leaves
     ]
 
 
@@ -121,9 +121,9 @@ class LastLoaded:
         load: Callable[[Tensors, GradientMode | None], nn.Module],
     ) -> nn.Module:
         """Return the result of `load` for these weights and this mode."""
-        is_same = all(each.equal(weights[name]) for name, each in self._weights.items())
+        is_same = all(weight.equal(weights[name]) for name, weight in self._weights.items())
         if self._module is None or mode != self._mode or not is_same:
             self._module = load(weights, mode)
             self._mode = mode
-            self._weights = {name: each.detach().clone() for name, each in weights.items()}
+            self._weights = {name: weight.detach().clone() for name, weight in weights.items()}
         return self._module

@@ -71,7 +71,7 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
     try:
         gradients = _differentiate(plain, weights)
     except Error:  # a run without DP-SGD may never ask for them
-        gradients = {name: torch.zeros(each.numel()) for name, each in weights.items()}
+        gradients = {name: torch.zeros(weight.numel()) for name, weight in weights.items()}
     plain = replace(
         plain,
         detached=_find_detached(plain, weights, trained, gradients),
@@ -127,7 +127,7 @@ def find_untrained(net: Net) -> frozenset[str]:
         for module in (net.load(weights), net.load_in_mode(weights, net.gradient_mode)):
             with suppress(Error):  # without dropout, it may have no gradient at all
                 _train(net, module, kept=())
-            names &= {name for name, each in module.named_parameters() if each.grad is None}
+            names &= {name for name, value in module.named_parameters() if value.grad is None}
     outputs = net.scores(weights, net.rows)
 
     def has_effect(name: str) -> bool:
@@ -141,9 +141,9 @@ def change_weights(weights: Tensors, seed: int) -> dict[str, torch.Tensor]:
     """Move each weight away from zero at random, so that a positive one stays positive."""
     rng = torch.Generator().manual_seed(seed)
     changed = {}
-    for name, each in weights.items():
-        size = max(_CHANGE_MIN, _CHANGE * float(each.abs().mean()))
-        changed[name] = each + (size * torch.rand(each.shape, generator=rng)).copysign(each)
+    for name, weight in weights.items():
+        size = max(_CHANGE_MIN, _CHANGE * float(weight.abs().mean()))
+        changed[name] = weight + (size * torch.rand(weight.shape, generator=rng)).copysign(weight)
     return changed
 
 
@@ -171,7 +171,7 @@ def _gives(compute: Callable[[], Tensors], expected: Tensors) -> bool:
         return False
     # A gradient that is zero in theory consists of the rounding errors of larger ones.
     size_min = _ROUNDING * max(map(_largest, expected.values()))
-    return all(are_close(actual[name], each, size_min) for name, each in expected.items())
+    return all(are_close(actual[name], tensor, size_min) for name, tensor in expected.items())
 
 
 def _behaves_as(
@@ -198,9 +198,9 @@ def _train(net: Net, module: nn.Module, kept: Sequence[str]) -> Tensors:
 
 def _differentiate(net: Net, weights: Tensors) -> Tensors:
     """The gradient of each weight without dropout, as DP-SGD and directions take it."""
-    leaves = {name: each.flatten().clone().requires_grad_() for name, each in weights.items()}
+    leaves = {name: weight.flatten().clone().requires_grad_() for name, weight in weights.items()}
     # Callers cut the weights out of a vector, and a sparse gradient cannot pass that.
-    shaped = {name: each.view_as(weights[name]) for name, each in leaves.items()}
+    shaped = {name: leaf.view_as(weights[name]) for name, leaf in leaves.items()}
     return _take_gradients(net, net.scores(shaped, net.rows), leaves)
 
 

@@ -29,14 +29,14 @@ def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors,
         if layer.training != as_constructed.training:
             net.guard(layer.eval if layer.training else layer.train, "in train()")
     whole = net.guard(module.state_dict, "in state_dict()")
-    state = {name: each for name, each in whole.items() if _is_storable(each)}
-    if sum(each.nbytes for each in state.values()) > STATE_BYTES_MAX:
+    state = {name: value for name, value in whole.items() if _is_storable(value)}
+    if sum(tensor.nbytes for tensor in state.values()) > STATE_BYTES_MAX:
         known = net.guard(fresh.state_dict, "in state_dict()")
-        state = {name: each for name, each in state.items() if not each.equal(known[name])}
+        state = {name: tensor for name, tensor in state.items() if not tensor.equal(known[name])}
     if not net.follows_pytorch:
         # Programs read the exports of such runs by the ledger's names, such as `running_log_var`.
         state = {**weights, **state}
-    state = {name: each.detach().clone() for name, each in state.items()}  # some may be tied
+    state = {name: tensor.detach().clone() for name, tensor in state.items()}  # some may be tied
     try:
         net.guard(lambda: fresh.load_state_dict(state, strict=False), "in load_state_dict()")
         outputs = evaluate_module(net, fresh, rows)

@@ -36,13 +36,14 @@ class UNet(nn.Module):
                 nn.ReLU(),
             )
 
-        self.down = nn.ModuleList(block(*each, stride=2) for each in pairwise((channels, *widths)))
+        self.down = nn.ModuleList(block(*pair, stride=2) for pair in pairwise((channels, *widths)))
         self.bottom = block(widths[-1], widths[-1])
-        self.up = nn.ModuleList(doubling(*each, 2, stride=2) for each in pairwise(widths[::-1]))
+        self.up = nn.ModuleList(doubling(*pair, 2, stride=2) for pair in pairwise(widths[::-1]))
         self.join = nn.ModuleList(block(2 * width, width) for width in widths[-2::-1])
         self.head = doubling(widths[0], class_count, 2, stride=2)
         self._crop = (..., *(slice(side) for side in size))
-        self._padding = [each for side in size[::-1] for each in (0, -side % 2 ** len(widths))]
+        self._padding = [margin for side in size[::-1] for margin in (0, -side % 2 ** len(widths))]
+        """Before and after each axis, from the last axis on, as `pad` takes it."""
 
     def forward(self, images: torch.Tensor) -> torch.Tensor:
         """Return the scores; images are padded so that every level can halve them."""

@@ -55,7 +55,9 @@ class _Trial:
         self.trainee = replace(trainee, learning_rate=trainee.learning_rate * rate_factor)
         self.validation_set = validation_set
         self.losses: list[ValidationLoss] = []
+        """The loss after each round so far."""
         self.best_round = 1
+        """The first round with the lowest loss, from 1; it gave `best_weights`."""
         self.best_weights = trainee.weights
 
     @property

@@ -116,7 +116,7 @@ class GuidedRound:
         key = delta_to_bytes(direction)
         if key not in self._last_losses:
             factors = self._guide.rule.factors_ppm
-            losses = {each: self._loss_after(each / MILLION * direction) for each in factors}
+            losses = {factor: self._loss_after(factor / MILLION * direction) for factor in factors}
             self._last_losses = {key: losses}
         return self._last_losses[key]
 

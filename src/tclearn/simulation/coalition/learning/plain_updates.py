@@ -77,6 +77,6 @@ class LastUpdates:
     ) -> tuple[PlainUpdate, ...]:
         """`read_update` for each update, unless exactly these were read last."""
         if (spec, norm, sent) != self._read_from:
-            self._updates = tuple(read_update(spec, norm, *each) for each in sent)
+            self._updates = tuple(read_update(spec, norm, *update) for update in sent)
             self._read_from = (spec, norm, sent)
         return self._updates

@@ -69,7 +69,7 @@ class _DataPlugin:
         has_unknown_label = False
         if isinstance(spec.task, Segmentation):
             labels = set(np.unique(targets.numpy()).tolist()) - {spec.task.ignored}
-            has_unknown_label = any(each >= spec.class_count for each in labels)
+            has_unknown_label = any(label >= spec.class_count for label in labels)
         if not len(rows) or has_unknown_label:
             self.function.refuse(f"rows with targets of {spec.task.name}", _describe(targets))
         return Samples(rows.numpy(), np.zeros(len(rows), np.int64), targets=targets.numpy())
@@ -175,7 +175,7 @@ def load_check(name: str) -> Check:
 
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights
-        models = [lambda x, w=each: scores_in_float32(spec, w, x) for each in (weights, held)]
+        models = [lambda x, w=model: scores_in_float32(spec, w, x) for model in (weights, held)]
         verdict = call_without_rng(function, crc32(before), *models, as_tensors(spec, patients))
         try:
             return bool(verdict)
@@ -214,7 +214,7 @@ def to_tensor(
         wanted in (-1, size) for wanted, size in zip(shape, numbers.shape, strict=True)
     )
     if not fits:
-        wanted = " x ".join("any number" if each < 0 else str(each) for each in shape)
+        wanted = " x ".join("any number" if size < 0 else str(size) for size in shape)
         function.refuse(f"{wanted} numbers", _describe(result))
     if finite and not numbers.isfinite().all():
         count = int((~numbers.isfinite()).sum())

@@ -12,6 +12,7 @@ class RoundNumbers:
 
     def __init__(self) -> None:
         self._rounds = array("q", [0])
+        """The round of each opened slot, from the genesis on; an entry never changes."""
 
     def opened(self, slot: int, round_number: int) -> None:
         """Note the round of a slot, unless it is known."""

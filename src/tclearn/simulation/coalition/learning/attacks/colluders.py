@@ -168,7 +168,7 @@ class ObservedRound:
 
     def _list_updates(self, submitted: torch.Tensor) -> Sequence[PlainUpdate]:
         """All updates that the leader will show, sorted by author."""
-        own = (self.receive(*each) for each in self.assign(submitted).items())
+        own = (self.receive(*submission) for submission in self.assign(submitted).items())
         return sorted([*self._others, *own], key=attrgetter("author"))
 
     def _average(self, updates: Sequence[PlainUpdate]) -> torch.Tensor:

@@ -88,8 +88,8 @@ class JointAttack:
             return observed.assign(collude(attack, observed.knowledge())), None
         deltas, shown = choose_attack(attack, observed, turn)
         # Of two adaptive attacks, the leader follows the same one whichever is computed first.
-        attacks = (each for author in sorted(turn.authors) for each in self._attacks(author))
-        is_followed = attack == next((each for each in attacks if each.adapts), None)
+        attacks = (other for author in sorted(turn.authors) for other in self._attacks(author))
+        is_followed = attack == next((other for other in attacks if other.adapts), None)
         return deltas, shown if is_followed else None
 
     @cached_property
@@ -98,37 +98,39 @@ class JointAttack:
         if self.turn is None:
             return list(self.deltas)
         authors = {hospital_of(self.instance), *self.turn.authors}
-        return [each for each in self.deltas if hospital_of(each) in authors]
+        return [sender for sender in self.deltas if hospital_of(sender) in authors]
 
     @cached_property
     def _honest(self) -> list[str]:
         """The senders without any attack."""
-        return [each for each in self._senders if not self._attacks(each)]
+        return [sender for sender in self._senders if not self._attacks(sender)]
 
     def _derive_from_honest(self) -> Deltas:
         """The updates of an attack that needs no trainings of colluders, records or rules."""
-        honest = torch.stack([self.deltas[each].result() for each in self._honest])
+        honest = torch.stack([self.deltas[sender].result() for sender in self._honest])
         scene = AttackerKnowledge(honest, honest[:0], lambda _: True, dtype=self.plan.model.dtype)
         delta = round_to_grid(collude(self.attack, scene))
-        allies = (each for each in self._senders if self.attack in self._attacks(each))
-        return {NodeId(hospital_of(each)): delta for each in allies}
+        allies = (sender for sender in self._senders if self.attack in self._attacks(sender))
+        return {NodeId(hospital_of(ally)): delta for ally in allies}
 
     def _observe(self) -> ObservedRound:
         """What the colluders see of the round."""
-        deltas = {each: self.deltas[each].result() for each in self._senders}
+        deltas = {sender: self.deltas[sender].result() for sender in self._senders}
         builder = self._foresee_leader()
         # Colluders that are not drawn send nothing, but still lend their records.
-        allies = [each for each in self.deltas if self.attack in self._attacks(each)]
+        allies = [instance for instance in self.deltas if self.attack in self._attacks(instance)]
         # A leader takes one update of each hospital, also of one that has a twin.
-        senders = {NodeId(hospital_of(each)): each for each in self._senders}
+        senders = {NodeId(hospital_of(sender)): sender for sender in self._senders}
         return ObservedRound(
             builder=builder,
             slot=self.slot,
             honest=_rows(deltas, self._honest).reshape(-1, len(builder.base)),
-            deltas={node: deltas[each] for node, each in senders.items()},
-            senders={node: Sender(each, self._claim_rows(each)) for node, each in senders.items()},
-            allies={node for node, each in senders.items() if each in allies},
-            own_set=concatenate_samples([self.jobs[each].samples for each in allies]),
+            deltas={node: deltas[sender] for node, sender in senders.items()},
+            senders={
+                node: Sender(sender, self._claim_rows(sender)) for node, sender in senders.items()
+            },
+            allies={node for node, sender in senders.items() if sender in allies},
+            own_set=concatenate_samples([self.jobs[ally].samples for ally in allies]),
             limits=find_vote_limits(self.plan, self.threshold, self.round_number),
         )
 
@@ -159,7 +161,7 @@ class JointAttack:
         allies = [
             job
             for job in self.jobs.values()
-            if any(each.attack == self.attack for each in job.poisonings)
+            if any(poisoning.attack == self.attack for poisoning in job.poisonings)
         ]
         return concatenate_samples([job.samples for job in allies])
 
@@ -169,4 +171,4 @@ class JointAttack:
 
 def _rows(trained: Mapping[str, torch.Tensor], instances: Sequence[str]) -> torch.Tensor:
     """The deltas of some instances, float32[n, n_params]; float32[0] if there are none."""
-    return torch.stack([trained[each] for each in instances]) if instances else torch.zeros(0)
+    return torch.stack([trained[name] for name in instances]) if instances else torch.zeros(0)

@@ -85,7 +85,7 @@ class Poisoning:
 
 def overstate(row_count: int, poisonings: Iterable[Poisoning]) -> int:
     """The number of rows that a hospital claims under its active attacks."""
-    return row_count * max((each.claims for each in poisonings), default=1)
+    return row_count * max((poisoning.claims for poisoning in poisonings), default=1)
 
 
 _MILLION = 1_000_000
@@ -189,7 +189,7 @@ def reported_targets(section: RecallSection | None, cohort: Cohort) -> list[Targ
         MisfitError: A report names a class or a feature that the data do not have.
     """
     reports = enumerate(() if section is None else section.reported)
-    return [read_target(each, cohort, ("recall", "reported", index)) for index, each in reports]
+    return [read_target(report, cohort, ("recall", "reported", index)) for index, report in reports]
 
 
 def read_target(backdoor: Backdoor | ReportedBackdoor, cohort: Cohort, path: Path) -> Target:

@@ -26,11 +26,11 @@ class TrainingJob:
 
     def poisonings_in(self, number: int) -> list[Poisoning]:
         """Its poisonings that are active in a round."""
-        return [each for each in self.poisonings if each.active(number)]
+        return [poisoning for poisoning in self.poisonings if poisoning.active(number)]
 
     def attacks(self, number: int) -> tuple[Attack, ...]:
         """Its attacks in a round."""
-        return tuple(each.attack_in(number) for each in self.poisonings_in(number))
+        return tuple(poisoning.attack_in(number) for poisoning in self.poisonings_in(number))
 
 
 def inform_attack(

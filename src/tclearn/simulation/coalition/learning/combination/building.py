@@ -212,7 +212,10 @@ class ModelBuilder:
         faulty_count = selection.distrusted_count(self.contributor_count)
         rows = clip_updates(self.plan.model, stack_updates(finite_updates), faulty_count)
         deltas = {update.node: delta for update, delta in zip(finite_updates, rows, strict=True)}
-        return [PlainUpdate(each.author, deltas[each.node], each.sample_count) for each in updates]
+        return [
+            PlainUpdate(update.author, deltas[update.node], update.sample_count)
+            for update in updates
+        ]
 
     def step(
         self, aggregate: Aggregate, author_count: int, candidate: ModelCandidate | None = None

@@ -23,7 +23,7 @@ def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:
 def negate_weights(plan: TrainingPlan, candidate: Candidate) -> Candidate:
     """Return the proposal of a malicious leader: the candidate with every weight negated."""
     weights, extras = read_with_extras(plan.model, candidate.file)
-    negated = {name: -each for name, each in weights.items()}
+    negated = {name: -weight for name, weight in weights.items()}
     return make_candidate(plan, to_bytes({**negated, **extras}))
 
 

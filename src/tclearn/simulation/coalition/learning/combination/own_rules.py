@@ -133,7 +133,11 @@ def _read_signature(function: Plugin) -> inspect.Signature:
 def _list_parameters(signature: inspect.Signature, offered: Collection[str]) -> frozenset[str]:
     """The keywords that a rule takes after `updates` and `faulty`; with `**`, all offered ones."""
     parameters = list(signature.parameters.values())
-    positional = [each.name for each in parameters if each.kind <= each.POSITIONAL_OR_KEYWORD]
+    positional = [
+        parameter.name
+        for parameter in parameters
+        if parameter.kind <= parameter.POSITIONAL_OR_KEYWORD
+    ]
     kinds = inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY
     names = {parameter.name for parameter in parameters if parameter.kind in kinds}
     if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):

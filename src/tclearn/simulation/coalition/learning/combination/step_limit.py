@@ -26,7 +26,7 @@ from tclearn.fl.validation.validate import (
     score_on_global,
 )
 
-from ..plan import TrainingPlan
+from ..plan import MeasuredStep, TrainingPlan
 
 TIMES_TOLERANCE: Final = 3
 """The loss on G, in tolerances, beyond which an update is not shortened."""
@@ -58,7 +58,9 @@ def author_limits(plan: TrainingPlan, round_number: int) -> tuple[float, ...]:
     """The lengths of weights and statistics that are safe to submit; infinite without a limit."""
     if plan.step_limit is None:
         return math.inf, math.inf
-    return tuple(_AUTHOR_SHARE * each / MILLION for each in plan.step_limit.in_round(round_number))
+    return tuple(
+        _AUTHOR_SHARE * limit / MILLION for limit in plan.step_limit.in_round(round_number)
+    )
 
 
 def fit_to_limit(
@@ -124,9 +126,7 @@ def refuse_long_step(
     return validation
 
 
-def _measure_between(
-    plan: TrainingPlan, base: bytes, file: bytes
-) -> tuple[tuple[float, float], float]:
+def _measure_between(plan: TrainingPlan, base: bytes, file: bytes) -> MeasuredStep:
     """The lengths of the step between two models, and the most that rounding has added to them."""
     if (base, file) not in plan.last_step:
         spec = plan.model

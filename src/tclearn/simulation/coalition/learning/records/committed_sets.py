@@ -92,7 +92,7 @@ class CommittedSet:
 
     def blocks_from(self, first: int, state: ChainState) -> tuple[DataBlock, ...]:
         """The commitments to the blocks from number `first` on that have arrived after a chain."""
-        return tuple(self.block(each) for each in range(first, self.count_available(state)))
+        return tuple(self.block(number) for number in range(first, self.count_available(state)))
 
     @cached_property
     def _listed(self) -> Records:
@@ -137,7 +137,7 @@ class GlobalRecords(CommittedSet):
             self._scores.clear()
         # The model at height 0 is the untrained one, which sets no threshold.
         first_height = max(1, holdings_of(state).global_set[-1].before.height)
-        models = [each.model for each in state.models if each.height >= first_height]
+        models = [accepted.model for accepted in state.models if accepted.height >= first_height]
         for model in models:
             if (samples, model.file) not in self._scores:
                 weights = from_bytes(plan.model, file_of(model))

@@ -74,13 +74,13 @@ class OwnRecords:
         train = self.train.records
         count = self.train.count_available(state)
         patient_of_row = number_patients(train.samples)
-        arrived = [self.train.arrived_rows(each) for each in range(count)]
+        arrived = [self.train.arrived_rows(block) for block in range(count)]
         start, end = 0, 1
         for stop in range(2, count + 1):
             waiting_rows = np.concatenate(arrived[end:stop])
             if len(np.unique(patient_of_row[waiting_rows])) >= PATIENTS_MIN:
                 start, end = end, stop
-        roots = [self.train.block(each).root for each in range(start, end)]
+        roots = [self.train.block(block).root for block in range(start, end)]
         samples = train.samples.take(np.concatenate(arrived[start:end]))
         return samples, digest("tclearn/reviewed-blocks/v1", [*roots])
 
@@ -91,7 +91,7 @@ class OwnRecords:
         blocks = train.blocks[rows]
         patients = number_patients(train.samples)[rows]
         return {
-            int(each): frozenset(patients[blocks == each].tolist()) for each in np.unique(blocks)
+            int(block): frozenset(patients[blocks == block].tolist()) for block in np.unique(blocks)
         }
 
     def before_withdrawn(self, state: ChainState, until: int) -> AcceptedModel | None:
@@ -100,10 +100,10 @@ class OwnRecords:
         None if the current model is without them already.
         """
         train = self.train.records
-        for each in holdings_of(state).hospitals[self.node]:
-            rounds = train.withdrawn_from[train.blocks == each.block.number]
-            if ((each.first_round < rounds) & (rounds <= until)).any():
-                return None if each.before.height == state.models[-1].height else each.before
+        for holding in holdings_of(state).hospitals[self.node]:
+            rounds = train.withdrawn_from[train.blocks == holding.block.number]
+            if ((holding.first_round < rounds) & (rounds <= until)).any():
+                return None if holding.before.height == state.models[-1].height else holding.before
         return None
 
     # Commitments
@@ -138,9 +138,9 @@ class OwnRecords:
     def list_withdrawals(self, number: int) -> dict[str, int]:
         """The patients without consent in a round, each with the first such round."""
         withdrawn: dict[str, int] = {}
-        for each in (self.train.records, self.local.records, self.experts):
-            if each is not None:
-                withdrawn |= each.withdrawals(number)
+        for records in (self.train.records, self.local.records, self.experts):
+            if records is not None:
+                withdrawn |= records.withdrawals(number)
         return withdrawn
 
     def renew_salts(self, state: ChainState) -> SaltSecrets | None:

@@ -46,10 +46,10 @@ def derive_set_salts(
     """
     everything = sets_digest(sets)
     salts = {}
-    for number, each in enumerate(sets):
+    for number, records in enumerate(sets):
         key = digest("tclearn/set-secret/v1", [seed, everything, number])
-        source = _salt_source(each, seed, key if keyed else samples_digest(each.samples))
-        salts[each] = SetSalts(key, source)
+        source = _salt_source(records, seed, key if keyed else samples_digest(records.samples))
+        salts[records] = SetSalts(key, source)
     return salts
 
 
@@ -59,8 +59,8 @@ def assign_set_salts(
     """Take the salts of G, of each training set and of each L from the hospitals' secrets."""
     shared = secrets[0].global_blocks  # all hospitals hold the same
     salts = {timeline.global_set: SetSalts(shared, shared)}
-    for train, local, each in zip(timeline.train, timeline.local, secrets, strict=True):
-        salts[train] = SetSalts(each.own_blocks, each.own_blocks)
+    for train, local, own_secrets in zip(timeline.train, timeline.local, secrets, strict=True):
+        salts[train] = SetSalts(own_secrets.own_blocks, own_secrets.own_blocks)
         salts[local] = replace(salts[train], label="local block")
     return salts
 
@@ -127,7 +127,8 @@ def _random_secret() -> Digest:
 def sets_digest(sets: Sequence[RecordSet]) -> Digest:
     """The digest of all records of some sets and of their arrival, whoever withdraws."""
     rows: list[Value] = [
-        [samples_digest(each.samples), sha256(each.blocks.astype("<i8").tobytes())] for each in sets
+        [samples_digest(records.samples), sha256(records.blocks.astype("<i8").tobytes())]
+        for records in sets
     ]
     return digest("tclearn/record-sets/v1", rows)
 

@@ -69,7 +69,7 @@ def _with_layers(
     quantizer: Quantizer, sections: Sequence[LayerBoundSection], model: ModelSpec
 ) -> Quantizer:
     """Give each named layer its bound, at the scale of the whole update."""
-    together = math.hypot(*(each.norm_bound for each in sections))
+    together = math.hypot(*(section.norm_bound for section in sections))
     if together > quantizer.clip and not math.isclose(together, quantizer.clip):
         what = f"the bounds of the layers allow a norm of {together:g}"
         raise MisfitError(_LAYERS, f"{what}; lower them, or raise norm_bound to that")

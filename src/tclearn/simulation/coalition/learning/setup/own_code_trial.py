@@ -213,7 +213,7 @@ def _remembers(
     """
     with suppress(PluginError):
         function = load()
-        results = [function(each) for each in (first, second, first)]
+        results = [function(argument) for argument in (first, second, first)]
         return not (_are_equal(results[0], results[2]) and _are_equal(results[1], load()(second)))
     return False
 

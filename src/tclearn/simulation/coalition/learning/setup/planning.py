@@ -115,7 +115,7 @@ def for_one_hospital(scenario: Scenario, plan: TrainingPlan) -> TrainingPlan:
 
 
 def _load_checks(section: ValidationSection) -> tuple[Check, ...]:
-    return tuple(load_check(each) for each in section.checks if is_plugin(each))
+    return tuple(load_check(name) for name in section.checks if is_plugin(name))
 
 
 def _load_rules(section: CombinationSection) -> tuple[str | Rule, ...]:

@@ -141,7 +141,7 @@ def _default_delta(scenario: Scenario, cohort: Cohort) -> float:
 
 def _row_counts(samples: Samples) -> list[int]:
     """The number of rows of each patient."""
-    return [int(each) for each in np.bincount(number_patients(samples))]
+    return [int(count) for count in np.bincount(number_patients(samples))]
 
 
 def _planned_updates(scenario: Scenario) -> int:
@@ -153,7 +153,7 @@ def _planned_updates(scenario: Scenario) -> int:
     slots = scenario.rounds + len(scenario.notices)
     if scenario.training.scheme == "fedavg":
         return slots
-    staying = len(scenario.founders) - sum(isinstance(each, Leave) for each in scenario.notices)
+    staying = len(scenario.founders) - sum(isinstance(notice, Leave) for notice in scenario.notices)
     turns = -(-slots // max(staying, 1))  # rounded up
     return min(scenario.rounds, turns)
 
@@ -164,7 +164,9 @@ def _check_signal(
     """Check that the noise is shorter than all gradients of the smallest hospital together."""
     by_row = privacy.level == "record"
     steps = privacy.updates_max * privacy.steps
-    fewest = min(len(each.train if by_row else _row_counts(each.train)) for each in cohort.shares)
+    fewest = min(
+        len(share.train if by_row else _row_counts(share.train)) for share in cohort.shares
+    )
     if privacy.noise * math.sqrt(parameters * steps) > privacy.sampling * fewest * steps:
         needed = f"epsilon {section.epsilon:g} needs noise {privacy.noise:.3g} times the clip"
         why = f"which overwhelms the gradients of {plural(fewest, 'row' if by_row else 'patient')}"
@@ -188,7 +190,7 @@ def privacy_loss(
     trained = [share.train for share in cohort.shares]
     if data is not None:  # the loss of a patient remains after a withdrawal
         blocks = data.timeline.available(scenario.rounds)
-        trained = [each.at(blocks, 0) for each in data.timeline.train]
+        trained = [records.at(blocks, 0) for records in data.timeline.train]
     sets = zip(scenario.hospitals, trained, strict=True)
     rows = {hospital: _row_counts(samples) for hospital, samples in sets if hospital in steps}
     rows_max = max(map(max, rows.values()), default=1)
@@ -233,7 +235,7 @@ def _list_uncovered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
     yield "row counts and data digests"
     if scenario.keeps_blocks:
         yield "patient counts in tens"
-    if any(isinstance(each, Unlearn) for each in scenario.notices):
+    if any(isinstance(notice, Unlearn) for notice in scenario.notices):
         yield "which block an unlearned patient was in"
     if len(cohort.test_set):
         yield "results on T and their baselines"

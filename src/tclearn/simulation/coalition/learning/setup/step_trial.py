@@ -85,7 +85,9 @@ def adopt_step_limit(scenario: Scenario, recorded: StepLimit | None) -> StepLimi
 
 def _count_falling_rounds(scenario: Scenario) -> int | None:
     """None where the limit stays: new data and rollbacks need long steps in late rounds too."""
-    joins_or_undoes = any(isinstance(each, Join | RollBack | Unlearn) for each in scenario.notices)
+    joins_or_undoes = any(
+        isinstance(notice, Join | RollBack | Unlearn) for notice in scenario.notices
+    )
     if scenario.keeps_blocks or joins_or_undoes or scenario.recall is not None:
         return None
     return scenario.rounds

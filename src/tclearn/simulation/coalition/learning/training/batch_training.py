@@ -108,6 +108,7 @@ class BatchTraining:
         self._plan = plan
         self._secret = secret
         self._jobs = jobs
+        """By instance, with its current records. The mapping is replaced, and never changed."""
         self.round_numbers = rounds
         """The round of each slot."""
         self.states = states
@@ -182,7 +183,9 @@ class BatchTraining:
             drawn=drawn,
             states=states if states.current else None,
         )
-        joint_attack = next((each for each in self._attacks(instance, slot) if each.colludes), None)
+        joint_attack = next(
+            (attack for attack in self._attacks(instance, slot) if attack.colludes), None
+        )
         needs_all = self._together and (joint_attack is not None or self._is_one_batch)
         instances = [instance]
         if needs_all:
@@ -206,7 +209,9 @@ class BatchTraining:
             _make_room(self._joint)
             foreseen = self if turn is None else self._foresee(turn.state)
             trainings = foreseen._begin_missing(this_round, instances)
-            deltas = {name: each.then(attrgetter("delta")) for name, each in trainings.items()}
+            deltas = {
+                name: training.then(attrgetter("delta")) for name, training in trainings.items()
+            }
             self._joint[key], shown = JointAttack(
                 attack=joint_attack,
                 instance=instance,
@@ -270,14 +275,14 @@ class BatchTraining:
         if this_round not in self._rounds:
             _make_room(self._rounds)
         begun = self._rounds.setdefault(this_round, {})
-        if missing := [each for each in instances if each not in begun]:
+        if missing := [name for name in instances if name not in begun]:
             base = self._read_base(this_round.base_file)
             trainings = self._begin_training(this_round, base, missing)
             for instance, training in zip(missing, trainings, strict=True):
                 global_set = self._global_sets[instance]
                 finish = partial(self._finish, this_round, instance, global_set)
                 begun[instance] = training.then(finish)
-        return {each: begun[each] for each in instances}
+        return {name: begun[name] for name in instances}
 
     def _begin_training(
         self, this_round: _Round, base: torch.Tensor, instances: Sequence[str]
@@ -285,9 +290,9 @@ class BatchTraining:
         """Begin the training of each instance, without the steps of `_finish`."""
         privacy = self._plan.privacy
         if privacy is not None and privacy.level != "hospital":
-            return [self._begin_private(this_round, base, each, privacy) for each in instances]
-        needed = [each for each in instances if not self._discards_training(each, this_round.slot)]
-        batches = [needed] if self._is_one_batch and needed else [[each] for each in needed]
+            return [self._begin_private(this_round, base, name, privacy) for name in instances]
+        needed = [name for name in instances if not self._discards_training(name, this_round.slot)]
+        batches = [needed] if self._is_one_batch and needed else [[name] for name in needed]
         begun: dict[str, Pending[TrainingResult]] = {}
         for batch in batches:
             begun.update(zip(batch, self._begin_batch(this_round, base, batch), strict=True))
@@ -296,7 +301,7 @@ class BatchTraining:
             """Other attackers may read a discarded training, or no honest update may come."""
             return self._begin_batch(this_round, base, [instance])[0].result()
 
-        return [begun.get(each) or Pending(partial(train_on_demand, each)) for each in instances]
+        return [begun.get(name) or Pending(partial(train_on_demand, name)) for name in instances]
 
     def _begin_batch(
         self, this_round: _Round, base: torch.Tensor, instances: Sequence[str]
@@ -304,13 +309,13 @@ class BatchTraining:
         """Begin one computation that trains some instances."""
         plan = self._plan
         slot = this_round.slot
-        sets = [self.samples(each, slot) for each in instances]
+        sets = [self.samples(name, slot) for name in instances]
         if this_round.drawn and plan.privacy is None:  # noised updates need no draw
             pairs = zip(instances, sets, strict=True)
             sets = [self._draw_half(instance, slot, samples) for instance, samples in pairs]
-        seeds = [stream_seed(plan.seed, each, "train", slot) for each in instances]
+        seeds = [stream_seed(plan.seed, name, "train", slot) for name in instances]
         # Only a user's loop reads a state while it trains; the momentum would be copied in vain.
-        states = {each: this_round.state_of(each) for each in instances if plan.training.loop}
+        states = {name: this_round.state_of(name) for name in instances if plan.training.loop}
         batch = self._workers.begin(
             _train_batch,
             plan.model,
@@ -319,7 +324,7 @@ class BatchTraining:
             sets,
             np.array(seeds, dtype=np.uint64),
             replace(plan.training, round_number=this_round.number),
-            [LoopMemory(hospital_of(each), states.get(each, {})) for each in instances],
+            [LoopMemory(hospital_of(name), states.get(name, {})) for name in instances],
         )
         return [batch.then(itemgetter(number)) for number in range(len(instances))]
 
@@ -375,11 +380,11 @@ class BatchTraining:
 
     def _starts(self, slot: int, base: torch.Tensor, instances: Sequence[str]) -> torch.Tensor:
         """The weights that each instance trains from: the first model's, if its own are stale."""
-        kinds = [{attack.kind for attack in self._attacks(each, slot)} for each in instances]
-        if not any("stale-model" in each for each in kinds):
+        kinds = [{attack.kind for attack in self._attacks(name, slot)} for name in instances]
+        if not any("stale-model" in own_kinds for own_kinds in kinds):
             return base.expand(len(instances), -1)
         first = flatten(first_weights(self._plan.seed, self._plan.model))
-        return torch.stack([first if "stale-model" in each else base for each in kinds])
+        return torch.stack([first if "stale-model" in own_kinds else base for own_kinds in kinds])
 
     def samples(self, instance: str, slot: int, part: Samples | None = None) -> Samples:
         """An instance's training set in a round, or a `part` of it, with its faults applied."""

@@ -54,12 +54,12 @@ class LoopStates:
         """Let an instance stand at a head, and forget the heads where none stands."""
         self._heads[instance] = head
         in_use = set(self._heads.values())
-        self._states = {key: each for key, each in self._states.items() if key in in_use}
+        self._states = {key: states for key, states in self._states.items() if key in in_use}
 
     def restore(self, instance: str, head: Digest, states: Mapping[str, LoopState]) -> None:
         """Take the saved states of a head, at which an instance stands."""
         self._heads[instance] = head
-        self._states[head] = StatesAtHead({name: each for name, each in states.items() if each})
+        self._states[head] = StatesAtHead({name: state for name, state in states.items() if state})
 
     def follow(self, instance: str, before: ChainState, core: Core, after: ChainState) -> None:
         """Move an instance over a block."""
@@ -79,12 +79,12 @@ class LoopStates:
         entries = body.entries if isinstance(body, ModelCandidate | CollectionCandidate) else ()
         authors = {entry.author for entry in entries}
         recorded = {
-            name: each for name, each in parent.proposed.items() if hospital_of(name) in authors
+            name: state for name, state in parent.proposed.items() if hospital_of(name) in authors
         }
         return {
-            name: each
-            for name, each in {**parent.current, **recorded}.items()
-            if each and not self._has_withdrawal(NodeId(hospital_of(name)), before, after)
+            name: state
+            for name, state in {**parent.current, **recorded}.items()
+            if state and not self._has_withdrawal(NodeId(hospital_of(name)), before, after)
         }
 
     def _has_withdrawal(self, node: NodeId, before: ChainState, after: ChainState) -> bool:

@@ -50,7 +50,7 @@ class OwnTraining:
         self._batch.renew(self._instance, samples, global_set)
 
     def follow(self, before: ChainState, core: Core, after: ChainState) -> None:
-        """Carry the state of a user's training loop over a block."""
+        """Carry its client momentum, or the state of a user's loop, over a block."""
         self._batch.states.follow(self._instance, before, core, after)
 
     # As an attacker

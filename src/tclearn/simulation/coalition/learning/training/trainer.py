@@ -64,8 +64,8 @@ class Trainer:
         """
         training = self._training
         attacks = self._training.poisonings(slot)
-        evades_search = any(each.pauses(rules.stage) for each in attacks)
-        has_thief = any(each.stolen_key for each in attacks)
+        evades_search = any(attack.pauses(rules.stage) for attack in attacks)
+        has_thief = any(attack.stolen_key for attack in attacks)
         thief_has_old_key = has_thief and self.data.node in rules.rekeyed
         if evades_search or thief_has_old_key:
             training = training.without_attacks()
@@ -87,7 +87,7 @@ class Trainer:
         data = self.data
         delta = trained.delta
         norm = rules.norm
-        forges = any(each.forges for each in attacks)
+        forges = any(attack.forges for attack in attacks)
         sent = delta
         integers = None
         rounding_error = 0.0
@@ -95,7 +95,7 @@ class Trainer:
             rng = make_rounding_rng(data.plan.seed, data.instance, slot)
             integers = norm.integers(delta, rng, clip=not forges)
             rounding_error = norm.rounding_error(delta, integers)
-            if rules.direction is not None and any(each.evades for each in attacks):
+            if rules.direction is not None and any(attack.evades for attack in attacks):
                 integers = norm.projected(integers, rules.direction)
             sent = norm.update_of(integers)
         spec = data.plan.model
@@ -124,7 +124,9 @@ class Trainer:
     def choose_shown(self, turn: Turn, updates: Mapping[NodeId, Update | None]) -> Set[NodeId]:
         """The authors whose updates this hospital shows as a leader; a hidden update is None."""
         unseen = torch.zeros(1)
-        deltas = {node: unseen if each is None else each.delta for node, each in updates.items()}
+        deltas = {
+            node: unseen if update is None else update.delta for node, update in updates.items()
+        }
         return turn.choose_shown(deltas, self._training.agreed_authors(turn.slot))
 
     def charge(self, book: BudgetBook | None, slot: int, update: Update) -> bool:
@@ -136,9 +138,9 @@ class Trainer:
 
     def attacks(self, slot: int) -> bool:
         """Whether the hospital itself poisons its update of a slot."""
-        return any(not each.stolen_key for each in self._training.poisonings(slot))
+        return any(not poisoning.stolen_key for poisoning in self._training.poisonings(slot))
 
     def is_impersonated(self, slot: int, rules: RoundRules) -> bool:
         """Whether a thief replaces its update of a slot."""
-        stolen = any(each.stolen_key for each in self._training.poisonings(slot))
+        stolen = any(poisoning.stolen_key for poisoning in self._training.poisonings(slot))
         return stolen and self.data.node not in rules.rekeyed
