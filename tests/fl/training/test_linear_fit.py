@@ -4,7 +4,9 @@ import numpy as np
 import pytest
 import torch
 from scipy.optimize import minimize
+from sklearn.datasets import load_breast_cancer
 from sklearn.linear_model import LogisticRegression, Ridge
+from sklearn.preprocessing import scale
 
 from tclearn.fl.data import Samples
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
@@ -51,36 +53,53 @@ def test_classes_get_the_risks_of_scikit_learn(width, weights, is_portable):
     assert found.softmax(1).numpy() == pytest.approx(expected, abs=0.005)
 
 
+def assert_order_is_immaterial(features, labels):
+    """Another order of rows rounds the sums differently, as another processor does."""
+
+    def fit(rows):
+        samples = Samples(features[rows].astype(np.float32), labels[rows])
+        return fit_linear(CLASSIFICATION, 2, samples, rows % 5, is_portable=True).tolist()
+
+    rows = np.arange(len(labels))
+    assert fit(rows[::-1]) == fit(rows)
+
+
 @pytest.mark.parametrize("seed", range(5))
 def test_a_portable_fit_of_few_separable_rows_does_not_enlarge_rounding(seed):
     labels = np.arange(16) % 2
     noise = np.random.default_rng(seed).normal(size=(16, 30)) * np.geomspace(0.01, 1, 30)
-    features = noise + labels[:, None] / 2
-
-    def fit(rows):
-        samples = Samples(features[rows].astype(np.float32), labels[rows])
-        return fit_linear(CLASSIFICATION, 2, samples, rows % 5, is_portable=True).numpy()
-
-    rows = np.arange(16)
-    # Another order of rows rounds the sums differently, as another processor does.
-    assert fit(rows[::-1]) == pytest.approx(fit(rows), abs=1e-5)
+    assert_order_is_immaterial(noise + labels[:, None] / 2, labels)
 
 
-def test_a_regression_is_a_ridge_regression():
+@pytest.mark.parametrize("hospital", range(11))
+def test_a_portable_fit_of_a_small_hospital_does_not_enlarge_rounding(hospital):
+    features, labels = load_breast_cancer(return_X_y=True)
+    features = np.column_stack([scale(features), np.full(len(labels), 0.1)])
+    assert_order_is_immaterial(features[hospital::11], labels[hospital::11])
+
+
+@pytest.mark.parametrize("is_portable", [False, True])
+def test_a_regression_is_a_ridge_regression(is_portable):
     features, outcomes = draw(6, 2)
-    found = predict(TASKS["regression"], 2, with_targets(features, outcomes))
+    found = predict(
+        TASKS["regression"], 2, with_targets(features, outcomes), is_portable=is_portable
+    )
     expected = Ridge(10).fit(features, outcomes).predict(features)
     assert found.numpy() == pytest.approx(expected, abs=0.005)
 
 
-def test_each_label_gets_a_logistic_regression():
+@pytest.mark.parametrize("is_portable", [False, True])
+def test_each_label_gets_a_logistic_regression(is_portable):
     features, outcomes = draw(6, 2)
-    found = predict(TASKS["multi-label"], 2, with_targets(features, outcomes > 0))
+    found = predict(
+        TASKS["multi-label"], 2, with_targets(features, outcomes > 0), is_portable=is_portable
+    )
     reference = LogisticRegression(C=0.05, tol=1e-6).fit(features, outcomes[:, 1] > 0)
     assert found[:, 1].numpy() == pytest.approx(reference.decision_function(features), abs=0.005)
 
 
-def test_survival_maximises_the_partial_likelihood():
+@pytest.mark.parametrize("is_portable", [False, True])
+def test_survival_maximises_the_partial_likelihood(is_portable):
     features, outcomes = draw(4, 1)
     times = np.exp(-outcomes[:, 0]).round(1)
     events = np.arange(ROWS) % 3 > 0
@@ -91,7 +110,7 @@ def test_survival_maximises_the_partial_likelihood():
         return events @ (np.log(at_risk) - risks) + 5 * weights @ weights
 
     samples = with_targets(features, np.column_stack([times, events]))
-    found = fit_linear(TASKS["survival"], 1, samples, ONE_FOLD)
+    found = fit_linear(TASKS["survival"], 1, samples, ONE_FOLD, is_portable=is_portable)
     assert found[1:].numpy() == pytest.approx(minimize(objective, np.zeros(4)).x, abs=0.005)
 
 
@@ -105,9 +124,11 @@ def test_cross_validation_shrinks_noise_and_keeps_an_exact_relation():
 
 
 @pytest.mark.parametrize("row_count", [1, 2, 30])
-def test_a_set_with_one_class_and_constant_columns_predicts_that_class(row_count):
+@pytest.mark.parametrize("is_portable", [False, True])
+def test_a_set_with_one_class_and_constant_columns_predicts_that_class(row_count, is_portable):
     samples = Samples(np.ones((row_count, 3), np.float32), np.ones(row_count, np.int64))
-    assert (predict(CLASSIFICATION, 3, samples, FOLDS[:row_count]).softmax(1)[:, 1] > 0.9).all()
+    found = predict(CLASSIFICATION, 3, samples, FOLDS[:row_count], is_portable=is_portable)
+    assert (found.softmax(1)[:, 1] > 0.9).all()
 
 
 def test_folds_keep_patients_whole_and_spread_a_rare_class():

@@ -1,0 +1,162 @@
+"""Two ways to minimise the loss of linear models under a ridge penalty.
+
+L-BFGS is faster on large sets, and takes any loss. On nearly separable rows, however, it enlarges a
+processor's rounding, and stops at other weights. Newton's method corrects such errors in each step,
+but needs a smooth, convex loss in float64. Source: Nocedal and Wright, Numerical Optimization, 7.1.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+Array: TypeAlias = NDArray[np.float64]
+Loss: TypeAlias = Callable[[Array], tuple[float, Array]]
+"""From outputs [models, outputs, rows] to the summed loss of all models, and its gradient."""
+
+_ITERATIONS_MAX: Final = 500
+"""Of L-BFGS, and of the conjugate gradients within one Newton step."""
+_CURVATURE: Final = 0.1
+"""A typical second derivative of one row's loss. It affects only the speed of convergence."""
+_NEWTON_STEPS_MAX: Final = 100
+_HALVINGS_MAX: Final = 30
+_RESIDUAL_SHARE: Final = 0.05
+"""The share of the gradient that a Newton step may leave. Short solves also stay stable."""
+_DIFFERENCE_STEP: Final = 1e-4
+"""The largest change of an output in the finite difference that measures curvature."""
+_VALUE_NOISE: Final = 1e-9
+"""A smaller relative rise of the objective may be rounding, so it must not decide anything."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Point:
+    """An objective, evaluated at some coefficients."""
+
+    coefficients: Array
+    """[models, outputs, columns]."""
+    value: float
+    """The penalised loss."""
+    gradient: Array
+    """Its gradient by the coefficients."""
+    outputs: Array
+    """[models, outputs, rows]."""
+    errors: Array
+    """The gradient of the loss by the outputs."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Objective:
+    """The penalised loss of several linear models of the same columns."""
+
+    columns: Array
+    """[columns, rows]."""
+    loss: Loss
+    """The loss without the penalty."""
+    penalties: Array
+    """The penalty of each column."""
+
+    def predict(self, coefficients: Array) -> Array:
+        """Return the outputs [models, outputs, rows] of coefficients [models, outputs, columns]."""
+        outputs = coefficients.reshape(-1, len(self.columns)) @ self.columns
+        return outputs.reshape(*coefficients.shape[:2], -1)
+
+    def backpropagate(self, errors: Array) -> Array:
+        """Turn a gradient by the outputs into one by the coefficients."""
+        gradient = errors.reshape(-1, self.columns.shape[1]) @ self.columns.T
+        return gradient.reshape(*errors.shape[:2], -1)
+
+    def evaluate(self, coefficients: Array) -> Point:
+        """Compute the value and the gradient."""
+        outputs = self.predict(coefficients)
+        value, errors = self.loss(outputs)
+        shrinkage = self.penalties * coefficients
+        value += float(np.vdot(shrinkage, coefficients)) / 2
+        return Point(coefficients, value, self.backpropagate(errors) + shrinkage, outputs, errors)
+
+    def differentiate_errors(self, point: Point, direction: Array) -> Array:
+        """Return the derivative of the errors along a direction of the outputs."""
+        step = _DIFFERENCE_STEP / (float(np.abs(direction).max()) or 1)
+        _, errors = self.loss(point.outputs + step * direction)
+        return (errors - point.errors) / step
+
+
+@dataclass(frozen=True, slots=True)
+class Solver:
+    """A method, with its tolerances: the share of the objective that is not worth another step."""
+
+    minimise: Callable[[Objective, Array, float], Array]
+    """From an objective, a start and a tolerance to the best coefficients."""
+    search_tolerance: float
+    """While penalties are compared, where rough fits suffice."""
+    final_tolerance: float
+    """For the model that is kept."""
+
+
+def _minimise_by_lbfgs(objective: Objective, start: Array, tolerance: float) -> Array:
+    from scipy.optimize import minimize
+
+    columns = objective.columns
+    # In these units, the objective is about equally curved in all directions.
+    units = (_CURVATURE * np.einsum("ij,ij->i", columns, columns) + objective.penalties) ** -0.5
+
+    def evaluate(scaled: Array) -> tuple[float, Array]:
+        point = objective.evaluate(scaled.reshape(start.shape) * units)
+        return point.value, (point.gradient * units).ravel()
+
+    result = minimize(
+        evaluate,
+        (start / units).ravel(),
+        method="L-BFGS-B",
+        jac=True,
+        options={"ftol": tolerance, "maxiter": _ITERATIONS_MAX, "maxcor": 5},
+    )
+    fitted: Array = result.x.reshape(start.shape) * units
+    return fitted
+
+
+def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) -> Array:
+    """SciPy's Newton methods take no preconditioner, and stop where values no longer differ."""
+    squares = np.square(objective.columns)
+    point = objective.evaluate(start)
+    # The signs alternate, because a softmax and Cox's loss ignore a common shift.
+    probe = (-1.0) ** np.indices(point.outputs.shape[1:]).sum(axis=0)
+    for _ in range(_NEWTON_STEPS_MAX):
+        row_curvatures = np.abs(objective.differentiate_errors(point, probe)).mean(axis=1)
+        units = (row_curvatures @ squares.T + objective.penalties)[:, None] ** -0.5
+        expected_gain = np.square(point.gradient * units).sum()
+        if not expected_gain > tolerance * point.value:  # NaN ends the fit too
+            break
+        point = _descend(objective, point, _find_newton_step(objective, point, units))
+    return point.coefficients
+
+
+def _find_newton_step(objective: Objective, point: Point, units: Array) -> Array:
+    """Solve by conjugate gradients, in units that make all directions about equally curved."""
+    from scipy.sparse.linalg import LinearOperator, cg
+
+    def multiply(scaled: Array) -> Array:
+        direction = scaled.reshape(point.gradient.shape) * units
+        errors = objective.differentiate_errors(point, objective.predict(direction))
+        product = objective.backpropagate(errors) + objective.penalties * direction
+        return (product * units).ravel()
+
+    gradient = (point.gradient * units).ravel()
+    hessian = LinearOperator((gradient.size, gradient.size), matvec=multiply, dtype=np.float64)
+    solution, _ = cg(hessian, -gradient, rtol=_RESIDUAL_SHARE, maxiter=_ITERATIONS_MAX)
+    step: Array = solution.reshape(point.gradient.shape) * units
+    return step
+
+
+def _descend(objective: Objective, point: Point, step: Array) -> Point:
+    """Halve a step until it does not raise the objective, and take it."""
+    for halvings in range(_HALVINGS_MAX):
+        moved = objective.evaluate(point.coefficients + step / 2**halvings)
+        if moved.value <= point.value * (1 + _VALUE_NOISE):
+            return moved
+    return point
+
+
+LBFGS: Final = Solver(_minimise_by_lbfgs, search_tolerance=1e-5, final_tolerance=1e-8)
+NEWTON: Final = Solver(_minimise_by_newton, search_tolerance=1e-8, final_tolerance=1e-18)
