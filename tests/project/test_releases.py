@@ -27,7 +27,7 @@ import yaml
 from packaging.version import Version
 
 from benchmarks.checkout import import_path
-from tclearn import __version__, load_run
+from tclearn import __version__, load_run, system
 from tclearn.cli.app import app
 from tclearn.config import provenance
 from tclearn.crypto.digest import digest_encoded
@@ -40,15 +40,20 @@ from tclearn.studies.definition import source
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, REFUSED, write_inputs
-from tests.support.campaign import CAMPAIGN
+from tests.support.campaign import CAMPAIGN, thinned
 from tests.support.places import ROOT
+from tests.support.portable import call_elsewhere
 from tests.support.program import called, environment, tclearn
 from tests.vectors import make
 
 pytestmark = pytest.mark.slow
 
 RELEASES = sorted(each.parent.name for each in HERE.glob("*/public.txt"))
-NEWEST = max((release for release in RELEASES if release.startswith("v")), key=Version)
+NUMBERED = sorted((release for release in RELEASES if release.startswith("v")), key=Version)
+NEWEST = NUMBERED[-1]
+PORTABLE = [release for release in NUMBERED if Version(release) >= Version("0.10.0")]
+"""The releases whose runs, except `FLOAT32_RUNS`, give the same results on any processor."""
+FLOAT32_RUNS = {"module"}
 WHOLE = RELEASES if CAMPAIGN else [NEWEST]
 """The releases of which everything is checked."""
 SAMPLE_RUN = "fedavg"
@@ -93,7 +98,7 @@ REMOVED = {
 }
 """Names of 3c210e3 that a3abdcc already lacked; docs/upgrading.md has their upgrade step."""
 CARD_READERS = {
-    **dict.fromkeys(RELEASES[RELEASES.index("v0.6.0") :], "models.pipeline PreprocessingModel"),
+    **dict.fromkeys(NUMBERED[NUMBERED.index("v0.6.0") :], "models.pipeline PreprocessingModel"),
     **dict.fromkeys(("v0.3.0", "v0.4.0", "v0.5.0"), "pipeline PreprocessingModel"),
     "2fae1ed4": "prepared Prepared",
 }
@@ -172,6 +177,17 @@ def list_checked_runs(stored):
     return list_runs(stored) if stored.name in WHOLE else [SAMPLE_RUN]
 
 
+def list_portable_runs(stored):
+    if stored.name not in PORTABLE:
+        return []
+    return [run for run in list_checked_runs(stored) if run not in FLOAT32_RUNS]
+
+
+def has_todays_sources(stored):
+    summary = json.loads((stored / "runs" / SAMPLE_RUN / "run.json").read_bytes())
+    return summary["sources"] == provenance.sources().hex()
+
+
 def list_reading_commands(stored):
     """The recorded commands to repeat. Levels L4 and L5 have a test of their own."""
     omitted = ["audit * --level L[45]"]
@@ -209,8 +225,10 @@ def written_today(tmp_path_factory):
 @pytest.mark.campaign
 def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     then, differing = recorded(stored.name, "read"), {}
+    must_replay = stored.name in PORTABLE and has_todays_sources(stored)
     for line, found in read_today(stored)[0].items():
-        if found["status"] == refusal_of(line):
+        may_refuse = not (must_replay and line.startswith(("replay", "sees")))
+        if may_refuse and found["status"] == refusal_of(line):
             continue
         for key, value in then[line].items():
             if found.get(key) != value:
@@ -279,11 +297,27 @@ def test_every_verdict_and_update_of_a_release_is_reproduced(stored, tmp_path):
         assert "only its own release" in " ".join(done.stdout.split())
         return
     unreproduced = find_unreproduced(stored.name, stored, list_checked_runs(stored))
-    if unreproduced:  # processors of two makers round differently
+    assert unreproduced.keys().isdisjoint(list_portable_runs(stored)), unreproduced
+    if unreproduced:  # processors of two makers round float32 differently
         for sentences in unreproduced.values():
             assert all("ENVIRONMENT_DIFFERS" in sentence for sentence in sentences), sentences
         run_with_release(stored, tmp_path, unreproduced)
         assert find_unreproduced(stored.name, tmp_path, unreproduced) == {}
+
+
+@pytest.mark.campaign
+@pytest.mark.skipif("avx2" not in system.processor_flags(), reason="it has one set of kernels")
+@pytest.mark.parametrize("release", [release for release in PORTABLE if release in WHOLE])
+def test_portable_runs_are_valid_at_l5_with_other_kernels_and_no_tolerance(unpack, release):
+    stored = unpack(release)
+    portable = thinned(list_portable_runs(stored), [SAMPLE_RUN, "cnn", "hiding", "private"])
+    expected = {run: "INVALID" if run == "fork" else "VALID" for run in portable}
+    expected |= dict.fromkeys(FLOAT32_RUNS, "INCOMPLETE")  # shows that the kernels differ
+
+    audit = "audit", "--level", "L5", "--allow-code", "--json"
+    audits = call_elsewhere({run: [*audit, stored / "runs" / run] for run in expected})
+    verdicts = {run: json.loads(out)["verdict"] for run, (_, out, _) in audits.items()}
+    assert verdicts == expected
 
 
 def test_a_replay_of_earlier_proofs_is_incomplete(stored):
@@ -357,8 +391,7 @@ def test_public_attributes_keep_their_types(unpack):
 
 
 def test_source_that_differs_from_the_newest_release_has_a_later_version(unpack):
-    summary = json.loads((unpack(NEWEST) / "runs" / SAMPLE_RUN / "run.json").read_bytes())
-    is_released = summary["sources"] == provenance.sources().hex()
+    is_released = has_todays_sources(unpack(NEWEST))
     assert is_released or Version(__version__) > Version(NEWEST), "give version.py a .dev0 version"
 
 

@@ -32,10 +32,10 @@ OTHER_KERNELS = {
 }
 """With these variables, the libraries compute as on an x86 processor without AVX."""
 
-_REPLAY_ALL = """
+_CALL_ALL = """
 import json, sys
 from tests.support.program import called
-print(json.dumps([called("replay", run) for run in sys.argv[1:]]))
+print(json.dumps({name: called(*words) for name, words in json.load(sys.stdin).items()}))
 """
 
 
@@ -45,11 +45,15 @@ def computes_portably(name, settings=()):
     return is_portable(scenario, build_architecture(scenario, split_cohort(scenario)))
 
 
-def replay_elsewhere(runs):
-    """The status, stdout and stderr of each run's replay. One process loads torch for all."""
-    command = [sys.executable, "-c", _REPLAY_ALL, *runs.values()]
-    printed = subprocess.check_output(command, cwd=ROOT, env=environment(**OTHER_KERNELS))
-    return dict(zip(runs, json.loads(printed), strict=True))
+def call_elsewhere(commands):
+    """The status, stdout and stderr of each named command. One process loads torch for all."""
+    printed = subprocess.check_output(
+        [sys.executable, "-c", _CALL_ALL],
+        input=json.dumps(commands, default=str).encode(),
+        cwd=ROOT,
+        env=environment(**OTHER_KERNELS),
+    )
+    return json.loads(printed)
 
 
 def renew_heads():

@@ -8,7 +8,7 @@ import yaml
 from tclearn import system
 from tclearn.loading.scenario import library
 from tests.support.campaign import thinned
-from tests.support.portable import CASES, GOLDEN, HEADS, computes_portably, replay_elsewhere
+from tests.support.portable import CASES, GOLDEN, HEADS, call_elsewhere, computes_portably
 from tests.support.program import summary, tclearn
 from tests.support.settings import merge
 
@@ -53,7 +53,7 @@ def test_other_kernels_replay_runs_in_float64_but_not_in_float32(library_run, tm
         runs[f"tiny {name}"] = run_tiny(tmp_path / name, FEATURES[name])
     runs["control"] = run_tiny(tmp_path / "control", {"training": {"precision": "float32"}})
 
-    replays = replay_elsewhere(runs)
+    replays = call_elsewhere({name: ["replay", run] for name, run in runs.items()})
     assert replays.pop("control")[0] == 3
     failures = [f"{name}: {out}{err}" for name, (status, out, err) in replays.items() if status]
     assert not failures, "\n".join(failures)
