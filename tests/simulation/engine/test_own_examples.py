@@ -1,6 +1,7 @@
 """The protocols in examples/: thresholds where theory has them, and a planted bug that is found."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -75,6 +76,14 @@ def test_who_crashes_takes_up_where_it_stopped(protocol: str) -> None:
         outcome = run(Trial(coalition(4), protocol, faults=faults(crash), slots=3))
         assert violated(outcome) == []
         assert status(outcome, Property.TERMINATION) is Status.HELD
+
+
+@pytest.mark.parametrize("count", [4, 7])
+def test_linear_hotstuff_sends_a_linear_number_of_messages(count: int) -> None:
+    """Four phases go to the leader and back. Up to 0.9.0, `new-view` also went to all."""
+    trial = Trial(coalition(count), f"{EXAMPLES}/hotstuff.py:Linear")
+    assert run(trial).message_count == 8 * (count - 1)
+    assert run(replace(trial, semantics=8)).message_count == (8 + count) * (count - 1)
 
 
 def explored(name: str, cases: int) -> TwinsResult:
