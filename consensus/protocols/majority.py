@@ -65,6 +65,7 @@ class MajorityNode:
         self._node = node
         self._trust = trust
         self._open: _Slot | None = None
+        """None before the first `Begin`. Each `Begin` replaces it, and slots only rise."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
         """Process one input, and return the outputs for the shell in order.

@@ -97,7 +97,9 @@ class CompiledQuorumSets:
         """Compile the quorum sets, one for each node of the coalition."""
         self.nodes: Sequence[NodeId] = tuple(sorted(quorum_sets))
         """Every node; its position is the number of its bit."""
-        self.bits: Mapping[NodeId, int] = {node: 1 << i for i, node in enumerate(self.nodes)}
+        self.bits: Mapping[NodeId, int] = {
+            node: 1 << place for place, node in enumerate(self.nodes)
+        }
         """The bit of each node."""
 
         # Many nodes share one object, which is hashed and compiled only once.
@@ -125,6 +127,7 @@ class CompiledQuorumSets:
         )
         """Each declared quorum set with the bits of the nodes that declare it."""
         self._own = {node: masks[digest] for node, digest in digests.items()}
+        """By node, the quorum set that it declares."""
         self._all_declare_the_same = len(masks) == 1
 
     def compile(self, quorum_set: QuorumSet) -> SliceMask:

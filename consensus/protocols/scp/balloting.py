@@ -83,6 +83,7 @@ class Balloting:
         self._own: BallotStatement | None = None
         """This node's newest statement, which may not be sent yet."""
         self._last_sent: BallotStatement | None = None
+        """The last statement given to the shell. While `_own` is another object, that is due."""
         self._depth = 0
         """The number of nested calls of `_advance`."""
         self._moved = False
@@ -90,6 +91,7 @@ class Balloting:
         self._heard = False
         """Whether a quorum has reached the counter of b."""
         self._timer_runs = False
+        """Whether the shell holds a ballot timer; between steps, only for the counter of b."""
         self._announced = False
         """Whether the shell has been given the decision."""
 

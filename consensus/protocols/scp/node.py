@@ -88,7 +88,9 @@ class ScpNode:
         self._timeouts = timeouts or ScpTimeouts()
         self._combine = combine
         self._quorum_masks: dict[Digest, SliceMask] = dict(trust.masks)
+        """By digest, the declared quorum sets and then the learned ones; they outlive slots."""
         self._open: _Slot | None = None
+        """None before the first `Begin`. Each `Begin` replaces it, and slots only rise."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
         """Process one input, and return the outputs for the shell in order.

@@ -124,10 +124,13 @@ class Nomination:
         self._round = 0
         """The current round; 0 until a value is justified."""
         self._stopped = False
+        """Whether the slot is over for this node, which then votes and accepts no more."""
         self._timer_runs = False
+        """Whether the shell holds the round's timer; the first candidate cancels it."""
         self._own: Nominate | None = None
         """This node's newest statement, which may not be sent yet."""
         self._last_sent: Nominate | None = None
+        """The last statement given to the shell. While `_own` is another object, that is due."""
 
     def justify(self, value: Digest) -> tuple[Output, ...]:
         """A value may be voted for from now on; the first one opens the first round."""

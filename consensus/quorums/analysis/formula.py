@@ -148,8 +148,8 @@ def split_formula(trust: TrustStructure, *, lies: bool) -> Split:
     second = tuple(clauses.unary(part.bit_count()) for part in parts)
     liars = tuple(clauses.unary((part & may_lie).bit_count()) for part in parts)
 
-    for one, other, both in zip(first, second, liars, strict=True):
-        _require_room(clauses, one, other, both)
+    for first_count, second_count, liar_count in zip(first, second, liars, strict=True):
+        _require_room(clauses, first_count, second_count, liar_count)
     _order_quorums(clauses, first, second)
     for side in (first, second):
         _require_quorum(clauses, trust, parts, side, liars)
@@ -178,11 +178,11 @@ def _order_quorums(clauses: Clauses, first: tuple[Unary, ...], second: tuple[Una
     The order of the two quorums is arbitrary; fixing it halves the search, often more.
     """
     unless_different: list[int] = []  # the negation of "equal so far"; empty at the start
-    for one, other in zip(first, second, strict=True):
-        for in_one, in_other in zip(one, other, strict=True):
+    for first_count, second_count in zip(first, second, strict=True):
+        for in_one, in_other in zip(first_count, second_count, strict=True):
             clauses.add([*unless_different, -in_other, in_one])
-        greater = [clauses.variable() for _ in one]
-        for more, in_one, in_other in zip(greater, one, other, strict=True):
+        greater = [clauses.variable() for _ in first_count]
+        for more, in_one, in_other in zip(greater, first_count, second_count, strict=True):
             clauses.add([-more, in_one], [-more, -in_other])
         still_equal = clauses.variable()
         clauses.add([*unless_different, still_equal, *greater])

@@ -87,6 +87,7 @@ class _Search:
 
     def __init__(self, trust: TrustStructure, masks: Mapping[str, int], deadline: Deadline) -> None:
         self._masks = masks
+        """By group, the bits of its nodes."""
         self._deadline = deadline
         self._classes = _classes(trust, masks, deadline)
 

@@ -106,7 +106,12 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
 def _joint_count_max(part: int, takes: tuple[int, ...]) -> int:
     """The most nodes of a class that two disjoint minimal quorums can have together."""
     counts = [take.bit_count() for take in takes]
-    return max(a + b for a in counts for b in counts if a + b <= part.bit_count())
+    return max(
+        first + second
+        for first in counts
+        for second in counts
+        if first + second <= part.bit_count()
+    )
 
 
 def disjoint_by_sat(trust: TrustStructure, deadline: Deadline) -> Pair | None:

@@ -108,7 +108,9 @@ def all_quorums(fbas: Fbas, deadline: Deadline = never) -> SetFamily:
     """
     trust = restrict(fbas.trust, closure(fbas.trust, fbas.trust.members))
     parts = find_symmetry_classes(trust)
-    takes = tuple(tuple(prefix(part, k) for k in range(part.bit_count() + 1)) for part in parts)
+    takes = tuple(
+        tuple(prefix(part, count) for count in range(part.bit_count() + 1)) for part in parts
+    )
     return collect_family(fbas, parts, _quorum_masks(trust, Classes(parts, takes), deadline))
 
 
@@ -120,7 +122,9 @@ def _quorum_masks(trust: TrustStructure, classes: Classes, deadline: Deadline) -
         chosen, available, decided = stack.pop()
         if chosen & ~closure(trust, available):
             continue  # no quorum contains the chosen nodes
-        place = next((n for n, part in enumerate(classes.parts) if not part & decided), None)
+        place = next(
+            (index for index, part in enumerate(classes.parts) if not part & decided), None
+        )
         if place is not None:
             stack.extend(decisions(classes, place, chosen, available, decided))
         elif chosen:

@@ -70,7 +70,7 @@ def find_adversary(faults: Sequence[Fault]) -> tuple[Plugin, tuple[PluginLie, ..
     plugins = (
         (load_plugin(fault.file, *LIARS), fault) for fault in faults if isinstance(fault, PluginLie)
     )
-    stateful = [(each, fault) for each, fault in plugins if isinstance(each.made, type)]
+    stateful = [(plugin, fault) for plugin, fault in plugins if isinstance(plugin.made, type)]
     return (stateful[0][0], tuple(fault for _, fault in stateful)) if stateful else None
 
 
@@ -94,9 +94,13 @@ class AdversaryPlugin:
         self._changed = changed
         self._budget = len(named)
         self._held: set[NodeId] = set()
+        """The hospitals that it controls now; never more than `_budget`."""
         self._hosts: dict[NodeId, list[Corruptible]] = {}
+        """The instances of each hospital. The first sends for the adversary."""
         self._events: deque[Event] = deque()
+        """The events that the adversary has yet to see, oldest first."""
         self._busy = False
+        """Whether `_report` is running, so that a nested call only queues its event."""
         hospitals = tuple(sorted(trust.nodes, key=natural_sort_key))
         rng = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (must be reproducible)
         coalition = CoalitionView(hospitals, tuple(named), trust, rng)
@@ -170,7 +174,7 @@ class AdversaryPlugin:
                     refuse(f"expected to send a statement, found {error}")
                 if not set(to) <= self._hosts.keys():
                     refuse(f"expected receivers of the run, found {to!r:.60}")
-                receivers = [each.instance for name in to for each in self._hosts[name]]
+                receivers = [host.instance for name in to for host in self._hosts[name]]
                 for host in self._hosts[hospital][:1]:
                     host.dictate(statement, receivers if to else None)
             case Wake(name=name, delay_us=delay_us) if type(delay_us) is int and delay_us > 0:

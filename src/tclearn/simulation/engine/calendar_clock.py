@@ -41,6 +41,7 @@ class CalendarClock:
         self.now_us = 0
         """The simulated time."""
         self._stopped = False
+        """Whether `stop` was called; the clock then never plays again."""
         self._sequence = count()
         self._heap: list[_Event] = []
         """All calls, and the deliveries that came too late for the sorting of their window."""
@@ -48,6 +49,7 @@ class CalendarClock:
         self._soon: list[_Event] = []
         """The deliveries of the sorted window, the next one last. Empty only if all windows are."""
         self._sorted_window = 0
+        """The number of the window in `_soon`. All of `_windows` are later."""
 
     @property
     def quiet(self) -> bool:

@@ -126,6 +126,7 @@ class MemoryRun:
         self.evidence: dict[str, Evidence] = {}
         """Proofs of misconduct."""
         self._stores: dict[str, MemoryLedger] = {}
+        """By instance, the ledger that stands for its disk, and so survives its crashes."""
 
     def encrypt(self, key: bytes) -> None:
         """Encrypt nothing: no other party reads this memory."""
@@ -182,7 +183,9 @@ class RunDirectory(ResultDirectory):
         self.evidence = path / EVIDENCE_FOLDER
         """Proofs of misconduct."""
         self._discarded: Discarded = {}
+        """The blocks that resuming has cut off, which the run must repeat unchanged."""
         self._booked: Bookings = {}
+        """The privacy bookings of earlier attempts, from resuming until the next barrier."""
 
     def ledger(self, instance: str) -> Path:
         """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""

@@ -65,7 +65,11 @@ def configure_instances(
         interposer = build_interposer(timeline, log, instance, ordered, seed)
         if interposer is not None:
             interposers[instance] = interposer
-    claiming = {liar: each for liar, each in interposers.items() if each.slices is not None}
+    claiming = {
+        liar: interposer
+        for liar, interposer in interposers.items()
+        if interposer.slices is not None
+    }
     return tuple(
         InstanceConfig(
             instance,
@@ -82,7 +86,7 @@ def configure_instances(
 def _list_peers(instances: tuple[str, ...]) -> Sequence[tuple[str, ...]]:
     """The instances of other hospitals, for each instance."""
     of = {instance: hospital_of(instance) for instance in instances}
-    return [tuple(peer for peer in instances if of[peer] != of[each]) for each in instances]
+    return [tuple(peer for peer in instances if of[peer] != of[instance]) for instance in instances]
 
 
 def _claimed(interposers: dict[str, Interposer], receiver: str) -> Iterable[QuorumSet]:

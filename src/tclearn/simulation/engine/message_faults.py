@@ -13,7 +13,8 @@ class MessageFaults:
         self._log = plan.log
         self._stops_all_messages = plan.timeline.semantics.outages_stop_all_messages
         self._latest_slot = latest_slot
-        self._last_rounds = {each.rounds.last for each in plan.links.disturbances.firewalls}
+        self._last_rounds = {wall.rounds.last for wall in plan.links.disturbances.firewalls}
+        """The last round of each firewall; None for one without an end."""
         self.has_lifted_firewall = False
         """Whether a firewall has ended with the last slot, which no later message can show."""
 

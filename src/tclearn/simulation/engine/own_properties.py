@@ -68,7 +68,7 @@ class _Property:
         """Whether an invariant fails, or a wanted state is reached."""
         subjects = hospitals if self.of_each else [list(hospitals)]
         answers = self.test.calling(
-            lambda: [_truth(self.test.made(each)) for each in subjects],
+            lambda: [_truth(self.test.made(subject)) for subject in subjects],
             f"in the property {self.name}",
             STEP_SECONDS_MAX,
         )
@@ -91,20 +91,26 @@ class OwnProperties:
 
     def observe(self, hospitals: Sequence[object], marks: Marks) -> Marks:
         """Add the marks of a state, given the user's object of each honest hospital."""
-        new = [e.mark for e in self.declared if e.mark not in marks and e.is_marked(hospitals)]
+        new = [
+            prop.mark
+            for prop in self.declared
+            if prop.mark not in marks and prop.is_marked(hospitals)
+        ]
         return marks.union(new) if new else marks
 
     def failure(self, marks: Marks) -> str | None:
         """A sentence on the first invariant that failed, if one did."""
-        failed = (e.name for e in self.declared if e.kind == "always" and e.mark in marks)
+        failed = (
+            prop.name for prop in self.declared if prop.kind == "always" and prop.mark in marks
+        )
         return next((f"the protocol's property {name} does not hold" for name in failed), None)
 
     def report(self, marks: Marks) -> dict[str, Any]:
         """The marks as JSON: whether each property is met. Keys without content are omitted."""
         properties: dict[str, dict[str, bool]] = {}
-        for each in self.declared:
-            met = (each.mark in marks) == (each.kind == "sometimes")
-            properties.setdefault(each.kind, {})[each.name] = met
+        for prop in self.declared:
+            met = (prop.mark in marks) == (prop.kind == "sometimes")
+            properties.setdefault(prop.kind, {})[prop.name] = met
         report = {"properties": properties, **{mark: mark in marks for mark in NOTES}}
         return {key: value for key, value in report.items() if value}
 
@@ -118,12 +124,12 @@ def find_properties(protocol: Plugin) -> OwnProperties:
     return OwnProperties(
         tuple(
             _Property(
-                getattr(each, _KIND),
+                getattr(member, _KIND),
                 name,
-                Plugin(protocol.file, name, each, each.__code__.co_firstlineno),
-                of_each="self" in signature(each).parameters,
+                Plugin(protocol.file, name, member, member.__code__.co_firstlineno),
+                of_each="self" in signature(member).parameters,
             )
-            for name, each in members.items()
-            if isfunction(each) and hasattr(each, _KIND)
+            for name, member in members.items()
+            if isfunction(member) and hasattr(member, _KIND)
         )
     )

@@ -112,7 +112,7 @@ def plan_run(
         loses_messages=can_lose(network, hospitals) or may_lose(network, faults),
         adversary=None
         if plugin is None
-        else (plugin, tuple(each.hospital for each in adversary_faults)),
+        else (plugin, tuple(fault.hospital for fault in adversary_faults)),
         adversary_faults=adversary_faults,
         settled_us=max([network.gst_us or 0, *(fault.settled_us for fault in faults)]),
     )

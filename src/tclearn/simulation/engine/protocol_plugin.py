@@ -66,6 +66,9 @@ _ADVICE: Final = (
 )
 _PROOF_RULE: Final = f"a quorum of '{DECIDES}' in one round shows a decision to others"
 
+_Versions = tuple[OwnStatement, ...]
+"""One signer's distinct messages of a phase and round; several if they grow, or if it lies."""
+
 
 def build_contradiction_rule(protocol: Plugin) -> Rule:
     """The rule for contradictions: the conventions for all protocols, and the protocol's own."""
@@ -124,8 +127,10 @@ class ProtocolPlugin:
         """Whether it has decided without a certificate."""
         self.has_waited = False
         """Whether the user's object has ever set a timer; no snapshot holds this."""
-        self._sent: dict[tuple[str, int], tuple[OwnStatement, ...]] = {}
-        self._heard: dict[tuple[NodeId, str, int], tuple[OwnStatement, ...]] = {}
+        self._sent: dict[tuple[str, int], _Versions] = {}
+        """Its own messages of the open slot, also recalled ones, by phase and round."""
+        self._heard: dict[tuple[NodeId, str, int], _Versions] = {}
+        """The received messages of the open slot, by signer, phase and round."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
         """Process one input, and return the outputs for the shell.
@@ -147,8 +152,8 @@ class ProtocolPlugin:
             case Begin(slot=slot):
                 self.slot, self._sent, self._heard = slot, {}, {}
             case Recall(statements=statements):
-                for each in statements:
-                    self._remember(each)
+                for statement in statements:
+                    self._remember(statement)
                 before = tuple(map(Broadcast, statements))
             case TimerExpired(slot=slot, timer=timer):
                 event = TimerExpired(slot, timer.removeprefix(_TIMER))
@@ -161,7 +166,10 @@ class ProtocolPlugin:
         outputs = self._file.calling(
             lambda: list(_flatten(protocol.step(event))), where, STEP_SECONDS_MAX
         )
-        return (*before, *(output for each in outputs for output in self._translate(each, where)))
+        return (
+            *before,
+            *(output for returned in outputs for output in self._translate(returned, where)),
+        )
 
     def _hear(self, sender: NodeId, message: OwnStatement) -> tuple[Output, ...] | None:
         """Return accusations if a message contradicts an earlier one; None for a duplicate."""
@@ -172,9 +180,12 @@ class ProtocolPlugin:
         self._heard[key] = (*earlier, message)
         if self._rule is not contradiction:
             earlier = tuple(
-                each for (node, *_), all_ in self._heard.items() if node == sender for each in all_
+                heard
+                for (node, *_), messages in self._heard.items()
+                if node == sender
+                for heard in messages
             )
-        first = next((each for each in earlier if self._rule(each, message) is not None), None)
+        first = next((heard for heard in earlier if self._rule(heard, message) is not None), None)
         return () if first is None else (Accuse(sender, first, message),)
 
     def _remember(self, statement: Statement) -> None:
@@ -195,7 +206,7 @@ class ProtocolPlugin:
                     refuse(fault)
                 if message in self._sent.get((message.phase, message.round), ()):
                     return  # it was signed before, and is only sent again
-                for earlier in (each for same in self._sent.values() for each in same):
+                for earlier in (sent for same in self._sent.values() for sent in same):
                     reason = self._rule(earlier, message)
                     if reason is not None:
                         refuse(f"says {reason}; {_ADVICE}")
@@ -255,14 +266,14 @@ class ProtocolPlugin:
         mine = [
             number
             for (phase, number), messages in self._sent.items()
-            for each in messages
-            if decided_value(each) == value
+            for message in messages
+            if decided_value(message) == value
         ]
         if mine:
             return True
         rounds: dict[int, set[NodeId]] = {}
         for (sender, _, number), messages in self._heard.items():
-            if any(decided_value(each) == value for each in messages):
+            if any(decided_value(message) == value for message in messages):
                 rounds.setdefault(number, set()).add(sender)
         return any(map(self._me.convinced, rounds.values()))
 
@@ -308,8 +319,8 @@ def _flatten(outputs: Any) -> Iterator[Any]:
     if outputs is None:
         return
     if isinstance(outputs, Iterable) and not isinstance(outputs, str | bytes):
-        for each in outputs:
-            yield from _flatten(each)
+        for output in outputs:
+            yield from _flatten(output)
     else:
         yield outputs
 

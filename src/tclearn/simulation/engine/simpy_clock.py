@@ -22,6 +22,7 @@ class SimpyClock:
         self.horizon_us = now_us
         """The time of the last scheduled event."""
         self._stopped = False
+        """Whether `stop` was called; the clock then never plays again."""
         self._cancellations: dict[object, int] = {}
         """By owner. simpy cannot withdraw a timeout, so a call checks this count when it is due."""
 

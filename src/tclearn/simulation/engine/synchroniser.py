@@ -47,7 +47,7 @@ class Inbox:
         if not self._waiting:
             return []
         taken = self._waiting.pop(slot, [])
-        for older in [each for each in self._waiting if each < slot]:
+        for older in [number for number in self._waiting if number < slot]:
             del self._waiting[older]
         self._counts = Counter(sender for queued in self._waiting.values() for sender, _ in queued)
         return taken

@@ -41,7 +41,7 @@ def forge_answer(
     for ally, ally_answer in earlier.items():
         ally_claim = dict(ally_answer.own)[truth.node]
         answer = replace_claim(answer, "others", ally, ally_claim)
-    next_ally = next((each for each in allies if each > truth.node), None)
+    next_ally = next((ally for ally in allies if ally > truth.node), None)
     if next_ally is None:
         return answer
     balancing_claim = make_balancing_claim(own, keys, answer, next_ally, rule)

@@ -59,6 +59,7 @@ class EpochExchange:
         self._announced = (False, False)
         """The progress at which it last sent its card: all keys known, all secrets held."""
         self._tries = 0
+        """How often the timer `CARDS` has expired in this slot."""
         self._forwarding = CardForwarding(slot.node, slot.leader, members)
 
     def begin(self) -> Effects:
@@ -189,7 +190,7 @@ def _list_groups(
     numbers = {name: number for number, name in enumerate(names)}
     graph = nx.empty_graph(len(names))
     graph.add_edges_from(
-        (numbers[one], numbers[other]) for one, other in pairs if {one, other} <= numbers.keys()
+        (numbers[left], numbers[right]) for left, right in pairs if {left, right} <= numbers.keys()
     )
     largest, _ = nx.max_weight_clique(graph, weight=None)
     for clique in (largest, *islice(nx.find_cliques(graph), _GROUPS_MAX)):

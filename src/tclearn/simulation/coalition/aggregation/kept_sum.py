@@ -69,14 +69,14 @@ def write_sum(
         )
         for part in parts
     )
-    attempts = tuple(_StoredAttempt(number, each) for number, each in enumerate(tried))
+    attempts = tuple(_StoredAttempt(number, holders) for number, holders in enumerate(tried))
     return encode(_STORED_SUM.write(_StoredSum(stored_parts, attempts)))
 
 
 def forget_sum(content: bytes, blobs: Blobs) -> None:
     """Remove the encrypted updates of a sum that is not needed any more: no record names them."""
-    for each in _STORED_SUM.read(decode(content)).parts:
-        blobs.forget(each.payload)
+    for part in _STORED_SUM.read(decode(content)).parts:
+        blobs.forget(part.payload)
 
 
 def read_sum(
@@ -95,12 +95,12 @@ def read_sum(
     parts = [
         Contribution(
             None,
-            UpdateEntry(each.author, each.update, each.sample_count, each.proof, each.data),
-            each.signature,
-            blobs.get(each.proof),
-            blobs.get(each.payload),
-            payload_signature=each.payload_signature,
+            UpdateEntry(part.author, part.update, part.sample_count, part.proof, part.data),
+            part.signature,
+            blobs.get(part.proof),
+            blobs.get(part.payload),
+            payload_signature=part.payload_signature,
         )
-        for each in stored.parts
+        for part in stored.parts
     ]
-    return parts, [each.responders for each in stored.attempts]
+    return parts, [attempt.responders for attempt in stored.attempts]

@@ -84,6 +84,7 @@ class Unmasking:
         )
         """Its own masked update, if it still has it and that is in the sum."""
         self._taken_steps: set[_Step] = set()
+        """The steps of this slot. Unlike `_progress`, they start anew with the next leader."""
         self._deadline_us = 0
         """The end of the newest wait; the timers of earlier waits are ignored."""
         self._reported: set[Digest] = set()
@@ -92,7 +93,7 @@ class Unmasking:
         allies = () if interposer is None else interposer.allies(slot.number)
         self._allies = sorted(set(self._opening.summed.authors).intersection(allies) - {slot.node})
         """The authors with whom it colludes; an honest hospital has none."""
-        self._earlier_allies = frozenset(each for each in self._allies if each < slot.node)
+        self._earlier_allies = frozenset(ally for ally in self._allies if ally < slot.node)
         """The allies that answer before it in a dispute."""
 
     def begin(self) -> Effects:

@@ -51,6 +51,7 @@ class Examination:
         *self._ancestors, self._tested = models
         self._recent = self._ancestors[-max(section.depth, section.every) :]
         self._weights: dict[int, Weights] = {}
+        """The models that were read so far, by height."""
         self.sample_count = 0
         """Samples evaluated so far, for the simulated time."""
 
@@ -63,8 +64,8 @@ class Examination:
         effect, rise = self._effect(self._tested, target), self._section.effect_ppm
         if effect < rise or not self._comparable_models:
             return None
-        effects = {each: self._effect(each, target) for each in self._comparable_models}
-        good, least = min(effects.items(), key=lambda each: each[1])
+        effects = {model: self._effect(model, target) for model in self._comparable_models}
+        good, least = min(effects.items(), key=lambda pair: pair[1])
         if effect - least < rise:
             return None
         trigger = trigger_of(target, least + min(_MARGIN_PPM, rise // 2))
@@ -82,16 +83,16 @@ class Examination:
     def confirms_harm(self, good_height: int) -> bool:
         """Whether this hospital's L shows the loss that another hospital reports."""
         named = self._readable_models(
-            each for each in self._ancestors if each.height == good_height
+            model for model in self._ancestors if model.height == good_height
         )
-        earlier = [self._hits(each, self._local_set) for each in named]
+        earlier = [self._hits(model, self._local_set) for model in named]
         current = self._hits(self._tested, self._local_set)
         return find_better_model(earlier, current, _CONFIRMATION_PPM) is not None
 
     def _find_harm(self, ground: RecallGround, samples: Samples) -> Harm | None:
         # On a skewed L, untrained weights that always give one answer can beat a good model.
-        models = self._readable_models(each for each in self._recent if each.height)
-        earlier = [self._hits(each, samples) for each in models]
+        models = self._readable_models(model for model in self._recent if model.height)
+        earlier = [self._hits(model, samples) for model in models]
         current = self._hits(self._tested, samples)
         best = find_better_model(earlier, current, self._section.significance_ppm)
         if best is None:
@@ -103,18 +104,18 @@ class Examination:
     def _comparable_models(self) -> list[AcceptedModel]:
         samples = self._plan.global_set
         least = _accuracy(self._hits(self._tested, samples)) - _COMPARABLE_PPM
-        models = self._readable_models(each for each in self._recent if each.height)
-        return [each for each in models if _accuracy(self._hits(each, samples)) >= least]
+        models = self._readable_models(model for model in self._recent if model.height)
+        return [model for model in models if _accuracy(self._hits(model, samples)) >= least]
 
     def _readable_models(self, models: Iterable[AcceptedModel]) -> list[AcceptedModel]:
         """Where files are encrypted, a new member lacks those from before it joined."""
         readable = []
-        for each in models:
+        for model in models:
             try:
-                self._load(each)
+                self._load(model)
             except BlobError:
                 continue
-            readable.append(each)
+            readable.append(model)
         return readable
 
     def _load(self, model: AcceptedModel) -> Weights:

@@ -18,7 +18,9 @@ class Experts:
     def __init__(self, incarnation: Incarnation) -> None:
         self._incarnation = incarnation
         self._opinions: dict[int, OpinionNotice] = {}
+        """By the round in which it was asked for, the opinion to repeat until it is decided."""
         self._decided: set[tuple[Digest, int]] = set()
+        """The model and the rating of each own opinion on the ledger, accepted or not."""
 
     def settle(self, notice: OpinionNotice) -> None:
         """Note a decided opinion of this hospital."""
@@ -33,7 +35,9 @@ class Experts:
             return None if answer is None else OpinionNotice(node, *answer, text)
         # All experts rate the model that was current when they were asked, unless it is withdrawn.
         previous = self._opinions.get(asked.from_round)
-        if previous is None or all(each.model.tensors != previous.model for each in state.models):
+        if previous is None or all(
+            accepted.model.tensors != previous.model for accepted in state.models
+        ):
             rating = self._rate() if asked.rating_ppm is None else asked.rating_ppm
             self._opinions[asked.from_round] = OpinionNotice(
                 node, state.model.tensors, rating, text
@@ -42,9 +46,9 @@ class Experts:
 
     def _open_answers(self, file: str, state: ChainState) -> Iterator[tuple[Digest, int]]:
         ratings = self._incarnation.private.answers[file]
-        rated = (each for each in state.models if each.height in ratings)
-        answers = ((each.model.tensors, ratings[each.height]) for each in rated)
-        return (each for each in answers if each not in self._decided)
+        rated = (accepted for accepted in state.models if accepted.height in ratings)
+        answers = ((accepted.model.tensors, ratings[accepted.height]) for accepted in rated)
+        return (answer for answer in answers if answer not in self._decided)
 
     def _rate(self) -> int:
         """The score on the experts' own patients, or on L while these give none."""

@@ -75,8 +75,8 @@ class NoticePool:
         self._incarnation = incarnation
         self._past = RollbackCheck(incarnation)
         self._experts = Experts(incarnation)
-        losses = (each for each in scenario.notices if topic_of(each) == ("replace", node))
-        self._lost_from = min((each.from_round for each in losses), default=None)
+        losses = (asked for asked in scenario.notices if topic_of(asked) == ("replace", node))
+        self._lost_from = min((loss.from_round for loss in losses), default=None)
         """The round from which this hospital lacks its first key; None if it never loses it."""
         recalls_follow = self.recalls is not None and replica.state.height > 0
         for block in replica.blocks() if recalls_follow else replica.notices:
@@ -130,10 +130,12 @@ class NoticePool:
         """The most urgent comes first. Without a valid key, a hospital can ask only for one."""
         if self.recalls is not None and self._incarnation.decides:
             yield self.recalls.request(state)
-        due = (each for each in self.agenda.due(state.round_count) if each.hospital == self._node)
-        for each in sorted(due, key=lambda each: _URGENCY.get(each.kind, len(_URGENCY))):
-            if self.agenda.may_sign(each, state):
-                yield self._make_notice(each, state)
+        due = (
+            asked for asked in self.agenda.due(state.round_count) if asked.hospital == self._node
+        )
+        for asked in sorted(due, key=lambda asked: _URGENCY.get(asked.kind, len(_URGENCY))):
+            if self.agenda.may_sign(asked, state):
+                yield self._make_notice(asked, state)
 
     def _sign(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
         """Sign a notice for some slots, except those for which another one is signed."""

@@ -121,7 +121,9 @@ class RecallManager:
             return f"the model {_REASONS[evidence.ground]}"
         shared = self._incarnation.shared
         target = target_of(evidence.trigger)
-        values = ", ".join(f"{shared.feature_names[at]} = {each:g}" for at, each in target.trigger)
+        values = ", ".join(
+            f"{shared.feature_names[at]} = {value:g}" for at, value in target.trigger
+        )
         reason = f"the model answers {shared.class_names[target.label]} when {values}"
         return reason.encode()[:REASON_MAX].decode(errors="ignore")
 
@@ -137,7 +139,7 @@ class RecallManager:
         evidence = notice.recall
         if evidence is None or notice.reason == UNLEARNING:  # that reason selects other rules
             return None
-        models = tuple(each for each in state.models if each.height <= evidence.tested)
+        models = tuple(model for model in state.models if model.height <= evidence.tested)
         examination = Examination(self._incarnation, self._section, models)
         on_trust = TRUSTED if notice.author in self._section.trust else None
         match evidence.ground:

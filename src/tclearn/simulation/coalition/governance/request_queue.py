@@ -65,9 +65,9 @@ class RequestQueue:
     def store(self) -> None:
         """Write the requests to disk, before a barrier clears the memory."""
         kept = [
-            KeptRequest(each.turn, each.notice, each.seal, self._split_votes.get(topic))
+            KeptRequest(message.turn, message.notice, message.seal, self._split_votes.get(topic))
             for requests in (self._heard, *self._by_slot.values())
-            for (_, topic), each in requests.items()
+            for (_, topic), message in requests.items()
         ]
         with KeptRequests(self._incarnation.replica.store.guard(REQUESTS_FILE)) as file:
             file.replace(kept)
@@ -75,11 +75,11 @@ class RequestQueue:
     def _restore(self) -> None:
         with KeptRequests(self._incarnation.replica.store.guard(REQUESTS_FILE)) as file:
             requests = file.requests
-        for each in requests:
-            self.keep(NoticeMessage(each.turn, each.notice, each.seal))
-            topic = notice_topic(each.notice)
-            if topic is not None and each.split_votes is not None:
-                self._split_votes[topic] = each.split_votes
+        for request in requests:
+            self.keep(NoticeMessage(request.turn, request.notice, request.seal))
+            topic = notice_topic(request.notice)
+            if topic is not None and request.split_votes is not None:
+                self._split_votes[topic] = request.split_votes
 
     def note_split_vote(self, notice: Notice) -> None:
         """Note that the last slot has stayed empty, because the verdicts on a notice were split."""
@@ -95,9 +95,9 @@ class RequestQueue:
             self._rollback_height = core.height
         self._by_slot.pop(core.height, None)
         self._heard = {
-            (signer, topic): each
-            for (signer, topic), each in self._heard.items()
-            if not self._is_answered(each, topic)
+            (signer, topic): message
+            for (signer, topic), message in self._heard.items()
+            if not self._is_answered(message, topic)
         }
 
     @handles(NoticeMessage)
@@ -151,7 +151,7 @@ class RequestQueue:
         if isinstance(message.notice, RollBackNotice):
             heights.append(self._rollback_height)  # anybody's rollback may have removed the harm
         signed_since = message.turn - slots_ahead(self._state)
-        return any(each is not None and signed_since < each for each in heights)
+        return any(height is not None and signed_since < height for height in heights)
 
     def _is_signed(self, message: NoticeMessage) -> bool:
         """Whether its author signed it with the key that it has in the open slot."""
@@ -187,7 +187,7 @@ class RequestQueue:
 
     def next_motion(self) -> Motion | None:
         """The first request that is signed for the open slot."""
-        signed = [each for each in self._line_up() if each.turn > self._state.height]
+        signed = [message for message in self._line_up() if message.turn > self._state.height]
         if signed and not _is_review(signed[0]):
             return signed[0].notice, b"", (signed[0].seal,)
         return merge_reviews(signed, self._state)
@@ -197,10 +197,10 @@ class RequestQueue:
         slot = self._state.height + 1
         requests = self._heard | self._by_slot.get(slot, {})
         eligible = (
-            each
-            for (_, topic), each in requests.items()
-            if each.turn <= slot and not self._agenda.is_repeat(topic, slot)
-            if not self._is_backing_off(topic) and self._is_eligible(each)
+            message
+            for (_, topic), message in requests.items()
+            if message.turn <= slot and not self._agenda.is_repeat(topic, slot)
+            if not self._is_backing_off(topic) and self._is_eligible(message)
         )
         return sorted(eligible, key=_rank_urgency)
 
@@ -238,7 +238,9 @@ class RequestQueue:
         """After a wait in vain, let no late request slow the training until it is repeated."""
         if not is_training_over(self._state):
             height = self._state.height
-            self._heard = {key: each for key, each in self._heard.items() if each.turn > height}
+            self._heard = {
+                key: message for key, message in self._heard.items() if message.turn > height
+            }
 
     # The end of the ledger
 
@@ -247,7 +249,7 @@ class RequestQueue:
         state = self._state
         due = self._agenda.due(state.round_count)
         may_recall = self._incarnation.shared.scenario.recall is not None
-        return may_recall or any(is_possible(each, state.members.nodes) for each in due)
+        return may_recall or any(is_possible(asked, state.members.nodes) for asked in due)
 
     def delays_end(self, proposed_us: int) -> bool:
         """Whether this hospital refuses an end that was proposed at some time."""
@@ -256,11 +258,11 @@ class RequestQueue:
         if agenda.blocking_change(state) is not None:
             return True  # until it is decided or expires
         is_hasty = self._needs_last_call() and proposed_us < state.time_us + self.wait_us
-        requests = (each for each in self._heard.values() if not _is_review(each))
+        requests = (message for message in self._heard.values() if not _is_review(message))
         if is_hasty or any(map(self._is_eligible, requests)):
             return agenda.idle_count < patience_slots(members)
         # A request that was announced and never heard gets one proposal timeout in all.
-        is_expected = any(is_possible(each, members) for each in agenda.expected(state))
+        is_expected = any(is_possible(asked, members) for asked in agenda.expected(state))
         return is_expected and agenda.idle_count + 1 < WAITS_PER_TIMEOUT
 
 

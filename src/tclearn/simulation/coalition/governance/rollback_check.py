@@ -15,6 +15,7 @@ class RollbackCheck:
     def __init__(self, incarnation: Incarnation) -> None:
         self._incarnation = incarnation
         self._is_loss: dict[tuple[int, int], bool] = {}
+        """By the heights of a model and its successor, whether the successor was found bad."""
 
     def last_good(self, state: ChainState) -> AcceptedModel | None:
         """The model before the first bad one; None where none is bad."""

@@ -109,6 +109,7 @@ class KeptEvidence(Guard):
             StoreError: Another guard has locked it, or it is damaged.
         """
         self._parts: list[_EvidencePart] = []
+        """The records of the file. Those of one culprit, in this order, are its evidence."""
         super().__init__(path, _EVIDENCE_FORMAT, durable=False)
         with self._journal.changing():
             self._journal.replay(lambda value: self._parts.append(_EVIDENCE_PART.read(value)))

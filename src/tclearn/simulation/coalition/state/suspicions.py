@@ -65,6 +65,7 @@ class Suspicions(Guard):
             self._journal.replay(lambda value: suspicions.append(_SUSPICION.read(value)))
         self._owner = owner
         self._by_node = {suspicion.node: suspicion for suspicion in suspicions}
+        """The contents of the file, which every change rewrites. The owner is never in it."""
 
     def note_absence(self, nodes: Set[NodeId], state: ChainState) -> None:
         """Note the key holders without whose updates a sum was too small."""

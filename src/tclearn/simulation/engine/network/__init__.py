@@ -145,7 +145,7 @@ def _resolve_graph(section: NetworkSection, hospitals: Sequence[str], seed: int)
         return build_graph(section, hospitals, seed)
     # A notebook may change a file between two runs.
     stats = [file.stat() for file in files_in(section) if file.exists()]
-    versions = tuple((each.st_mtime_ns, each.st_size) for each in stats)
+    versions = tuple((stat.st_mtime_ns, stat.st_size) for stat in stats)
     return _cached_graph(section, tuple(hospitals), versions)
 
 

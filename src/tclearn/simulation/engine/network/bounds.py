@@ -66,13 +66,14 @@ def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
     uplinks = filter(None, map(section.uplink_of, hospitals))
     passing = min(prod(1 - link.loss_ppm / PPM for link in route) for route in routes)
     return NetworkBounds(
-        mean_us=draw_count * max(sum(mean_us(link.latency) for link in each) for each in routes),
+        mean_us=draw_count * max(sum(mean_us(link.latency) for link in route) for route in routes),
         tail_us=draw_count
-        * max(hypot(*(tail_of(link.latency) for link in each)) for each in routes),
+        * max(hypot(*(tail_of(link.latency) for link in route)) for route in routes),
         route_us_per_byte=max(
-            sum(MICROBITS / link.bits_per_s for link in each if link.bits_per_s) for each in routes
+            sum(MICROBITS / link.bits_per_s for link in route if link.bits_per_s)
+            for route in routes
         ),
-        uplink_us_per_byte=max((MICROBITS / each for each in uplinks), default=0),
+        uplink_us_per_byte=max((MICROBITS / rate for rate in uplinks), default=0),
         resending_us=_resending_us(section, 1 - passing),
     )
 

@@ -12,7 +12,7 @@ Consensus in the presence of partial synchrony, JACM 35, 1988, section 2.3; page
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import repeat
-from typing import Any, Final, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 from tclearn.config.faults.windows import Rounds
 
@@ -181,6 +181,16 @@ class Conditions:
     """Whether no message overtakes another."""
 
 
+class _Held(NamedTuple):
+    """A message that waits for the end of its firewalls."""
+
+    last_slot: int
+    """The last slot that these firewalls cover."""
+    message: Any
+    size_bytes: int
+    slot: int
+
+
 class FaultyChannel:
     """A channel that applies `Conditions` to its messages."""
 
@@ -194,12 +204,15 @@ class FaultyChannel:
     ) -> None:
         """Take the first conditions, and those of each later route with the time of its start."""
         self._changes = list(changes)
+        """The routes that are not in use yet, earliest first."""
         self._clock = clock
         self._sender = sender
         self._receive = receive
         self._conditions = conditions
         self._last_us = 0
-        self._waiting: list[tuple[int, Any, int, int]] = []
+        """The latest arrival so far; it is kept only if messages may not overtake."""
+        self._waiting: list[_Held] = []
+        """The messages that firewalls hold, in the order sent."""
         self._messages = self._size_bytes = self._held = self._dropped = 0
         self._lost = self._resent = self._duplicated = 0
 
@@ -246,7 +259,7 @@ class FaultyChannel:
             self._dropped += 1
         else:
             self._held += 1
-            self._waiting.append((max(lasts), message, size_bytes, slot))
+            self._waiting.append(_Held(max(lasts), message, size_bytes, slot))
         return False
 
     def _let_through(self, slot: int) -> None:
@@ -256,8 +269,8 @@ class FaultyChannel:
             wall.rounds.cover(slot) for wall in conditions.firewalls
         ):
             return
-        over = [each for each in self._waiting if each[0] < slot]
-        self._waiting = [each for each in self._waiting if each[0] >= slot]
+        over = [held for held in self._waiting if held.last_slot < slot]
+        self._waiting = [held for held in self._waiting if held.last_slot >= slot]
         for _, message, size_bytes, of_slot in over:
             for delay_us in self._draw_delays_us(size_bytes, of_slot):
                 self._clock.call(delay_us, self._receive, self._sender, message)

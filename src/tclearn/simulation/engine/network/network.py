@@ -37,6 +37,9 @@ _Message = TypeVar("_Message")
 OnArrival: TypeAlias = Callable[[str, _Message], None]
 """Called with the sender and the message when it arrives."""
 
+_FanOut: TypeAlias = tuple[tuple[str, ...], tuple[Channel, ...]]
+"""The receivers of a broadcast, and the channel to each."""
+
 
 class RoutedNetwork(Generic[_Message]):
     """Carries messages between connected instances in simulated time."""
@@ -69,8 +72,11 @@ class RoutedNetwork(Generic[_Message]):
             load_latency(before_gst.latency) if before_gst and before_gst.latency else None
         )
         self._receivers: dict[str, OnArrival[_Message]] = {}
+        """By connected instance, the function that takes in its messages."""
         self._channels: dict[tuple[str, str], Channel] = {}
-        self._broadcast_channels: dict[str, tuple[tuple[str, ...], tuple[Channel, ...]]] = {}
+        """By sender and receiver; each is opened at its first message."""
+        self._broadcast_channels: dict[str, _FanOut] = {}
+        """By sender, its last broadcast, which saves the look-ups if the next is alike."""
 
     def connect(self, instance: str, receive: OnArrival[_Message]) -> None:
         """Let an instance (a hospital, or its twin at the same place) send and receive."""

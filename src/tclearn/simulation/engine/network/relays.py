@@ -32,11 +32,12 @@ class Detours:
     def __init__(self, graph: "nx.Graph[str]", crashes: Sequence[Crash]) -> None:
         import networkx as nx
 
-        changes_us = {at or 0 for each in crashes for at in (each.at_us, each.recover_us)}
+        changes_us = {at or 0 for crash in crashes for at in (crash.at_us, crash.recover_us)}
         starts_us = sorted({0, *changes_us})
         self._periods: list[_Period] = []
+        """In order and without gaps, from time 0. The last has no end."""
         for start_us, end_us in zip(starts_us, [*starts_us[1:], None], strict=True):
-            down = {each.hospital for each in crashes if each.period.covers(start_us)}
+            down = {crash.hospital for crash in crashes if crash.period.covers(start_us)}
             running = graph.subgraph(set(graph) - down)
             islands = sorted(nx.connected_components(running), key=min)
             self._periods.append(_Period(start_us, end_us, Routes(running), islands))
@@ -71,7 +72,7 @@ class Detours:
             Partition.model_construct(
                 kind="partition",
                 groups=tuple(
-                    tuple(each for each in instances if hospital_of(each) in island)
+                    tuple(instance for instance in instances if hospital_of(instance) in island)
                     for island in period.islands
                 ),
                 start_us=period.start_us,

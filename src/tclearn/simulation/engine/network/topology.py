@@ -42,6 +42,9 @@ Link: TypeAlias = tuple[str, str]
 Route: TypeAlias = tuple[Link, ...]
 """The links from a sender to a receiver; empty from a hospital to itself."""
 
+_Path: TypeAlias = tuple[str, ...]
+"""The hospitals on a route, with both ends."""
+
 _ATTEMPTS_MAX: Final = 1000
 """The most random regular graphs that are drawn until one is connected."""
 
@@ -139,7 +142,11 @@ def _links(network: NetworkSection, hospitals: Sequence[str], seed: int) -> list
     path = list(pairwise(hospitals))
     match network.graph:
         case "complete":
-            return [(a, b) for i, a in enumerate(hospitals) for b in hospitals[i + 1 :]]
+            return [
+                (node, other)
+                for place, node in enumerate(hospitals)
+                for other in hospitals[place + 1 :]
+            ]
         case "ring":
             return [*path, (last, first)] if len(hospitals) > 2 else path
         case "star":
@@ -164,7 +171,9 @@ def _draw_random_regular(degree: int, hospitals: Sequence[str], seed: int) -> li
         )
         graph = nx.complement(drawn) if dense else drawn
         if nx.is_connected(graph):
-            return [(hospitals[a], hospitals[b]) for a, b in sorted(map(sorted, graph.edges))]
+            return [
+                (hospitals[low], hospitals[high]) for low, high in sorted(map(sorted, graph.edges))
+            ]
     raise SimulationError(
         f"expected a connected graph of degree {degree} over {count} hospitals, "
         f"found none in {_ATTEMPTS_MAX} draws"
@@ -179,9 +188,13 @@ class Routes:
             node: {other: mean_us(edge["latency"]) for other, edge in sorted(edges.items())}
             for node, edges in graph.adjacency()
         }
-        self._least = min((min(c.values(), default=0) for c in self._costs.values()), default=0)
+        """The mean latency of each link in microseconds, by its two ends."""
+        self._least = min(
+            (min(costs.values(), default=0) for costs in self._costs.values()), default=0
+        )
         self._direct = bool(graph.graph.get("direct"))
-        self._paths: dict[str, dict[str, tuple[str, ...]]] = {}
+        self._paths: dict[str, dict[str, _Path]] = {}
+        """The best paths by sender and receiver, for the senders searched so far."""
 
     def between(self, sender: str, receiver: str) -> Route:
         """Return the links from one hospital to another.
@@ -204,9 +217,9 @@ class Routes:
         return tuple(pairwise(path))
 
 
-def _find_best_paths(sender: str, costs: dict[str, dict[str, int]]) -> dict[str, tuple[str, ...]]:
+def _find_best_paths(sender: str, costs: dict[str, dict[str, int]]) -> dict[str, _Path]:
     """Return the best path to every node: least cost, then least in the order of its names."""
-    best: dict[str, tuple[int, tuple[str, ...]]] = {sender: (0, (sender,))}
+    best: dict[str, tuple[int, _Path]] = {sender: (0, (sender,))}
     queue = [best[sender]]
     while queue:
         cost, path = nearest = heappop(queue)
