@@ -130,6 +130,19 @@ def test_a_hospital_learns_of_its_leave_although_the_deciding_votes_are_withheld
     assert list_unfinished(played) == []
 
 
+def test_a_hospital_learns_of_a_leave_that_is_recorded_before_its_vote_is_sent(tmp_path):
+    """The authority decides with its own vote, and by then the hospital is an outsider."""
+    keys = {
+        "hospitals": 5,
+        "rounds": 1,
+        "protocol": {"name": "authority", "authority": H1},
+        "notices": [{"kind": "leave", "hospital": 5, "from_round": 1}],
+    }
+    played = run(tmp_path, **COMMON | keys, protection=SEALED)
+    assert "membership" in played.types
+    assert list_unfinished(played) == []
+
+
 BIAS = {"kind": "bias", "hospital": 2, "verdict": "accept"}
 EMPTY_LAST_SLOTS = {"hospitals": 7, "faults": [BIAS, crash(H3, 0), crash(H4, 0)]}
 SEALED_LEAVE = {
