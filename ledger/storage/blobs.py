@@ -9,6 +9,7 @@ the key that their writer received last.
 """
 
 import hashlib
+import os
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -49,7 +50,7 @@ class BlobStore:
         """
         self._directory = directory
         self._root = directory / "sha256"
-        self.encrypted = (directory / ENCRYPTED_MARKER).exists() or self._has_lost_marker()
+        self.encrypted = os.path.lexists(directory / ENCRYPTED_MARKER) or self._has_lost_marker()
         """Whether reading it needs a key."""
         self._keys = _read_keys(directory) if self.encrypted and with_key else ()
         self._key = self._keys[-1] if self._keys else None
@@ -183,7 +184,7 @@ class BlobStore:
                 yield path
 
     def _list_paths(self) -> Iterator[Path]:
-        if self._root.is_dir():
+        if os.path.isdir(self._root):  # noqa: PTH112 - `Path.is_dir` raises below a closed folder
             yield from sorted(path for path in self._root.rglob("*") if not path.is_dir())
 
 

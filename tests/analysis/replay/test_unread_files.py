@@ -12,16 +12,20 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, GUARD_FILES
 from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
+from tests.support.auditors import denied
+from tests.support.damage import remove_checkpoints
 from tests.support.places import ROOT
+from tests.support.program import summary
 from tests.support.systems import needs_links
 
 pytestmark = pytest.mark.slow
 
+SCENARIO = ROOT / "tests/cases/audit/unread-table-called-checked.yaml"
+
 
 @pytest.fixture(scope="module")
 def original(tmp_path_factory):
-    scenario = ROOT / "tests/cases/audit/unread-table-called-checked.yaml"
-    return tclearn.run(scenario, tmp_path_factory.mktemp("unread") / "run", workers=1).path
+    return tclearn.run(SCENARIO, tmp_path_factory.mktemp("unread") / "run", workers=1).path
 
 
 @pytest.fixture
@@ -54,8 +58,7 @@ def test_an_unread_table_is_not_called_checked(run, name, spoil, verdict):
 
 
 def test_unreadable_scores_in_the_summary_leave_the_audit_incomplete(run):
-    summary = json.loads((run / "run.json").read_bytes())
-    (run / "run.json").write_text(json.dumps(summary | {"performance": "perfect"}))
+    (run / "run.json").write_text(json.dumps(summary(run) | {"performance": "perfect"}))
     assert tclearn.audit(run, level="L4").judgement == "INCOMPLETE"
 
 
@@ -87,3 +90,36 @@ def test_something_else_under_a_name_is_not_absent(run, tmp_path, name, spoil, l
         (run / name).rename(tmp_path / "aside")
     spoil(run / name)
     assert tclearn.audit(run, level=level).judgement == verdict
+
+
+def empty(folder):
+    shutil.rmtree(folder)
+    folder.mkdir()
+
+
+@pytest.mark.parametrize(("spoil", "status"), [(empty, 1), (remove_checkpoints, 3)])
+def test_a_replay_misses_the_files_of_a_replica(run, spoil, status):
+    spoil(run / "ledger/hospital-1")
+    assert tclearn.replay(run).exit_status == status
+
+
+def test_a_replay_misses_single_updates(tmp_path):
+    scenario = SCENARIO.read_text("utf-8") + "combination: {rules: [median]}\n"
+    run = tclearn.run(scenario, tmp_path / "run").path
+    tclearn.share(run, tmp_path / "public")
+    (run / "blobs").rename(tmp_path / "aside")
+    (tmp_path / "public/blobs").rename(run / "blobs")
+    assert tclearn.replay(run).exit_status == 3
+
+
+def test_an_unknown_head_does_not_spare_an_interrupted_run_the_check_of_its_score(run):
+    edits = {"status": "interrupted", "performance": None, "chain_head": "00" * 32}
+    (run / "run.json").write_text(json.dumps(summary(run) | edits))
+    assert tclearn.replay(run).exit_status == 3
+
+
+@pytest.mark.parametrize("name", ["blobs", "trace.jsonl"])
+def test_a_missing_permission_does_not_end_a_recomputation(run, name):
+    with denied([run / name]):
+        assert tclearn.audit(run, level="L5").exit_status == 3
+        assert tclearn.replay(run).exit_status == 3

@@ -27,6 +27,8 @@ from tclearn.simulation.coalition.learning.plan import TrainingPlan
 from .distance import measure_distance
 from .grid_steps import are_models_near
 
+UPDATES_MISSING = "the filter, costs and rule of some models: the run lacks their single updates"
+
 
 @dataclass(frozen=True, slots=True)
 class Rebuilt:

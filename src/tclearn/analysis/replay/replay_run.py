@@ -20,7 +20,9 @@ from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER, replica_dir
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.folder_names import find_folder
-from tclearn.simulation.engine.directory import TRACE_FILE
+from tclearn.ledger.storage.segments import CHECKPOINT_FILE
+from tclearn.ledger.storage.tail import signed_size
+from tclearn.simulation.engine.directory import TRACE_FILE, RunDirectory
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.stored.walk import ChainStep, walk
 from tclearn.simulation.runs.summary import read_summary_or_unknown
@@ -188,6 +190,7 @@ def _replay(
         if has_same_blocks:
             _check_files(run, tally)
         if has_same_blocks and whole:
+            _check_checkpoints(run, [row.instance for row in outcome.instances], scratch, tally)
             compare_results(run, repetition, inputs, tally, NO_WORKERS)
         elif has_same_blocks and is_cut_short(stated):
             check_test_scores(run, [each for each in states.values() if each], inputs, tally)
@@ -229,6 +232,20 @@ def _check_files(run: Path, tally: ReplayReportBuilder) -> None:
         is_altered = finding.node in damaged and finding.level != "LA" and not finding.culprits
         if is_altered or finding.code.startswith("BLOB_"):
             tally.add(finding)
+
+
+def _check_checkpoints(
+    run: Path, instances: Sequence[str], scratch: RunDirectory, tally: ReplayReportBuilder
+) -> None:
+    """Name the replicas whose newest checkpoint covers fewer blocks than that of the replay."""
+    names = []
+    for instance in instances:
+        replica = find_folder(run / LEDGER_FOLDER, instance)
+        replayed_size = signed_size([scratch.ledger(instance) / CHECKPOINT_FILE])
+        if signed_size([replica / CHECKPOINT_FILE]) < replayed_size:
+            names.append(replica.name)
+    if names:
+        tally.leave(f"the last checkpoint of {', '.join(names)} is missing or unreadable")
 
 
 def _read_last_state(directory: Path) -> ChainState | None:

@@ -43,7 +43,7 @@ from tclearn.simulation.coalition.learning.validation.validator import stated_sc
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep
 
 from .differences import Kind
-from .rebuilding import Rebuilt, describe_flaw
+from .rebuilding import UPDATES_MISSING, Rebuilt, describe_flaw
 from .recomputation import Recomputation, read_in_lockstep
 from .report import Progress, finding_at
 from .rounding import Assessment, Gap, grade_verdict
@@ -55,7 +55,6 @@ _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
 """The verdict on a candidate that did not arrive in time."""
 _SMALL_DISTANCE = 0.001
 """A model within this share of its step from ours is too close to name its leader."""
-_UPDATES_MISSING = "the filter, costs and rule of some models: the run lacks their single updates"
 
 
 def revalidate(
@@ -226,7 +225,7 @@ class _Replica:
             work.tally.leave("some models were not built again: a model or a sum cannot be read")
             return
         if not rebuilt.is_complete and before.genesis.format.lists_submitted:
-            work.tally.leave(_UPDATES_MISSING)
+            work.tally.leave(UPDATES_MISSING)
         leader = core.proposer
         if leader is None:
             return

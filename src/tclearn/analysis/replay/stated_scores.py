@@ -100,9 +100,7 @@ def _find_stated_end(
 ) -> ChainState | None:
     end = next((each for each in ends if each.head.hex() == stated.chain_head), None)
     if end is None:
-        # A false head among stated replicas is a finding of level L1.
-        if stated.chain_head is None or stated.replicas is None:
-            tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no replica's head")
+        tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no head that was read")
     elif any(each.accepted_count > end.accepted_count for each in ends):
         tally.limit(
             f"The test score refers to height {end.height}. Other replicas have later models."

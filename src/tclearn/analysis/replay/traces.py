@@ -7,7 +7,7 @@ from itertools import zip_longest
 from pathlib import Path
 
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.storage.durability import open_regular
+from tclearn.ledger.storage.durability import is_denied, open_regular
 from tclearn.simulation.engine.directory import TRACE_FILE
 
 from .report import ReplayReportBuilder
@@ -43,8 +43,11 @@ class TraceComparison:
 def check_trace(
     run: Path, replayed: Path, tally: ReplayReportBuilder, *, whole: bool
 ) -> TraceComparison | None:
-    """Compare the trace of a run with that of its replay; None if the run has none."""
+    """Compare the trace of a run with that of its replay; None if it is not at hand."""
     recorded = run / TRACE_FILE
+    if is_denied(recorded):
+        tally.leave(f"{TRACE_FILE} was not compared: this account has no permission to read it")
+        return None
     if not recorded.is_file():
         tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")
         return None
