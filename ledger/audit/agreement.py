@@ -73,7 +73,7 @@ def list_branches(chains: Chains, damaged: Sequence[Damage]) -> list[Branch]:
     names = {damage.replica for damage in damaged}
     main = chains.main
     branches: list[Branch] = []
-    for ledger in sorted(chains.by_id.values(), key=lambda each: each is not main):
+    for ledger in sorted(chains.by_id.values(), key=lambda ledger: ledger is not main):
         sound = [replica for replica in ledger.replicas if replica.name not in names]
         groups = _group_by_blocks(sound)
         for group in groups:
@@ -88,7 +88,7 @@ def list_branches(chains: Chains, damaged: Sequence[Damage]) -> list[Branch]:
 def _group_by_blocks(replicas: Sequence[ReplicaAudit]) -> list[list[ReplicaAudit]]:
     """Put each replica into the group of the first longer one that it does not contradict."""
     groups: list[list[ReplicaAudit]] = []
-    for replica in sorted(replicas, key=lambda each: each.block_count, reverse=True):
+    for replica in sorted(replicas, key=lambda replica: replica.block_count, reverse=True):
         head = replica.core_hash(replica.block_count - 1)
         group = next((group for group in groups if group[0].holds(head)), None)
         if group is None:
@@ -114,7 +114,7 @@ def trace_model(
 
     With `blobs`, the origin also has the weights that the model files state.
     """
-    certified = [each for each in chains.counting if each.speaking]
+    certified = [ledger for ledger in chains.counting if ledger.speaking]
     if len(certified) != 1 or any(finding.code.cause is Cause.FORK for finding in findings):
         return None
     replica = certified[0].reference
@@ -129,10 +129,14 @@ def trace_model(
         for author in authors:
             rounds.setdefault(author, []).append(round_number)
     memberships = replica.state.memberships
-    members = sorted({node for each in memberships for node in each.nodes}, key=natural_sort_key)
+    members = sorted(
+        {node for membership in memberships for node in membership.nodes}, key=natural_sort_key
+    )
     weights = {}
     if accepted and all(model.weights for model in accepted):
-        weights = {node: fmean(each.weights.get(node, 0) for each in accepted) for node in members}
+        weights = {
+            node: fmean(model.weights.get(node, 0) for model in accepted) for node in members
+        }
     return ModelOrigin(
         height=replica.state.models[-1].height,
         authors=frozenset(rounds),

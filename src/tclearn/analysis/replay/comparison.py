@@ -63,11 +63,11 @@ class ComparisonRow:
         return self._extreme(more=self.better == "less")
 
     def _extreme(self, *, more: bool) -> tuple[int, ...]:
-        numbers = [each for each in self.values if isinstance(each, int | float)]
+        numbers = [value for value in self.values if isinstance(value, int | float)]
         if self.better is None or len(set(numbers)) < 2:
             return ()
         extreme = max(numbers) if more else min(numbers)
-        return tuple(number for number, each in enumerate(self.values) if each == extreme)
+        return tuple(number for number, value in enumerate(self.values) if value == extreme)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,19 +104,19 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
         "sending": tuple(_compare_stages(runs, "sending", "size_bytes", "bytes")),
     }
     parting = _find_divergence(*runs) if len(runs) == 2 else None
-    return Comparison(tuple(str(packed_path(each.path)) for each in runs), sections, parting)
+    return Comparison(tuple(str(packed_path(run.path)) for run in runs), sections, parting)
 
 
 def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """The keys in which the scenarios differ; the name counts, the description does not."""
     flat = [_list_settings(run.scenario) for run in runs]
     identities = [_identify_settings(run.scenario) for run in runs]
-    names = dict.fromkeys(name for each in flat for name in each if name != "description")
+    names = dict.fromkeys(name for settings in flat for name in settings if name != "description")
     for name in names:
-        values = tuple(each.get(name) for each in flat)
+        values = tuple(settings.get(name) for settings in flat)
         if any(identity.get(name) != identities[0].get(name) for identity in identities):
             yield ComparisonRow(
-                name, "text", tuple(None if each is None else str(each) for each in values)
+                name, "text", tuple(None if value is None else str(value) for value in values)
             )
 
 
@@ -153,7 +153,7 @@ def _flatten(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     elif isinstance(tree, Mapping):
         for key, value in tree.items():
             yield from _flatten(value, f"{path}.{key}" if path else str(key))
-    elif isinstance(tree, list) and any(isinstance(each, Mapping) for each in tree):
+    elif isinstance(tree, list) and any(isinstance(item, Mapping) for item in tree):
         for number, value in enumerate(tree):
             yield from _flatten(value, f"{path}.{number}")
     elif isinstance(tree, list):
@@ -167,11 +167,11 @@ def _compare_outcomes(
     runs: Sequence[RunResult], bases: Sequence[ScoreBasis]
 ) -> Iterator[ComparisonRow]:
     facts = [run.facts for run in runs]
-    scores = [each.global_score or Score(None, None) for each in facts]
-    losses = [each.global_loss or Loss(None, None) for each in facts]
+    scores = [summary.global_score or Score(None, None) for summary in facts]
+    losses = [summary.global_loss or Loss(None, None) for summary in facts]
     yield ComparisonRow("status", "text", tuple(run.status for run in runs))
-    yield ComparisonRow("as expected", "text", tuple(each.as_expected for each in facts))
-    yield ComparisonRow("models accepted", "count", tuple(each.accepted for each in facts))
+    yield ComparisonRow("as expected", "text", tuple(summary.as_expected for summary in facts))
+    yield ComparisonRow("models accepted", "count", tuple(summary.accepted for summary in facts))
     empty = tuple(map(_count_empty_rounds, runs))
     # Summaries without accounts do not tell undecided rounds from the others.
     undecided = tuple(
@@ -185,22 +185,26 @@ def _compare_outcomes(
     if any(undecided):
         yield ComparisonRow("rounds undecided", "count", undecided)
     yield ComparisonRow("rounds without a candidate", "count", empty)
-    yield ComparisonRow("score on G, first", "ppm", tuple(each.first for each in scores))
-    finals = tuple(each.final for each in scores)
+    yield ComparisonRow("score on G, first", "ppm", tuple(score.first for score in scores))
+    finals = tuple(score.final for score in scores)
     row = ComparisonRow("score on G, final", "ppm", finals, "more")
     yield _rank_if_alike(row, [basis.on_global for basis in bases])
     metrics = tuple(map(name_test_metric, runs))
     is_one_metric = len(set(metrics) - {None}) <= 1
     if not is_one_metric or any(run.scenario.validation.report for run in runs):
         yield ComparisonRow("metric on T", "text", metrics)
-    tested = tuple((each.test_score or {}).get("coalition") for each in facts)
+    tested = tuple((summary.test_score or {}).get("coalition") for summary in facts)
     row = ComparisonRow("score on T", "ppm", tested, "more")
     yield _rank_if_alike(row, [basis.on_test for basis in bases])
     row = ComparisonRow("loss on G, final", "loss", tuple(loss.final for loss in losses), "less")
     yield _rank_if_alike(row, [basis.of_loss for basis in bases])
-    yield ComparisonRow("simulated time", "us", tuple(each.simulated_us for each in facts), "less")
-    yield ComparisonRow("nodes caught", "count", tuple(_length(each.accused) for each in facts))
-    quarantined = tuple(_length(each.quarantined_honest) for each in facts)
+    yield ComparisonRow(
+        "simulated time", "us", tuple(summary.simulated_us for summary in facts), "less"
+    )
+    yield ComparisonRow(
+        "nodes caught", "count", tuple(_length(summary.accused) for summary in facts)
+    )
+    quarantined = tuple(_length(summary.quarantined_honest) for summary in facts)
     yield ComparisonRow("honest in quarantine", "count", quarantined)
 
 
@@ -221,11 +225,13 @@ def _count_empty_rounds(run: RunResult) -> int | None:
 
 
 def _compare_verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
-    for each in Invariant:
-        verdicts = [run.facts.verdicts.get(each) for run in runs]
-        if each not in CONDITIONAL or any(verdicts):
+    for invariant in Invariant:
+        verdicts = [run.facts.verdicts.get(invariant) for run in runs]
+        if invariant not in CONDITIONAL or any(verdicts):
             yield ComparisonRow(
-                each, "text", tuple(None if one is None else one.verdict for one in verdicts)
+                invariant,
+                "text",
+                tuple(None if result is None else result.verdict for result in verdicts),
             )
 
 
@@ -264,21 +270,21 @@ def _compare_rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     ]
 
     def of(name: str, value: Callable[[Any], Any]) -> ComparisonRow:
-        values = (None if each is None or each.empty else value(each) for each in latencies)
+        values = (None if times is None or times.empty else value(times) for times in latencies)
         return ComparisonRow(name, "us", tuple(map(_whole, values)), "less")
 
     yield ComparisonRow(
-        "heights", "count", tuple(None if each is None else len(each) for each in latencies)
+        "heights", "count", tuple(None if times is None else len(times) for times in latencies)
     )
-    yield of("time of a round, median", lambda each: each.median())
-    yield of("time of a round, 95 %", lambda each: each.quantile(0.95))
-    yield of("time of a round, longest", lambda each: each.max())
+    yield of("time of a round, median", lambda times: times.median())
+    yield of("time of a round, 95 %", lambda times: times.quantile(0.95))
+    yield of("time of a round, longest", lambda times: times.max())
 
 
 def _compare_messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     sums = [_read_tables(run, lambda run: run.messages.sum(numeric_only=True)) for run in runs]
     for name, column, unit, better in _MESSAGES:
-        values = tuple(None if each is None else int(each[column]) for each in sums)
+        values = tuple(None if totals is None else int(totals[column]) for totals in sums)
         yield ComparisonRow(name, unit, values, better)
 
 
@@ -300,8 +306,10 @@ def _compare_stages(
         return stages.groupby("stage", sort=False)[column].sum().to_dict()
 
     totals = [_read_tables(run, summed) for run in runs]
-    for stage in dict.fromkeys(stage for each in totals if each is not None for stage in each):
-        values = (None if each is None else int(each.get(stage, 0)) for each in totals)
+    for stage in dict.fromkeys(
+        stage for by_stage in totals if by_stage is not None for stage in by_stage
+    ):
+        values = (None if by_stage is None else int(by_stage.get(stage, 0)) for by_stage in totals)
         yield ComparisonRow(str(stage), unit, tuple(values))
 
 

@@ -53,7 +53,7 @@ class Declarations:
 
     def __init__(self, scenario: Scenario) -> None:
         self._scenario = scenario
-        self._attacks = [each for each in scenario.faults if isinstance(each, Poison)]
+        self._attacks = [fault for fault in scenario.faults if isinstance(fault, Poison)]
         self._without_update = list(self._attacks)
         """The declared attacks for which no update has been seen so far."""
         self._updates: dict[tuple[NodeId, Showing], set[int]] = defaultdict(set)
@@ -73,10 +73,14 @@ class Declarations:
         self, author: NodeId, round_number: int, height: int, retrained: Retrained
     ) -> None:
         """Note an update, if an attack is declared for its author and round."""
-        due = [e for e in self._attacks if e.hospital == author and e.active(round_number)]
+        due = [
+            attack
+            for attack in self._attacks
+            if attack.hospital == author and attack.active(round_number)
+        ]
         if due:
             self._updates[author, _classify(retrained)].add(height)
-            self._without_update = [each for each in self._without_update if each not in due]
+            self._without_update = [attack for attack in self._without_update if attack not in due]
 
     def describe_gaps(self, *, is_simulated: bool) -> Iterator[str]:
         """Yield a sentence for each gap. A repeated simulation has played all faults again."""
@@ -112,7 +116,7 @@ class Declarations:
     def _list_other_faults(self) -> Iterator[str]:
         for fault in self._scenario.faults:
             if not isinstance(fault, Poison):
-                yield from [f"{fault.kind} of {each}" for each in fault.subjects] or [fault.kind]
+                yield from [f"{fault.kind} of {node}" for node in fault.subjects] or [fault.kind]
 
 
 def _classify(retrained: Retrained) -> Showing:

@@ -116,6 +116,7 @@ class Comparisons:
         self._causes = innocent_causes(inputs)
         """Innocent reasons for a difference; with any, only the public files give findings."""
         self._sources = ["other sources of tclearn"] * inputs.other_sources
+        """It is listed among the causes, but never prevents a finding."""
         self._reproduced: set[tuple[Kind, NodeId]] = set()
         """The signers with an equal statement of a kind; each is a control unless one differs."""
         self._differing: dict[Kind, dict[NodeId, _Differing]] = {}
@@ -168,7 +169,8 @@ class Comparisons:
                 tally.add_distance(ModelDistance(height, share))
         close_heights = self._find_close_heights()
         for kind, by_signer in self._differing.items():
-            controls = {node for of, node in self._reproduced if of is kind} - by_signer.keys()
+            reproduced = {node for equal_kind, node in self._reproduced if equal_kind is kind}
+            controls = reproduced - by_signer.keys()
             causes = self._causes or ([] if controls else [_NO_CONTROL])
             excused = close_heights if kind in (Kind.UPDATES, Kind.MEANS) else set()
             open_gaps = {Gap.SMALL, Gap.LARGE} if causes else {Gap.SMALL}
@@ -205,6 +207,6 @@ class Comparisons:
 
 def _describe(kind: Kind, heights_by_signer: dict[NodeId, set[int]]) -> str:
     signers = abbreviate_names(sorted(heights_by_signer, key=natural_sort_key), _NAMES_MAX)
-    heights = sorted({height for each in heights_by_signer.values() for height in each})
+    heights = sorted({height for of_signer in heights_by_signer.values() for height in of_signer})
     where = "height" if len(heights) == 1 else "heights"
     return f"{kind} of {signers}, at {where} {abbreviate_names([*map(str, heights)], _NAMES_MAX)}"

@@ -37,9 +37,9 @@ def measure_distance(
     Raises:
         WeightsError: A file holds no model of ours.
     """
-    parts = zip(*(_split_model(spec, each) for each in (base, retrained, stored)), strict=True)
+    parts = zip(*(_split_model(spec, file) for file in (base, retrained, stored)), strict=True)
     share_min = STEP_SHARE_MIN if is_guided else 0.0
-    distance = max(_share_of_step(*each, share_min=share_min) for each in parts)
+    distance = max(_share_of_step(*part, share_min=share_min) for part in parts)
     return max(distance, _measure_rule_state(spec, retrained, stored))
 
 
@@ -65,7 +65,7 @@ def _measure_rule_state(spec: ModelSpec, retrained: bytes, stored: bytes) -> flo
     """
     ours, theirs = (read_with_extras(spec, file)[1] for file in (retrained, stored))
     our_shapes, their_shapes = (
-        {name: each[name].shape for name in each} for each in (ours, theirs)
+        {name: extras[name].shape for name in extras} for extras in (ours, theirs)
     )
     if our_shapes != their_shapes:
         return math.inf

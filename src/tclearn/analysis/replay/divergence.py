@@ -44,7 +44,7 @@ def _compare(first: Value, second: Value, path: tuple[str, ...]) -> Divergence |
         _compare(value, other, (*path, key))
         for (key, value), (_, other) in zip(ours, theirs, strict=True)
     )
-    return next((each for each in divergences if each is not None), None)
+    return next((divergence for divergence in divergences if divergence is not None), None)
 
 
 def _entries(value: Value) -> list[tuple[str, Value]]:
@@ -52,7 +52,7 @@ def _entries(value: Value) -> list[tuple[str, Value]]:
     if isinstance(value, Mapping):
         return list(value.items())
     if isinstance(value, Sequence) and not isinstance(value, bytes | str):
-        return [(str(number), each) for number, each in enumerate(value)]
+        return [(str(number), item) for number, item in enumerate(value)]
     return []
 
 

@@ -35,10 +35,10 @@ def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[P
     if first.alone and second.alone:
         yield first.replicas[0], second.replicas[0]
         return
-    theirs = {each.name: each for each in second.replicas}
-    for each in first.replicas:
-        if each.name in theirs:
-            yield each, theirs[each.name]
+    theirs = {replica.name: replica for replica in second.replicas}
+    for replica in first.replicas:
+        if replica.name in theirs:
+            yield replica, theirs[replica.name]
 
 
 def list_unpaired(first: AuditTarget, second: AuditTarget) -> Iterator[ReplicaDivergence]:
@@ -46,8 +46,8 @@ def list_unpaired(first: AuditTarget, second: AuditTarget) -> Iterator[ReplicaDi
     if first.alone or second.alone:
         return
     for ours, theirs in ((first, second), (second, first)):
-        names = {each.name for each in theirs.replicas}
-        for name in (each.name for each in ours.replicas if each.name not in names):
+        names = {replica.name for replica in theirs.replicas}
+        for name in (replica.name for replica in ours.replicas if replica.name not in names):
             sentence = f"{theirs.root} has no replica of {name}, so it was not compared"
             yield ReplicaDivergence(name, -1, None, sentence, compared=False)
 
@@ -76,20 +76,20 @@ def find_fork_point(first: Path, second: Path) -> ReplicaDivergence:
     """
     name = first.name if first.name == second.name else f"{first.name} and {second.name}"
     common = -1
-    for one, other in zip_longest(walk(first), walk(second)):
-        if isinstance(one, BrokenBlock):
-            return _describe_damage(name, first, one)
+    for step, other in zip_longest(walk(first), walk(second)):
+        if isinstance(step, BrokenBlock):
+            return _describe_damage(name, first, step)
         if isinstance(other, BrokenBlock):
             return _describe_damage(name, second, other)
-        if one is None or other is None:
-            where = first if one is None else second
+        if step is None or other is None:
+            where = first if step is None else second
             if common < 0:
                 sentence = f"{where} contains no block that can be compared"
                 return ReplicaDivergence(name, common, None, sentence, compared=False)
             sentence = f"are the same up to height {common}, where that of {where} ends"
             return ReplicaDivergence(name, common, None, f"the chains of {name} {sentence}")
-        if one.core_hash != other.core_hash:
-            return _describe_fork(name, common, one, other)
+        if step.core_hash != other.core_hash:
+            return _describe_fork(name, common, step, other)
         common += 1
     if common < 0:
         return ReplicaDivergence(

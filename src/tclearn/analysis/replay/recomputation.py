@@ -20,6 +20,9 @@ from .rounding import Gap
 from .signers import Signers
 from .uncompared import Uncompared
 
+ReplicaStep = tuple[str, ChainStep | BrokenBlock, Signers]
+"""The name of a replica, its block at one height, and who answers for that block's seal."""
+
 
 @dataclass(frozen=True, slots=True)
 class Recomputation:
@@ -78,7 +81,7 @@ class Recomputation:
         self.tally.counters.verdicts_skipped += self.skipped.total()
         if self.skipped:
             signers = sorted(self.skipped, key=natural_sort_key)
-            counts = ", ".join(f"{self.skipped[each]} of {each}" for each in signers)
+            counts = ", ".join(f"{self.skipped[signer]} of {signer}" for signer in signers)
             self.tally.limit(
                 f"Verdicts that the ledger does not determine were not recomputed: {counts}, "
                 "counted in all replicas."
@@ -100,13 +103,13 @@ class Recomputation:
 
 def read_in_lockstep(
     replicas: Sequence[Path], scope: ConvictionScope, task: str, progress: Progress
-) -> Iterator[list[tuple[str, ChainStep | BrokenBlock, Signers]]]:
-    """Yield, for each height, the name, block and signers of each replica that reaches it."""
+) -> Iterator[list[ReplicaStep]]:
+    """Yield, for each height, the step of each replica that reaches it."""
     signers: dict[str, Signers] = {}
-    signers |= {each.name: Signers(scope, signers) for each in replicas}
-    walks = {each.name: walk(each) for each in replicas}
+    signers |= {replica.name: Signers(scope, signers) for replica in replicas}
+    walks = {replica.name: walk(replica) for replica in replicas}
     done, total = 0, ledger_size(replicas)
-    while steps := {name: step for name, each in walks.items() if (step := next(each, None))}:
+    while steps := {name: step for name, blocks in walks.items() if (step := next(blocks, None))}:
         for name, step in steps.items():
             if isinstance(step, ChainStep):
                 signers[name].follow(step)

@@ -31,6 +31,7 @@ class Registers:
         # These are the secrets as they are stored: computing a missing root would replace them.
         self._secrets = {} if data is None else data.secrets
         self._lists = {node: _read_list(work, node) for node in self._hospitals}
+        """Each hospital's stored list of records; None if it is absent or unreadable."""
         self._opens_newest_root: dict[NodeId, bool] = {}
         """Whether a hospital's secret opens that root on any of its replicas; absent if untried."""
 

@@ -79,7 +79,7 @@ def replay_in_scratch(
         watcher = _Followers((follower, meter)) if follower and meter else follower or meter
         outcome = simulate(scenario, coalition, directory, show, stopped, watcher, barrier, workers)
         directory.forget_barriers()
-        resumed_at = tuple(sorted(each for each in resumptions if each in directory.barriers))
+        resumed_at = tuple(sorted(height for height in resumptions if height in directory.barriers))
         return Repetition(directory, outcome, meter, resumed_at or None)
 
     try:
@@ -126,15 +126,15 @@ class _Followers:
     def stepped(
         self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]
     ) -> None:
-        for each in self.followers:
-            each.stepped(instance, time_us, event, outputs)
+        for follower in self.followers:
+            follower.stepped(instance, time_us, event, outputs)
 
     def traced(
         self, time_us: int, event: str, instance: str, words: Mapping[str, TraceField]
     ) -> None:
-        for each in self.followers:
-            each.traced(time_us, event, instance, words)
+        for follower in self.followers:
+            follower.traced(time_us, event, instance, words)
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
-        for each in self.followers:
-            each.sent(sender, receivers, message)
+        for follower in self.followers:
+            follower.sent(sender, receivers, message)

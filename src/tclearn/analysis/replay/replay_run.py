@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from .timeline import Timeline
 
 _End = tuple[int | None, str | None]
+"""The height and the core hash of a replica's last sound block."""
 _NOTHING: _End = (None, None)
 _NO_LINE = "no line"
 _ENOUGH = 15
@@ -87,7 +88,7 @@ class Replay:
     @property
     def differences(self) -> tuple[str, ...]:
         """The differences, the earliest first."""
-        findings = tuple(str(each) for each in self.findings)
+        findings = tuple(str(finding) for finding in self.findings)
         trace = self.trace
         if trace is None:
             return findings
@@ -164,8 +165,8 @@ def _replay(
 
     stated = read_summary_or_unknown(run)
     status = stated.status
-    states = {each.name: _read_last_state(each) for each in directories}
-    recorded = {name: _describe_end(each) for name, each in states.items()}
+    states = {folder.name: _read_last_state(folder) for folder in directories}
+    recorded = {name: _describe_end(state) for name, state in states.items()}
     last = max((height for height, _ in recorded.values() if height is not None), default=0)
     until = None if timeline is None else timeline.until
     reached = 0
@@ -193,14 +194,14 @@ def _replay(
             _check_checkpoints(run, [row.instance for row in outcome.instances], scratch, tally)
             compare_results(run, repetition, inputs, tally, NO_WORKERS)
         elif has_same_blocks and is_cut_short(stated):
-            check_test_scores(run, [each for each in states.values() if each], inputs, tally)
+            check_test_scores(run, [state for state in states.values() if state], inputs, tally)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     causes = simulation_causes(inputs) if has_same_blocks else tally.causes
     if causes and trace is not None and trace.parting is not None:
         tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes)
     if status not in frozenset(Ending):
         tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
-    names = {find_folder(run / LEDGER_FOLDER, each).name: end for each, end in ends.items()}
+    names = {find_folder(run / LEDGER_FOLDER, instance).name: end for instance, end in ends.items()}
     pairs = {
         name: ReplicaPair(*recorded.get(name, _NOTHING), *names.get(name, _NOTHING))
         for name in sorted(recorded.keys() | names.keys())
@@ -211,7 +212,7 @@ def _replay(
 
 
 def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
-    ends = {each.name: _describe_end(_read_last_state(each)) for each in directories}
+    ends = {folder.name: _describe_end(_read_last_state(folder)) for folder in directories}
     pairs = {name: ReplicaPair(*end, *_NOTHING) for name, end in ends.items()}
     report, stated = tally.report(), read_summary_or_unknown(run)
     compared = (stated.trace_digest, None, pairs, report.findings, report.unchecked)

@@ -65,7 +65,7 @@ def revalidate(
     Memory holds, for each replica, one block and a validator per hospital.
     """
     cache = ValidationCache(work.inputs.validators, work.inputs.coalition.plan, work.blobs)
-    following = {each.name: _Replica(work, each.name, cache) for each in replicas}
+    following = {replica.name: _Replica(work, replica.name, cache) for replica in replicas}
     for steps in read_in_lockstep(replicas, scope, "revalidating", progress):
         cache.forget()
         for name, step, signers in steps:
@@ -84,6 +84,7 @@ class _Replica:
         self._name = name
         self._cache = cache
         self._validators = cache.first_validators
+        """They have the thresholds for the next block of this replica."""
 
     def advance(self, step: ChainStep | BrokenBlock, signers: Signers) -> bool:
         """Validate the next block; whether later ones can be validated."""
@@ -117,7 +118,7 @@ class _Replica:
         work.tally.counters.verdicts += 1
         scores = seal.scores
         if not before.genesis.format.lists_submitted:  # the refused updates were not stored
-            scores = tuple(each for each in scores if not each[0].startswith(REFUSED))
+            scores = tuple(score for score in scores if not score[0].startswith(REFUSED))
         recorded = Assessment(seal.accept, seal.reason, scores)
         model = body if isinstance(body, ModelCandidate) and expected is not _ABSENT else None
         kind = Kind.OTHER_VERDICTS if model is None else Kind.VERDICTS

@@ -33,11 +33,11 @@ class SealChange:
 
 def find_seal_change(first: Path, second: Path, height_max: int) -> SealChange | None:
     """Compare the seals of two replicas, whose blocks are the same up to a height."""
-    for one, other in islice(zip(walk(first), walk(second), strict=False), height_max + 1):
-        if not isinstance(one, ChainStep) or not isinstance(other, ChainStep):
+    for step, other in islice(zip(walk(first), walk(second), strict=False), height_max + 1):
+        if not isinstance(step, ChainStep) or not isinstance(other, ChainStep):
             return None
-        is_same_record = first.name == second.name and _signing(one) == _signing(other)
-        if change := next(_compare_seals(one, other, is_same_record=is_same_record), None):
+        is_same_record = first.name == second.name and _signing(step) == _signing(other)
+        if change := next(_compare_seals(step, other, is_same_record=is_same_record), None):
             return change
     return None
 
@@ -52,7 +52,9 @@ def _compare_seals(
 ) -> Iterator[SealChange]:
     """Yield the changes, those of verdicts first; `is_same_record` if all bytes must be equal."""
     height = one.after.height
-    ours, theirs = ({each.node: each for each in step.block.seal.verdicts} for step in (one, other))
+    ours, theirs = (
+        {verdict.node: verdict for verdict in step.block.seal.verdicts} for step in (one, other)
+    )
     for node in ours | theirs:
         if not is_same_record and (node not in ours or node not in theirs):
             continue
@@ -68,7 +70,7 @@ def _compare_seals(
             if forged:
                 words += f"; {node} has not signed the {' or the '.join(forged)}"
             yield SealChange(height, field, words)
-    for name in (each.name for each in fields(one.block.seal)) if is_same_record else ():
+    for name in (part.name for part in fields(one.block.seal)) if is_same_record else ():
         if getattr(one.block.seal, name) != getattr(other.block.seal, name):
             field = Divergence(f"seal.{name}", "one value", "another")
             yield SealChange(height, field, f"the signatures in {field.field} were changed")

@@ -53,9 +53,9 @@ class Signers:
             return False
         deciding = keys.deciding(step.after.height).under(step.block.seal.nonce)
         return any(
-            find_signature_error(signature_check(Code.BAD_SIGNATURE, each, deciding)) is None
-            for each in sealed_statements(step.block, step.core_hash, deciding)
-            if each.node == node and isinstance(each.statement, kind)
+            find_signature_error(signature_check(Code.BAD_SIGNATURE, signed, deciding)) is None
+            for signed in sealed_statements(step.block, step.core_hash, deciding)
+            if signed.node == node and isinstance(signed.statement, kind)
         )
 
     def is_on_chain(self, node: NodeId) -> bool:

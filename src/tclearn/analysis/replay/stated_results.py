@@ -116,14 +116,14 @@ def compare_results(
         scratch, scenario, coalition, beginning, outcome, workers, repetition.meter
     )
     # Every key is present, so that a difference is reported under its plain name.
-    ours = dict.fromkeys(each.name for each in fields(summary)) | summary.as_json()
+    ours = dict.fromkeys(field.name for field in fields(summary)) | summary.as_json()
     unrepeatable: tuple[str, ...] = _OF_THE_PROCESS
     # Notes follow from what the author wrote, which the stored scenario does not tell.
     tally.stated = f"the notes on settings, {_ALWAYS_STATED}" if stated.notes else _ALWAYS_STATED
     if predicted := _predict_screening(inputs, outcome, stated):
-        others = [each.name for each in fields(Screening) if each.name not in predicted]
+        others = [field.name for field in fields(Screening) if field.name not in predicted]
         ours["screening"] = predicted | dict.fromkeys(others)
-        places = tuple(f"screening.{each}" for each in others)
+        places = tuple(f"screening.{name}" for name in others)
         unrepeatable += places
         tally.stated = ", ".join((*places, tally.stated))
     causes = find_other_kernels(stated, scenario, coalition, workers)
@@ -140,9 +140,9 @@ def compare_results(
     def report(file: str, mismatches: Iterable[Mismatch]) -> None:
         if causes and file in _OF_BASELINES:
             listed = list(mismatches)
-            excusable = [each for each in listed if is_excused(file, each)]
+            excusable = [mismatch for mismatch in listed if is_excused(file, mismatch)]
             report_mismatches(file, excusable, inputs, tally, causes)
-            mismatches = [each for each in listed if not is_excused(file, each)]
+            mismatches = [mismatch for mismatch in listed if not is_excused(file, mismatch)]
         report_mismatches(file, mismatches, inputs, tally)
 
     try:
@@ -150,9 +150,9 @@ def compare_results(
     except ReportError as error:
         tally.leave(f"{SUMMARY_FILE} was not compared: {error}")
     else:
-        results = [each for each in mismatches if each.place not in unrepeatable]
+        results = [mismatch for mismatch in mismatches if mismatch.place not in unrepeatable]
         kept = _pass_over_absent(SUMMARY_FILE, results, inputs, tally)
-        for _, of_one_key in groupby(kept, lambda each: each.place.partition(".")[0]):
+        for _, of_one_key in groupby(kept, lambda mismatch: mismatch.place.partition(".")[0]):
             report(SUMMARY_FILE, of_one_key)
     for name in _list_results(scratch.path):
         if name == PREPROCESSING_FILE and not (run / name).exists():
@@ -210,16 +210,16 @@ def report_mismatches(
         own_causes: Innocent reasons for a difference that hold only for these values.
     """
     rounded = None
-    for each in mismatches:
-        if each.is_rounding:
-            rounded = rounded or each
+    for mismatch in mismatches:
+        if mismatch.is_rounding:
+            rounded = rounded or mismatch
             continue
         if causes := [*simulation_causes(inputs), *own_causes]:
-            tally.not_reproduced(f"{each.place} of {file}", causes)
+            tally.not_reproduced(f"{mismatch.place} of {file}", causes)
             if not inputs.coalition.plan.model.is_portable:
                 tally.may_be_rounding |= bool(inputs.other_environment)
         else:
-            tally.add(make_finding(file, each))
+            tally.add(make_finding(file, mismatch))
         return
     if rounded is not None:
         tally.limit(f"{file} is equal only up to the seventh digit, as in {rounded.place}.")
@@ -249,7 +249,7 @@ def _list_results(scratch: Path) -> Iterator[str]:
     for entry in sorted(scratch.iterdir()):
         if entry.name not in _SKIPPED:
             files = filter(Path.is_file, sorted(entry.rglob("*"))) if entry.is_dir() else [entry]
-            yield from (each.relative_to(scratch).as_posix() for each in files)
+            yield from (file.relative_to(scratch).as_posix() for file in files)
 
 
 def _compare_file(ours: Path, theirs: Path) -> Iterator[Mismatch]:

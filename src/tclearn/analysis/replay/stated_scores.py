@@ -98,10 +98,10 @@ def check_test_scores(
 def _find_stated_end(
     stated: Summary, ends: Collection[ChainState], tally: ReplayReportBuilder
 ) -> ChainState | None:
-    end = next((each for each in ends if each.head.hex() == stated.chain_head), None)
+    end = next((state for state in ends if state.head.hex() == stated.chain_head), None)
     if end is None:
         tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no head that was read")
-    elif any(each.accepted_count > end.accepted_count for each in ends):
+    elif any(state.accepted_count > end.accepted_count for state in ends):
         tally.limit(
             f"The test score refers to height {end.height}. Other replicas have later models."
         )
@@ -175,25 +175,25 @@ class _FinalModel:
             return
         coalition = self.inputs.coalition
         listed = list_metrics(coalition.plan.model, self._reported, coalition.cohort.target_names)
-        metrics = {each.name: each for each in listed}
+        metrics = {metric.name: metric for metric in listed}
         sites = dict(group_by_site(coalition.cohort))
         positive = name_positive_class(coalition.cohort, listed)
         yield from compare_json("performance.positive", positive, stated.positive)
-        for number, each in enumerate(stated.scores):
+        for number, entry in enumerate(stated.scores):
             place = f"performance.scores.{number}"
-            if each.metric not in metrics or each.site not in sites:
-                yield Mismatch(place, None, f"{each.metric} on {each.site or 'the test set'}")
+            if entry.metric not in metrics or entry.site not in sites:
+                yield Mismatch(place, None, f"{entry.metric} on {entry.site or 'the test set'}")
                 continue
-            metric = metrics[each.metric]
-            rows = sites[each.site]
-            if each.row_count is not None:
+            metric = metrics[entry.metric]
+            rows = sites[entry.site]
+            if entry.row_count is not None:
                 row_count = int(metric.select(own.samples, rows).sum())
-                yield from compare_json(f"{place}.row_count", row_count, each.row_count)
-            pair = Mismatch(f"{place}.score", own.score(metric, rows), each.score)
+                yield from compare_json(f"{place}.row_count", row_count, entry.row_count)
+            pair = Mismatch(f"{place}.score", own.score(metric, rows), entry.score)
             yield from self._beyond_rounding(pair, metric, rows)
-        stated_sites = {each.site for each in stated.scores}
+        stated_sites = {entry.site for entry in stated.scores}
         self._note_omitted(
-            "sites", [each or "the whole test set" for each in sites.keys() - stated_sites]
+            "sites", [site or "the whole test set" for site in sites.keys() - stated_sites]
         )
         mean_risk, observed_rate = own.measure_risk()
         probabilities = {
@@ -240,15 +240,15 @@ class _FinalModel:
     def _beyond_near_ties(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
         """A near tie that other kernels turn changes a predicted class, or the score of a mask."""
         may_have_turned = self.has_rounded_score and innocent_causes(self.inputs)
-        for each in mismatches:
-            column = each.place.partition(", ")[2]
+        for mismatch in mismatches:
+            column = mismatch.place.partition(", ")[2]
             if may_have_turned and column in ("predicted", self._reported):
                 self.tally.limit(
                     f"The column {column} of {PREDICTIONS_FILE} differs, perhaps by a near tie, "
                     "and is not confirmed."
                 )
             else:
-                yield each
+                yield mismatch
 
     def _note_omitted(self, kind: str, names: Collection[str]) -> None:
         """Leaving out a poor score states nothing false, but a reader must know."""
@@ -277,8 +277,8 @@ class _FinalModel:
             yield pair
 
     def _beyond_last_digits(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
-        for each in mismatches:
-            if each.is_within(_OUTPUT_ROUNDING):
+        for mismatch in mismatches:
+            if mismatch.is_within(_OUTPUT_ROUNDING):
                 self.tally.limit("The test predictions, or their cut-off, differ by rounding.")
             else:
-                yield each
+                yield mismatch

@@ -141,7 +141,7 @@ class Timeline:
         """Whether all selected hospitals have recorded the last slot."""
         if self.until is None:
             return False
-        return all(self._heights.get(each, -1) >= self.until for each in self.instances)
+        return all(self._heights.get(instance, -1) >= self.until for instance in self.instances)
 
     def stepped(
         self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]

@@ -42,7 +42,8 @@ class Trainers:
         self._batch = make_batch_training(scenario, coalition, workers=workers)
         faultless = scenario.model_copy(update={"faults": ()})  # so that all respect consent
         self._trainers = [
-            make_trainer(faultless, coalition, each, self._batch) for each in scenario.instances
+            make_trainer(faultless, coalition, instance, self._batch)
+            for instance in scenario.instances
         ]
 
     def has_loop_state(self, node: NodeId, state: ChainState) -> bool:
@@ -58,7 +59,7 @@ class Trainers:
     def load_round(self, state: ChainState) -> None:
         """Give every hospital the records that a chain allows it; they train in one batch."""
         self._batch.round_numbers.opened(state.height + 1, state.round_count + 1)
-        for local in (each.data for each in self._trainers):
+        for local in (trainer.data for trainer in self._trainers):
             self._batch.states.place(local.instance, state.head)
             if self._coalition.data is not None:
                 local.load_round(self._coalition.data.hospitals[local.node], state)
@@ -67,8 +68,8 @@ class Trainers:
 
     def begin_updates(self, entry: UpdateEntry, state: ChainState) -> list[Pending[Retrained]]:
         """Begin to train an update again, at each instance of its author: it may have a twin."""
-        own = (each for each in self._trainers if each.data.node == entry.author)
-        return [self._begin_update(each, entry, state) for each in own]
+        own = (trainer for trainer in self._trainers if trainer.data.node == entry.author)
+        return [self._begin_update(trainer, entry, state) for trainer in own]
 
     def _begin_update(
         self, trainer: Trainer, entry: UpdateEntry, state: ChainState

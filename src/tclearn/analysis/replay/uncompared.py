@@ -79,7 +79,7 @@ def find_uncompared(scenario: Scenario, step: ChainStep) -> Iterator[Uncompared]
     if isinstance(core.body, MembershipNotice | QualityNotice | RollBackNotice):
         yield Uncompared.NOTICE
     elif core.type is RecordType.REJECTED and step.after.round_count > before.round_count:
-        is_on_merit = all(each.reason in _ON_MERIT for each in step.block.seal.verdicts)
+        is_on_merit = all(verdict.reason in _ON_MERIT for verdict in step.block.seal.verdicts)
         if not is_on_merit or not isinstance(core.body, ModelCandidate):
             yield Uncompared.LOST
     if isinstance(core.body, ModelCandidate | CollectionCandidate) and before.collection is None:

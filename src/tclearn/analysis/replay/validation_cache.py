@@ -43,9 +43,11 @@ class ValidationCache:
         self._plan = plan
         self._blobs = blobs
         self._files: dict[Digest, bytes] = {}
+        """The decrypted and verified model files that were read at this height."""
         self._scores: dict[Digest, int | None] = {}
         """By model file, its score on the current G; None if it holds no model of ours."""
         self._validations: dict[_VerdictKey, Validation] = {}
+        """The verdicts before the checks of `guarded`, which depend on the chain."""
         self._accepted: dict[_VerdictKey, Validator] = {}
         """Each hospital's validator after the acceptance of a candidate."""
         self._rebuilt: dict[tuple[Digest, Digest], Rebuilt | None] = {}
@@ -179,7 +181,7 @@ class ValidationCache:
         return SetRounding(
             self._plan.thresholds.score,
             len(samples),
-            lambda: max(self._measure_rounding(each, samples) for each in files),
+            lambda: max(self._measure_rounding(file, samples) for file in files),
         )
 
     def _measure_rounding(self, file: Digest, samples: Samples) -> int:
@@ -228,7 +230,7 @@ class ValidationCache:
         if not self._plan.thresholds.history:
             return validators
         file = self._file(candidate)
-        return {node: each.with_candidate(file) for node, each in validators.items()}
+        return {node: validator.with_candidate(file) for node, validator in validators.items()}
 
     def with_rollback(self, validators: Validators, state: ChainState) -> Validators:
         """The validators after the coalition went back to an earlier model.
@@ -240,7 +242,9 @@ class ValidationCache:
         restored = state.models[-1]
         file = self._blobs.get(restored.model.file)
         best_score = restored.best_score if restored.height else None
-        return {node: each.with_model(file, best_score) for node, each in validators.items()}
+        return {
+            node: validator.with_model(file, best_score) for node, validator in validators.items()
+        }
 
     def _file(self, candidate: ModelCandidate) -> bytes:
         return self._read(candidate.model.file)
