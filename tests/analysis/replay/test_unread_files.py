@@ -112,10 +112,10 @@ def test_a_replay_misses_single_updates(tmp_path):
     assert tclearn.replay(run).exit_status == 3
 
 
-def test_an_unknown_head_does_not_spare_an_interrupted_run_the_check_of_its_score(run):
+def test_a_replay_finds_that_an_interrupted_run_has_scored_an_unknown_head(run):
     edits = {"status": "interrupted", "performance": None, "chain_head": "00" * 32}
     (run / "run.json").write_text(json.dumps(summary(run) | edits))
-    assert tclearn.replay(run).exit_status == 3
+    assert tclearn.replay(run).exit_status == 1
 
 
 @pytest.mark.parametrize("name", ["blobs", "trace.jsonl"])
@@ -123,3 +123,8 @@ def test_a_missing_permission_does_not_end_a_recomputation(run, name):
     with denied([run / name]):
         assert tclearn.audit(run, level="L5").exit_status == 3
         assert tclearn.replay(run).exit_status == 3
+
+
+def test_a_copy_does_not_leave_out_closed_models(run, tmp_path):
+    with denied([run / "blobs"]), pytest.raises(StoreError):
+        tclearn.share(run, tmp_path / "copy")

@@ -17,6 +17,7 @@ from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import ACCEPT_ROUNDING, Finding
 from tclearn.ledger.audit.permissions import DENIED
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER, replica_directories
+from tclearn.ledger.codes import Code
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.folder_names import find_folder
@@ -189,7 +190,7 @@ def _replay(
         has_same_blocks = compare_replicas(run, replicas, scratch, inputs, tally, whole=whole)
         trace = check_trace(run, scratch.trace, tally, whole=whole)
         if has_same_blocks:
-            _check_files(run, tally)
+            _check_files(run, tally, with_summary=is_cut_short(stated))
         if has_same_blocks and whole:
             _check_checkpoints(run, [row.instance for row in outcome.instances], scratch, tally)
             compare_results(run, repetition, inputs, tally, NO_WORKERS)
@@ -219,8 +220,12 @@ def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBui
     return Replay(stated.status, False, False, None, *compared)
 
 
-def _check_files(run: Path, tally: ReplayReportBuilder) -> None:
-    """Audit what equal core hashes leave open: the seals, and the files that the blocks name."""
+def _check_files(run: Path, tally: ReplayReportBuilder, *, with_summary: bool) -> None:
+    """Audit what equal core hashes leave open: the seals, and the files that the blocks name.
+
+    Args:
+        with_summary: Whether to check its heads and counts, because no simulation repeats them.
+    """
     if BlobStore(run / BLOBS_FOLDER).locked:
         tally.leave(f"the models are encrypted, and the run has no {KEY_FILE}")
     report = audit_run(run)
@@ -231,7 +236,8 @@ def _check_files(run: Path, tally: ReplayReportBuilder) -> None:
     for finding in report.findings:
         # A hospital's own lie is a finding too, but no difference: the replay repeats it.
         is_altered = finding.node in damaged and finding.level != "LA" and not finding.culprits
-        if is_altered or finding.code.startswith("BLOB_"):
+        is_misstated = with_summary and finding.code == Code.SUMMARY_DIFFERS
+        if is_altered or is_misstated or finding.code.startswith("BLOB_"):
             tally.add(finding)
 
 

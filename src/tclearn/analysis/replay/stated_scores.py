@@ -100,7 +100,9 @@ def _find_stated_end(
 ) -> ChainState | None:
     end = next((state for state in ends if state.head.hex() == stated.chain_head), None)
     if end is None:
-        tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no head that was read")
+        # A false head among stated replicas is a finding of level L1.
+        if stated.chain_head is None or stated.replicas is None:
+            tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no replica's head")
     elif any(state.accepted_count > end.accepted_count for state in ends):
         tally.limit(
             f"The test score refers to height {end.height}. Other replicas have later models."
