@@ -168,7 +168,7 @@ def _list_public_files(run: Path) -> Iterator[Path]:
         yield from list_checkpoint_files(replica)
         names.update(_list_named_blobs(replica))
     store = BlobStore(run / BLOBS_FOLDER)
-    yield from filter(Path.exists, map(store.path, sorted(names)))
+    yield from (store.path(name) for name in sorted(names) if not store.is_missing(name))
     try:
         yield from filter(_is_evidence, list_evidence_files(run))
     except OSError as error:  # no block names this evidence, so no audit would miss it
