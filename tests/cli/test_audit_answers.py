@@ -8,6 +8,7 @@ import pytest
 import tclearn as api
 from tclearn.ledger.audit.coverage import NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
 from tclearn.ledger.format.notice import Misconduct
+from tclearn.ledger.storage.segments import read_records
 from tclearn.reports.audit.answers import _SIGNED, list_answers
 from tests.support.places import ROOT
 from tests.support.program import tclearn
@@ -62,6 +63,19 @@ def test_rejected_and_withdrawn_updates_are_not_in_the_model(tmp_path, fate):
     run = recorded(tmp_path, *settings)
     assert fate in set(api.load_run(run).rounds["type"])
     assert api.audit(run).model.authors == {"hospital-1", "hospital-2", "hospital-3"}
+
+
+def test_a_replica_that_lost_a_join_does_not_call_the_new_witness_unknown(tmp_path):
+    join = "notices=[{kind: join, hospital: 4, from_round: 1}]"
+    run = recorded(tmp_path, "faults=[]", "rounds=3", "training.baselines=none", join)
+    replica = run / "ledger" / "hospital-1"
+    _, first_block, *_ = read_records(replica)
+    segment = replica / "00000000.seg"
+    segment.write_bytes(segment.read_bytes()[: first_block.offset])
+
+    report = api.audit(run)
+    assert {finding.node for finding in report.findings} == {"hospital-1"}
+    assert "UNKNOWN_SIGNER" not in {finding.code for finding in report.findings}
 
 
 def test_a_fork_has_no_final_model():

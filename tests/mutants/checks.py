@@ -30,6 +30,12 @@ class Check:
 
 CHECKS = (
     Check(
+        "ledger/audit/replica:_check_notes: [violation for violation in violations if "
+        "violation.code != Code.UNKNOWN_SIGNER] without violation.code != Code.UNKNOWN_SIGNER",
+        "tests/cli/test_audit_answers.py::"
+        "test_a_replica_that_lost_a_join_does_not_call_the_new_witness_unknown",
+    ),
+    Check(
         "ledger/audit/continuations:read_prefix: tree.append(leaf_hash(payload))",
         "tests/cli/test_histories.py::"
         "test_only_a_file_of_an_earlier_release_is_outdated_by_resuming",
