@@ -78,6 +78,12 @@ def test_a_hospital_that_is_released_is_asked_for_its_decisions_again(tmp_path: 
     assert outcome.lying == {"h01"}
 
 
+def test_the_decision_of_a_hospital_that_is_released_in_the_last_slot_counts(tmp_path) -> None:
+    outcome = attacked(written(tmp_path, "mine.py", RELEASING), 1, slots=2)
+    assert {len(decisions) for decisions in outcome.decisions.values()} == {2}
+    assert status(outcome, Property.TERMINATION) is Status.HELD
+
+
 def test_what_it_does_follows_from_scenario_and_seed(tmp_path: Path) -> None:
     text = """
     from dataclasses import replace

@@ -72,6 +72,8 @@ class Checker:
         self._held: dict[str, list[tuple[int, int | None]]] = {}
         self._waiting = set(required)
         self._watched = set(watched)
+        self._finished: set[str] = set()
+        """The instances that have decided the last slot, even while they were corrupted."""
         self._alone = alone
         self._slots = slots
         self._done = done
@@ -92,8 +94,8 @@ class Checker:
 
     def wait_for(self, required: Set[str], watched: Set[str]) -> None:
         """Replace the required and the watched instances."""
-        done = {instance for slot, instance in self._decisions if slot == self._slots}
-        self._waiting, self._watched = set(required) - done, set(watched) - done
+        self._waiting = set(required) - self._finished
+        self._watched = set(watched) - self._finished
         if not self._watched:
             self._done()
 
@@ -132,9 +134,13 @@ class Checker:
             before.append(statement)
 
     def decided(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
-        """Check a decision."""
-        if not self.follows(instance, slot):
-            return
+        """Note a decision. A released instance owes one even in a slot in which it is exempt."""
+        if self.follows(instance, slot):
+            self._check_decision(instance, slot, value, time_us)
+        if slot == self._slots:
+            self._finish(instance)
+
+    def _check_decision(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
         before = self._decisions.setdefault((slot, instance), value)
         if before != value:
             reason = f"{instance} decided slot {slot} twice: {short(before)} and {short(value)}"
@@ -146,7 +152,10 @@ class Checker:
             )
             self.violate(Property.VALIDITY, reason, time_us)
         self._check_agreement(instance, slot, value, time_us)
-        if slot == self._slots and instance in self._watched:
+
+    def _finish(self, instance: str) -> None:
+        self._finished.add(instance)
+        if instance in self._watched:
             self._waiting.discard(instance)
             self._watched.remove(instance)
             if not self._watched:
