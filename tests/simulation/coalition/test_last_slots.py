@@ -143,6 +143,32 @@ def test_a_hospital_learns_of_a_leave_that_is_recorded_before_its_vote_is_sent(t
     assert list_unfinished(played) == []
 
 
+def test_the_retransmissions_of_a_leaving_hospital_do_not_hide_a_halt(tmp_path):
+    keys = {
+        "hospitals": 7,
+        "protocol": {"name": "pbft"},
+        "notices": [{"kind": "leave", "hospital": 5, "from_round": 1}],
+        "faults": [crash(hospital, 0) for hospital in (H1, H3, H4)],
+    }
+    played = run(tmp_path, **COMMON | keys | {"time_limit": "5 min"}, protection=SEALED)
+    assert played.verdicts["termination"] == "violated"
+
+
+@pytest.mark.parametrize(("semantics", "accepted_count"), [(8, 3), (9, 4)])
+def test_a_hospital_joins_again_with_its_last_key(tmp_path, semantics, accepted_count):
+    """Up to 0.9.0 it brought its first key, and was then refused a rotation to the second."""
+    kinds = enumerate(("rotate", "leave", "join", "rotate"), 1)
+    keys = {
+        "hospitals": 5,
+        "rounds": 4,
+        "data": {"source": "breast-cancer", "semantics": semantics},
+        "notices": [{"kind": kind, "hospital": 5, "from_round": number} for number, kind in kinds],
+    }
+    played = run(tmp_path, **COMMON | keys)
+    assert played.types.count("membership") == accepted_count
+    assert not played.report.findings
+
+
 BIAS = {"kind": "bias", "hospital": 2, "verdict": "accept"}
 EMPTY_LAST_SLOTS = {"hospitals": 7, "faults": [BIAS, crash(H3, 0), crash(H4, 0)]}
 SEALED_LEAVE = {

@@ -89,6 +89,8 @@ class Synchroniser:
         self._patience_us = context.patience_us
         self._pause_us = context.patience_us
         """The current interval between retransmissions."""
+        self._pause_max_us: int | None = None
+        """The interval from which it no longer doubles in the open slot, if there is one."""
         self._loses_messages = context.loses_messages
         self._message_faults = context.message_faults
         self._asked = 0
@@ -109,9 +111,10 @@ class Synchroniser:
             self.ask(slot)
             self.ask_later(slot)
 
-    def repeat_from_now(self, slot: int) -> None:
+    def repeat_from_now(self, slot: int, pause_max_us: int | None) -> None:
         """Start the retransmissions of a slot that opens."""
         self._pause_us = self._patience_us
+        self._pause_max_us = pause_max_us
         self._timers.set(REPEAT, slot, self._pause_us)
 
     def repeat(self, slot: int) -> None:
@@ -123,7 +126,8 @@ class Synchroniser:
         faults = self._message_faults
         if not statements or (faults is not None and faults.has_lifted_firewall):
             self.ask(slot)
-        self._pause_us *= 1 if self._loses_messages else 2
+        is_longest = self._pause_max_us is not None and self._pause_us >= self._pause_max_us
+        self._pause_us *= 1 if self._loses_messages or is_longest else 2
         self._timers.set(REPEAT, slot, self._pause_us)
 
     def ask(self, slot: int) -> None:
