@@ -307,3 +307,10 @@ def test_memory_does_not_grow_from_trial_to_trial() -> None:
     finally:
         tracemalloc.stop()
     assert after - before < 20_000
+
+
+def test_the_latency_of_a_slot_includes_an_outage_of_all_hospitals() -> None:
+    outage = {"kind": "crash", "at": "1 ms", "recover": "30 s"}
+    crashes = faults(*(outage | {"hospital": hospital} for hospital in names(4)))
+    outcome = run_trial(Trial(coalition(4), "pbft", faults=crashes))
+    assert outcome.latencies[0].last_us == outcome.end_us > 30_000_000
