@@ -21,4 +21,4 @@ faults:
   - {kind: poison, hospital: last-4, attack: scaling, factor: 50, forges: true}
   - {kind: collude, hospitals: [last-4, last-2]}
 
-expect: {learning: any}   # the draws decide how many rounds are lost
+expect: {learning: any}   # if the pair is drawn late, the streak of lost rounds violates `learning`
