@@ -159,4 +159,7 @@ def _descend(objective: Objective, point: Point, step: Array) -> Point:
 
 
 LBFGS: Final = Solver(_minimise_by_lbfgs, search_tolerance=1e-5, final_tolerance=1e-8)
-NEWTON: Final = Solver(_minimise_by_newton, search_tolerance=1e-8, final_tolerance=1e-18)
+NEWTON: Final = Solver(_minimise_by_newton, search_tolerance=1e-8, final_tolerance=1e-22)
+"""Its final error must be far below the grid, because processors may take different paths: equally
+frequent categories have no unique principal axes. At 1e-24, rounding keeps some fits from ending.
+"""

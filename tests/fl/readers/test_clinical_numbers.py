@@ -1,5 +1,7 @@
 """Wilson intervals, the cut-off and class weights, against scipy, scikit-learn and brute force."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
@@ -8,10 +10,10 @@ from sklearn.utils.class_weight import compute_sample_weight
 from torch.nn.functional import cross_entropy
 
 from tclearn.fl.data import Samples
-from tclearn.fl.evaluation.cut_off import CutOff, youden_cut_off
-from tclearn.fl.evaluation.performance import Evaluation, Metric
+from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off, youden_cut_off
+from tclearn.fl.evaluation.performance import Evaluation, Metric, evaluate_rows
 from tclearn.fl.evaluation.resampling import wilson_interval
-from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, unflatten
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.spec import TrainingSpec
@@ -51,6 +53,17 @@ def test_a_model_that_calls_everybody_ill_gets_a_cut_off_that_does_not():
     assert youden_cut_off(np.ones(4), is_ill) is None
     assert youden_cut_off(np.array([0, 1, 2, np.nan]), is_ill) is None
     assert youden_cut_off(np.arange(2.0), is_ill[:2]) is None
+
+
+def test_a_portable_model_calls_a_patient_on_the_cut_off_negative():
+    spec = ModelSpec("logistic", 1, 2, is_portable=True)
+    weights = unflatten(spec, torch.tensor([0, -1, 0, 1 / 64]))
+    for age in range(100):
+        neighbours = Samples(np.float32([[age - 1], [age + 1]]), np.array([0, 1]))
+        patient = Samples(np.float32([[age]]), np.array([1]))
+        scored = evaluate_rows(spec, weights, patient, [Metric("auroc", "auroc")])
+        scored = replace(scored, cut_off=choose_cut_off(spec, weights, neighbours))
+        assert scored.score_all(Metric("sensitivity", "accuracy", 1, at_cut_off=True)) == 0
 
 
 def test_balanced_class_weights_are_those_of_scikit_learn():

@@ -78,6 +78,14 @@ def test_a_portable_fit_of_a_small_hospital_does_not_enlarge_rounding(hospital):
     assert_order_is_immaterial(features[hospital::11], labels[hospital::11])
 
 
+@pytest.mark.parametrize("seed", [18, 27, 42])
+def test_a_portable_fit_does_not_depend_on_the_axes_of_equally_frequent_categories(seed):
+    rng = np.random.default_rng(seed)
+    wards = rng.integers(30, size=60)
+    is_ill = wards + rng.integers(10, size=60) > 20
+    assert_order_is_immaterial(np.eye(30)[wards], is_ill.astype(np.int64))
+
+
 @pytest.mark.parametrize("is_portable", [False, True])
 def test_a_regression_is_a_ridge_regression(is_portable):
     features, outcomes = draw(6, 2)
