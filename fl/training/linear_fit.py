@@ -31,6 +31,8 @@ _PROGRESS_MIN: Final = 1e-4
 """The search ends if a step lowers the validation loss by less than this share."""
 _ROTATED_COLUMNS_MAX: Final = 300
 """With more columns, finding the principal axes costs more than it saves."""
+_USUAL_EXPONENT_MAX: Final = 6
+"""The usual grid is fine enough for a column whose values stay below 2 to this power."""
 
 
 def fit_linear(
@@ -62,7 +64,16 @@ def fit_linear(
         objective = design.penalise(loss, penalty)
         (coefficients,) = solver.minimise(objective, start, solver.final_tolerance)
         parameters = design.to_parameters(coefficients)
-    return round_to_grid(parameters) if is_portable else parameters.float()
+    return _round(parameters, samples, output_count) if is_portable else parameters.float()
+
+
+def _round(parameters: torch.Tensor, samples: Samples, output_count: int) -> torch.Tensor:
+    """Round to a grid that is finer for columns of large values, whose weights are tiny."""
+    _, exponents = np.frexp(np.abs(samples.features[:]).max(axis=0, initial=0))
+    # Powers of two scale without rounding.
+    by_column = 2.0 ** np.maximum(0, exponents - _USUAL_EXPONENT_MAX)
+    scales = torch.from_numpy(np.concatenate([np.ones(output_count), *[by_column] * output_count]))
+    return round_to_grid(parameters * scales) / scales.float()
 
 
 @cache

@@ -53,6 +53,14 @@ def test_classes_get_the_risks_of_scikit_learn(width, weights, is_portable):
     assert found.softmax(1).numpy() == pytest.approx(expected, abs=0.005)
 
 
+def test_a_portable_fit_keeps_the_tiny_weight_of_an_unscaled_column():
+    features, outcomes = draw(3, 2)
+    samples = with_targets(features * np.float32([1e9, 1, 1]), outcomes)
+    found = predict(TASKS["regression"], 2, samples, is_portable=True)
+    expected = predict(TASKS["regression"], 2, samples)
+    assert found.numpy() == pytest.approx(expected.numpy(), abs=0.005)
+
+
 def assert_order_is_immaterial(features, labels):
     """Another order of rows rounds the sums differently, as another processor does."""
 
