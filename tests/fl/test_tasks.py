@@ -1,6 +1,7 @@
 """The scores and losses of the tasks, against scikit-learn and lifelines."""
 
 import math
+from decimal import Decimal
 
 import numpy as np
 import pytest
@@ -73,8 +74,10 @@ def test_the_scores_of_classes_are_those_of_scikit_learn(seed):
         "balanced-accuracy": metrics.balanced_accuracy_score(labels, logits.argmax(1)),
         "likelihood": math.exp(-metrics.log_loss(labels, probabilities)),
     }
-    logarithms = torch.tensor(logits).double().log_softmax(1).numpy()
-    expected["auroc"] = metrics.roc_auc_score(np.eye(logits.shape[1])[labels], logarithms)
+    # In floats, rounding would break the ties between rows with the same logits in another order.
+    odds = [[Decimal(logit).exp() for logit in row] for row in logits.tolist()]
+    exact = [[float(own / sum(row)) for own in row] for row in odds]
+    expected["auroc"] = metrics.roc_auc_score(np.eye(logits.shape[1])[labels], exact)
     for name, value in expected.items():
         assert score(task, name, logits, labels) == millionths(value), name
 

@@ -79,6 +79,7 @@ def make_training_plan(
         decays_biases=training.decay_biases,
         evaluation_batch=validation.batch_size,
         averages_log_variances=not semantics.averages_variances,
+        ranks_by_log_odds=semantics.ranks_by_log_odds,
         is_portable=is_portable(scenario, model),
     )
     thresholds = _thresholds(validation)
