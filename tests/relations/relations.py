@@ -38,7 +38,7 @@ JUDGES = {
     "balanced-accuracy": lambda rows: metrics.balanced_accuracy_score(
         rows.y == "sick", rows.risk > 0.5
     ),
-    "auroc": lambda rows: metrics.roc_auc_score(rows.y == "sick", rows.odds),
+    "auroc": lambda rows: metrics.roc_auc_score(rows.y == "sick", rows.log_odds),
 }
 
 
@@ -59,9 +59,10 @@ def list_kinds(played):
 def rescore(played):
     """outputs.md: the scores on G and T are those of the exported model."""
     run, table = played.stored.run, played.case.table()
-    fit, sick = np.asarray(run.model(allow_code=True).predict(table[FEATURES]), dtype=float).T
-    table["risk"] = sick
-    table["odds"] = sick / (fit + 1e-100)  # risks near 1 are rounded to ties
+    model = run.model(allow_code=True)
+    table["risk"] = np.asarray(model.predict(table[FEATURES]), dtype=float)[:, 1]
+    fit, sick = model(model.tensor(table[FEATURES])).detach().double().numpy().T
+    table["log_odds"] = sick - fit  # risks near 0 and 1 are rounded to ties
     test_rows = table.iloc[run.predictions.row - 1]
     yield "rows of T", [*test_rows.y], [*run.predictions.label]
     for stated in run.summary["performance"]["scores"]:
@@ -286,6 +287,10 @@ def idle(played):
             continue
         others = [each for at, each in enumerate(keys["faults"]) if at != index]
         without = played.measure(keys | {"faults": others})
+        if fault.lies and _count_crashes(keys["faults"], measures) != _count_crashes(
+            others, without
+        ):
+            continue  # the run does not wait for a liar, so a crash near its end may come too late
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
         but = f"{about_faults}|{COSTS}" if fault.lies or fault.loses_messages else about_faults
         if fault.kind == "poison" and measures["poisoned_count"]:
@@ -294,15 +299,21 @@ def idle(played):
             more_honest = without["honest_models"] - measures["honest_models"]
             more_lost = without["lost_models"] - measures["lost_models"]
             yield "only its rounds are lost in addition", 0 <= more_lost <= more_honest, True
-        if fault.kind == "split":  # its partition is listed, although it stopped no message
+        if fault.kind in ("split", "partition"):  # it is listed if it began, even without effect
             but += "|^outages$"
-            yield "outages", measures["outages"], without["outages"] + 1
+            allowed = (1,) if fault.kind == "split" else (0, 1)
+            yield "outages", measures["outages"] - without["outages"] in allowed, True
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
         yield from compare(measures, without, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
         yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)
+
+
+def _count_crashes(faults, measures):
+    pairs = zip(faults, measures["acted"], strict=True)
+    return sum(acted for fault, acted in pairs if fault["kind"] == "crash")
 
 
 def barriers(played):

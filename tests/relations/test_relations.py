@@ -20,8 +20,8 @@ from .relations import RELATIONS, find_differences
 
 pytestmark = pytest.mark.slow
 
-FIRST_SEED = 9000
-"""Each release takes new seeds: 9000 is for 0.9.0."""
+FIRST_SEED = 10_000
+"""Each release takes new seeds: 10,000 is for 0.10.0."""
 BATCH_SIZE = 20
 OFFSETS = thinned(range(BATCH_SIZE), [0, 1, 2, 3, 6, 8, 9, 11, 12, 13, 15, 16, 18, 19])
 """The seeds of a batch, counted from its first. Choose the kept ones anew with `FIRST_SEED`."""

@@ -165,3 +165,17 @@
     - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [hospital-1, hospital-2, hospital-3, hospital-4]}, hospital-5: {threshold: 2, validators: [hospital-1, hospital-5]}}}"
     - "faults: [{kind: partition, groups: [[5, 4], [3, 2, 1]], from_round: 1}]"
     - "faults: [{kind: poison, hospital: 1, attack: sign-flip, from_round: 5}]"
+- name: a crash comes after all but an idle liar have finished
+  relation: idle
+  seed: 10007
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "protocol: {name: pbft}"
+    - "faults: [{kind: crash, hospital: 2, at: 760 ms, recover: 60760 ms}, {kind: slices, hospital: 1}]"
+- name: all risks of a poisoned model round to zero
+  relation: rescore
+  seed: 10169
+  pieces:
+    - "model: {kind: 'net.py:Normalised'}"
+    - "training: {scheme: fedavg}"
+    - "faults: [{kind: poison, hospital: 5, attack: within, accepts: true, from_round: 1, until_round: 5}]"
