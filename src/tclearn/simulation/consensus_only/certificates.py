@@ -1,6 +1,7 @@
 """The certificates with which hospitals of a trial prove a decision to those that lag."""
 
 from collections.abc import Mapping, Sequence
+from typing import TypeAlias
 
 from tclearn.consensus.errors import CertificateError
 from tclearn.consensus.proofs.certificate import (
@@ -19,6 +20,9 @@ from .wire import Certificate, Signed
 SLOTS_KEPT_MAX = 1000
 """The number of slots whose deciding statements are kept; a host further behind gets no help."""
 
+_VoteKey: TypeAlias = tuple[NodeId, int, Digest]
+"""The voter, the view and the value of a deciding statement."""
+
 
 class Evidence:
     """The deciding statements that an instance has heard, by slot."""
@@ -27,7 +31,9 @@ class Evidence:
 
     def __init__(self, protocol: str) -> None:
         self._kinds = frozenset(deciding_kinds(protocol))
-        self._slots: dict[int, dict[tuple[NodeId, int, Digest], Statement]] = {}
+        self._slots: dict[int, dict[_VoteKey, Statement]] = {}
+        """By slot and vote, the statement of the highest rank. Only the highest `SLOTS_KEPT_MAX`
+        slots are kept."""
 
     def take(self, node: NodeId, statement: Statement) -> None:
         """Keep a statement if it can be part of a certificate: a node's last one for each value."""
@@ -101,12 +107,12 @@ def statements_for(
     """The statements of all hospitals for a value, in one set per view; one set decided it."""
     views: dict[int, dict[NodeId, Statement]] = {}
     for node, statements in by_node.items():
-        for each in statements:
-            kind = isinstance(each, deciding_kinds(protocol)) and each.slot == slot
-            if not kind or decided_value(each) != value:
+        for statement in statements:
+            is_deciding = isinstance(statement, deciding_kinds(protocol)) and statement.slot == slot
+            if not is_deciding or decided_value(statement) != value:
                 continue
-            view = attempt_of(each)
+            view = attempt_of(statement)
             held = views.setdefault(view, {})
-            if node not in held or _rank(each) > _rank(held[node]):
-                held[node] = each
+            if node not in held or _rank(statement) > _rank(held[node]):
+                held[node] = statement
     return [tuple(sorted(views[view].items())) for view in sorted(views)]

@@ -6,6 +6,7 @@ own copy of everything it judges by.
 
 from collections.abc import Callable, Mapping, Set
 from dataclasses import dataclass
+from typing import TypeAlias
 
 from tclearn.config.faults import hospital_of
 from tclearn.consensus.proofs.forensics import contradiction
@@ -31,6 +32,13 @@ _HELD: Mapping[Property, str] = {
     Property.CONSISTENCY: "no honest hospital contradicted itself",
     Property.COMMIT_AFTER_PREPARE: "every commit was accepted after its ballot was prepared",
 }
+
+_SlotRange: TypeAlias = tuple[int, int | None]
+"""A first and a last slot, both included; the last is None while the range is open."""
+_SlotValue: TypeAlias = tuple[int, Digest]
+"""A slot, and a value for it."""
+_StatementPair: TypeAlias = tuple[int, int]
+"""The `id` of an earlier statement and that of a later one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,21 +77,32 @@ class Checker:
         """The first fork of each slot that has one."""
         self.inconsistent: set[NodeId] = set()
         """Honest hospitals that signed contradictory statements."""
-        self._held: dict[str, list[tuple[int, int | None]]] = {}
+        self._held: dict[str, list[_SlotRange]] = {}
+        """By instance, the slots in which an adversary controlled it, in order."""
         self._waiting = set(required)
+        """The required instances that have not finished; a subset of `_watched`."""
         self._watched = set(watched)
+        """The instances that the trial still waits for. It is done when the last one finishes."""
         self._finished: set[str] = set()
         """The instances that have decided the last slot, even while they were corrupted."""
         self._alone = alone
         self._slots = slots
         self._done = done
-        self._justified: set[tuple[int, Digest]] = set()
-        self._prepared: set[tuple[int, Digest]] = set()
+        self._justified: set[_SlotValue] = set()
+        """The values that were justified at an instance while it followed the protocol."""
+        self._prepared: set[_SlotValue] = set()
+        """The values that any instance, even a Byzantine one, has voted to commit under SCP."""
         self._decided: dict[int, tuple[Digest, str]] = {}
+        """By slot, the first value that an honest instance decided, and that instance."""
         self._decisions: dict[tuple[int, str], Digest] = {}
+        """By slot and honest instance, its first decision."""
         self._forked: set[int] = set()
-        self._compared: dict[int, dict[tuple[int, int], str | None]] = {}
+        """The slots of `forks`."""
+        self._compared: dict[int, dict[_StatementPair, str | None]] = {}
+        """By slot and pair, why two statements contradict each other; None if they do not. It has
+        the same slots as `said_by`."""
         self._violations: dict[Property, InvariantFinding] = {}
+        """The first violation of each property."""
 
     def held(self, instance: str, slot: int, *, held: bool) -> None:
         """Exempt an instance while it is corrupted: from `slot` on, or until `slot` if released."""
@@ -164,8 +183,10 @@ class Checker:
     def findings(self, *, quiet: bool) -> Mapping[Property, InvariantFinding]:
         """The status of every property at the end; `quiet` means that no events remained."""
         findings = {
-            each: self._violations.get(each, InvariantFinding(Status.HELD, reason))
-            for each, reason in _HELD.items()
+            checked_property: self._violations.get(
+                checked_property, InvariantFinding(Status.HELD, reason)
+            )
+            for checked_property, reason in _HELD.items()
         }
         findings[Property.TERMINATION] = self._termination(quiet=quiet)
         return findings

@@ -75,7 +75,7 @@ def _find_flat_coalition(trial: Trial) -> FlatCoalition | None:
     """The coalition, if all hospitals share one satisfiable flat quorum set."""
     sets = iter(trial.quorum_sets.values())
     first = next(sets)
-    if first.inner_sets or any(each is not first and each != first for each in sets):
+    if first.inner_sets or any(other is not first and other != first for other in sets):
         return None
     names = trial.hospitals
     return _build_flat_coalition(first, names, trial.authority or names[0])
@@ -169,9 +169,13 @@ class _Run:
         self.flat_coalition = coalition
         self._count = len(coalition.names)
         self._waves: list[_Wave] = []
+        """The broadcasts so far, in the order of the protocol; the final wave decides."""
         self._validated = np.full(1, NEVER)
+        """int64[n]: the time of each hospital's verdict; a single `NEVER` in bare mode."""
         self._deadline_us = trial.time_limit_us
+        """The earliest timeout so far. The result holds only if all hospitals decide before it."""
         self._lanes = [0] * self._count
+        """By hospital, the number of its broadcasts so far, which selects its next `_delays`."""
         self._delays = self._draw()
 
     # Before a value is justified.

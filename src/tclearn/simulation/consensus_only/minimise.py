@@ -100,7 +100,7 @@ def _smaller_trials(trial: Trial) -> Iterator[Trial]:
 def _remove_hospitals(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
     """The trial without some hospitals, if no fault needs them and its rule fits the rest."""
     rule = _infer_rule(trial)
-    rest = [each for each in trial.quorum_sets if each not in gone]
+    rest = [hospital for hospital in trial.quorum_sets if hospital not in gone]
     named = any(
         getattr(fault, key, None) in gone
         for fault in trial.faults
@@ -112,7 +112,7 @@ def _remove_hospitals(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
     for fault in trial.faults:
         if isinstance(fault, Partition):
             groups = (
-                tuple(each for each in group if hospital_of(each) not in gone)
+                tuple(instance for instance in group if hospital_of(instance) not in gone)
                 for group in fault.groups
             )
             nonempty = tuple(group for group in groups if group)

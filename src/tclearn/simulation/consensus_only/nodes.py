@@ -60,11 +60,11 @@ def build_trial_node(
     wait_us = waits.view_us if trial.protocol == "pbft" else waits.ballot_us
     counted = compile_trial_trust(counted_sets(trial)) if trial.protocol == "authority" else trust
     me = Me(node, counted, wait_us, authority_of(trial), waits.view_cap_us)
-    inside = watch(protocol_kind(trial.protocol).make(me, trial.arguments))
+    agreement = watch(protocol_kind(trial.protocol).make(me, trial.arguments))
     if trial.mode == "bare":
-        return as_bare_node(inside)
+        return as_bare_node(agreement)
     timeouts = Timeouts(waits.proposal_us, waits.verdict_us)
-    return _WatchedNode(node, trust, timeouts, inside, justified)
+    return _WatchedNode(node, trust, timeouts, agreement, justified)
 
 
 class _WatchedNode(ValidatingNode):

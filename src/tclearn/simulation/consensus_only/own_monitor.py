@@ -21,6 +21,7 @@ class OwnMonitor:
         self._checker = checker
         self._clock = clock
         self._plugins: dict[str, ProtocolPlugin] = {}
+        """By instance, the user's protocol as it runs now; a restart replaces it."""
 
     def watch(self, instance: str, agreement: Agreement) -> Agreement:
         """The agreement of an instance, with a check after each step if it is a user's."""
@@ -42,9 +43,9 @@ class OwnMonitor:
         if not self._properties.declared:
             return
         hospitals = [
-            each.protocol
-            for instance, each in self._plugins.items()
-            if each.slot == stepped.slot and self._checker.follows(instance, each.slot)
+            plugin.protocol
+            for instance, plugin in self._plugins.items()
+            if plugin.slot == stepped.slot and self._checker.follows(instance, plugin.slot)
         ]
         self.marks = self._properties.observe(hospitals, self.marks)
         if (failure := self._properties.failure(self.marks)) is not None:

@@ -67,18 +67,18 @@ def find_violation(
     Twins run the protocol too, so their nodes must neither fail nor accuse an honest hospital.
     """
     instances = (*honest, *twins)
-    for each in instances:
-        if each.broken is not None:
-            return Violation(Property.CONSISTENCY, each.broken)
-    decided = [each for each in honest if each.decided is not None]
-    for each in decided[1:]:
-        if each.decided != decided[0].decided:
-            reason = f"{decided[0].hospital} and {each.hospital} decided differently"
+    for instance in instances:
+        if instance.broken is not None:
+            return Violation(Property.CONSISTENCY, instance.broken)
+    decided = [instance for instance in honest if instance.decided is not None]
+    for instance in decided[1:]:
+        if instance.decided != decided[0].decided:
+            reason = f"{decided[0].hospital} and {instance.hospital} decided differently"
             return Violation(Property.AGREEMENT, reason)
-    hospitals = {each.hospital for each in honest}
-    for each in instances:
-        if wronged := each.accused & hospitals:
-            reason = f"{each.hospital} accuses {min(wronged)}, which is honest"
+    hospitals = {instance.hospital for instance in honest}
+    for instance in instances:
+        if wronged := instance.accused & hospitals:
+            reason = f"{instance.hospital} accuses {min(wronged)}, which is honest"
             return Violation(Property.CONSISTENCY, reason)
     return None
 
@@ -87,8 +87,8 @@ def find_invalid_decision(
     honest: Sequence[ObservedState], justified: Container[Digest]
 ) -> Violation | None:
     """The first violation of validity, given the values justified at any honest instance."""
-    for each in honest:
-        if each.decided is not None and each.decided not in justified:
-            reason = f"{each.hospital} decided a value that was justified at no honest hospital"
+    for instance in honest:
+        if instance.decided is not None and instance.decided not in justified:
+            reason = f"{instance.hospital} decided a value that was justified at no honest hospital"
             return Violation(Property.VALIDITY, reason)
     return None

@@ -30,7 +30,7 @@ def shrink(
 def ddmin(items: Sequence[Item], fails: Callable[[tuple[Item, ...]], bool]) -> tuple[Item, ...]:
     """Reduce a failing list to a failing one from which no single item can be removed."""
     start = _Cursor(tuple(items), len(items), len(items))
-    return shrink(start, _Cursor.removals, lambda each: fails(each.items)).items
+    return shrink(start, _Cursor.removals, lambda cursor: fails(cursor.items)).items
 
 
 @dataclass(frozen=True, slots=True)

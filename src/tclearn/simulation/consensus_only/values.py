@@ -66,6 +66,7 @@ class LeaderViews:
         self._timeline = trial.build_timeline()
         self._reunites_sides = trial.reunites_sides
         self._far = frozenset(self._hospitals[(len(self._hospitals) + 1) // 2 :])
+        """The half of the hospitals that sees the second face, unless a partition divides them."""
         self._slots: dict[int, tuple[NodeId, bool, Partition | None]] = {}
         """By slot: its leader, whether that has two faces, and the partition that divides it."""
 

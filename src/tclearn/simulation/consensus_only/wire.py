@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from functools import lru_cache
+from typing import TypeAlias
 
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
@@ -19,6 +20,9 @@ Signed = tuple[NodeId, Statement]
 
 _KEPT_MAX = 10_000
 """Statements that a `Catalogue` holds."""
+
+_Entry: TypeAlias = tuple[Receive, int]
+"""The input that a signed statement is for its receivers, and its bytes on the wire."""
 
 
 @dataclass(slots=True)
@@ -91,15 +95,19 @@ class Catalogue:
         self._trust = trust
         self._signature_bytes = signature_bytes
         self._statements: dict[Statement, Statement] = {}
+        """The one object that stands for all equal statements. It keeps the ids in `_sizes` and
+        `_entries` taken, so the three tables must be cleared together."""
         self._sizes: dict[tuple[int, int], int] = {}
-        self._entries: dict[tuple[NodeId, int], tuple[Receive, int]] = {}
+        """The bytes on the wire, by the length of the signer's name and the statement's `id`."""
+        self._entries: dict[tuple[NodeId, int], _Entry] = {}
+        """The entries by signer and the statement's `id`; at most `_KEPT_MAX`."""
 
-    def entry(self, signed: Signed) -> tuple[Receive, int]:
+    def entry(self, signed: Signed) -> _Entry:
         """The input that a signed statement is for its receivers, and its bytes on the wire."""
         node, statement = signed
         return self._entries.get((node, id(statement))) or self._enter(node, statement)
 
-    def _enter(self, node: NodeId, statement: Statement) -> tuple[Receive, int]:
+    def _enter(self, node: NodeId, statement: Statement) -> _Entry:
         if len(self._entries) >= _KEPT_MAX:
             for table in (self._statements, self._sizes, self._entries):
                 table.clear()

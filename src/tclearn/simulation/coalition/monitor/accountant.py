@@ -61,18 +61,27 @@ class Accountant:
         self._timeline = observe_outages(scenario)
         self._without_quorum = without_quorum
         self._open: dict[int, SlotEvents] = defaultdict(SlotEvents)
+        """The events by slot. They outlast its block, because a rival branch may need them."""
         self._settled: dict[Digest, SlotAccount] = {}
-        """By core hash, in order."""
+        """The closed accounts of all branches by core hash, in the order of closing."""
         self._saved_count = 0
+        """The number of entries at the start of `_settled` that barriers have saved."""
         self._forgotten_slot = 0
+        """The slot up to which events are dropped; it never decreases."""
         self._poisoners: dict[int, set[str]] = defaultdict(set)
         """The authors of poisoned updates, by slot. They act if the leader gets the update."""
         self._due_counts: Counter[str] = Counter()
+        """By hospital, the slots in which its update was due, or in which it was late."""
         self._omitted_counts: Counter[str] = Counter()
+        """By hospital, the masked sums from which a leader left it out as a suspect."""
         self._keyless_counts: Counter[str] = Counter()
+        """By hospital, the masked sums that it missed only for lack of the epoch's keys."""
         self._hidden_counts: Counter[str] = Counter()
+        """By leader, the updates that it pretended not to have received."""
         self._heights: Counter[str] = Counter()
+        """By instance, the height of its replica."""
         self._ended: set[str] = set()
+        """The instances whose replica has the end block."""
 
     def is_correct(self, instance: str, slot: int) -> bool:
         """Whether a running instance is neither Byzantine nor, in this slot, silent."""
@@ -154,7 +163,9 @@ class Accountant:
         self._open.pop(self._forgotten_slot, None)
         if after.head in self._settled:
             return self._settled[after.head]  # a resumed run reads its ledger again
-        stuck = {NodeId(e) for e in self._without_quorum if self._heights[e] < before.height}
+        stuck = {
+            NodeId(name) for name in self._without_quorum if self._heights[name] < before.height
+        }
         decided = DecidedSlot(
             scenario=self._scenario,
             block=block,
@@ -195,7 +206,7 @@ class Accountant:
             "omitted": dict(sorted(self._omitted_counts.items())),
             "keyless": dict(sorted(self._keyless_counts.items())),
             "hid": dict(sorted(self._hidden_counts.items())),
-            "acted": [each.acted for each in self.faults.accounts()],
+            "acted": [fault.acted for fault in self.faults.accounts()],
         }
 
     def restore(self, saved: Mapping[str, Any]) -> None:
@@ -207,10 +218,16 @@ class Accountant:
                 loss = SlotLoss(Cause(cause), sort_names(hospitals), str(detail))
             self._settled[Digest(bytes.fromhex(head))] = SlotAccount(loss, sort_names(late))
         self._saved_count = len(self._settled)
-        self._due_counts = Counter({name: int(n) for name, n in dict(saved["due"]).items()})
-        self._omitted_counts = Counter({name: int(n) for name, n in dict(saved["omitted"]).items()})
-        self._keyless_counts = Counter({name: int(n) for name, n in dict(saved["keyless"]).items()})
-        self._hidden_counts = Counter({name: int(n) for name, n in dict(saved["hid"]).items()})
+        self._due_counts = Counter({name: int(count) for name, count in dict(saved["due"]).items()})
+        self._omitted_counts = Counter(
+            {name: int(count) for name, count in dict(saved["omitted"]).items()}
+        )
+        self._keyless_counts = Counter(
+            {name: int(count) for name, count in dict(saved["keyless"]).items()}
+        )
+        self._hidden_counts = Counter(
+            {name: int(count) for name, count in dict(saved["hid"]).items()}
+        )
         self.faults.restore(saved["acted"])
 
     # The result
@@ -225,8 +242,10 @@ class Accountant:
         """The accounts of a run with these rows, which was done or stopped at `time_us`."""
         for instance in instances:
             self.faults.worked_until(instance, time_us)
-        made = Counter(each.instance for each in updates)
-        used = Counter(each.instance for each in updates if each.fate is UpdateOutcome.ACCEPTED)
+        made = Counter(update.instance for update in updates)
+        used = Counter(
+            update.instance for update in updates if update.fate is UpdateOutcome.ACCEPTED
+        )
         late = Counter(name for row in rows for name in row.late)
         stranded = self._without_quorum - self._ended if self._ended else set()
         counts_keyless = self._scenario.data.behaviour.explains_missing_updates
@@ -246,7 +265,7 @@ class Accountant:
             for name in instances
         }
         return Accounts(
-            losses=tuple(sorted(_sum_losses(rows), key=lambda each: (-each.rounds, -each.slots))),
+            losses=tuple(sorted(_sum_losses(rows), key=lambda loss: (-loss.rounds, -loss.slots))),
             hospitals=hospitals,
             faults=self.faults.accounts(),
             proposal_timeout_us=self._scenario.protocol.proposal_timeout_us,
@@ -265,6 +284,6 @@ def _sum_losses(rows: Sequence[RoundRow]) -> Iterator[LossAccount]:
             cause=cause,
             rounds=len(in_rounds),
             slots=len(lost),
-            hospitals=sort_names(name for each in described for name in each.hospitals),
-            detail=find_commonest(each.detail for each in described),
+            hospitals=sort_names(name for loss in described for name in loss.hospitals),
+            detail=find_commonest(loss.detail for loss in described),
         )

@@ -16,9 +16,10 @@ class Awaited:
     def __init__(self, plan: RunPlan, founders: Set[NodeId]) -> None:
         self._correct = plan.correct
         self._known = set(founders)
+        """The founders, and the hospitals sorted or corrupted since; `follow` passes them over."""
         self.with_quorum = set(plan.awaited)
         """The instances on which termination depends."""
-        self.without_quorum = {each for each in plan.correct - plan.awaited if each in founders}
+        self.without_quorum = {name for name in plan.correct - plan.awaited if name in founders}
         """The correct members that depend on faulty ones."""
         self.waiting = set(plan.awaited or (config.instance for config in plan.configs))
         """The instances that the run still waits for; where none is correct, it waits for all."""
@@ -40,4 +41,4 @@ class Awaited:
     def corrupted(self, hospital: NodeId) -> None:
         """Stop waiting for a hospital that an adversary has corrupted."""
         self._known.add(hospital)
-        self.waiting = {each for each in self.waiting if hospital_of(each) != hospital}
+        self.waiting = {instance for instance in self.waiting if hospital_of(instance) != hospital}

@@ -167,7 +167,7 @@ class DecidedSlot:
 
     def _find_unserved(self) -> set[NodeId]:
         """The hospitals whose wait for a candidate ran out."""
-        return {node for node, each in self.events.verdicts if each.candidate == NO_CANDIDATE}
+        return {node for node, verdict in self.events.verdicts if verdict.candidate == NO_CANDIDATE}
 
     def _name_rejecters(self, cause: Cause) -> SlotLoss:
         reasons = {

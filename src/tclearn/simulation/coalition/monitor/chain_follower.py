@@ -7,7 +7,7 @@ the results of a run then come from the one branch that leads to the scored repl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from itertools import islice
-from typing import Final, Protocol
+from typing import Final, Protocol, TypeAlias
 
 from tclearn.config.faults import hospital_of
 from tclearn.config.faults.windows import Span
@@ -19,6 +19,9 @@ from tclearn.ledger.state import ChainState
 
 _WAITING_MAX: Final = 8
 """The most blocks that wait for a correct replica; all of those may be cut off for good."""
+
+_Appended: TypeAlias = tuple[Block, ChainState, ChainState, int]
+"""A block, the states before and after it, and the time at which a hospital recorded it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,10 +72,13 @@ class ChainFollower:
         self._times_us: dict[Digest, int] = {}
         """The end of each announced block's span, in order."""
         self._saved_count = 0
+        """The number of entries at the start of `_times_us` that barriers have saved."""
         self._height = 0
-        self._waiting: dict[Digest, tuple[Block, ChainState, ChainState, int]] = {}
-        """The arguments of `_announce` for blocks that only faulty hospitals have, oldest first."""
+        """The greatest height that has been announced, on any branch."""
+        self._waiting: dict[Digest, _Appended] = {}
+        """The unannounced blocks, which only faulty hospitals have; oldest first."""
         self._honest_us: dict[Digest, int] = {}
+        """The time at which a non-Byzantine hospital first had a block, until it is announced."""
 
     def appended(
         self, instance: str, block: Block, before: ChainState, after: ChainState, time_us: int

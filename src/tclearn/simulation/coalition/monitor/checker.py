@@ -24,6 +24,7 @@ copy of everything it judges by.
 
 from collections.abc import Mapping, Set
 from contextlib import suppress
+from typing import TypeAlias
 
 from tclearn.config.faults import hospital_of
 from tclearn.consensus.quorums.sets import is_v_blocking
@@ -67,6 +68,11 @@ _HELD: Mapping[Invariant, str] = {
     Invariant.ACCOUNTABILITY: "no evidence incriminates an honest hospital",
 }
 
+_Recorded: TypeAlias = tuple[Digest, str, Block]
+"""The core hash of a block, the instance that recorded it, and the block."""
+_Judgement: TypeAlias = tuple[int, Digest, bool]
+"""The slot and the candidate of a verdict, and whether it accepts."""
+
 
 class InvariantChecker:
     """Watches a run; ask for `findings` when it is over."""
@@ -92,10 +98,13 @@ class InvariantChecker:
         self._without_quorum = without_quorum
         self._poisonings = poisonings
         self._weights_of = weights_of
-        self._blameless = {NodeId(hospital_of(each)) for each in honest} - poisonings.keys()
+        self._blameless = {NodeId(hospital_of(name)) for name in honest} - poisonings.keys()
+        """The honest hospitals that poison nothing; a corruption removes one for good."""
         self._externalized: dict[int, tuple[Digest, str]] = {}
+        """By slot, the first value that an honest instance decided, and that instance."""
         first = self._start = chain.start(genesis, core_hash(genesis.core))
         self._chains: dict[str, ChainState] = dict.fromkeys(sorted(honest), first)
+        """The chain of each instance that began as honest; it stops growing at a corruption."""
         self.genesis = genesis
         """The first block of every replica."""
         once = first.genesis.protocol == "majority"
@@ -105,14 +114,23 @@ class InvariantChecker:
         self.excluded: set[NodeId] = set()
         """The hospitals whose statements conflict only by the protocol's own rule."""
         self._grows = False
+        """Whether an honest instance has signed a `Growing` message, which is no evidence."""
         self.quarantined_honest: set[NodeId] = set()
         """Blameless hospitals that were quarantined, with cause or without."""
-        self._recorded: dict[int, tuple[Digest, str, Block]] = {}
-        self._judged: set[tuple[int, Digest, bool]] = set()
+        self._recorded: dict[int, _Recorded] = {}
+        """By height, the first block that an honest instance recorded. A block that counts towards
+        a quarantine is kept, as are the refusals of its slot."""
+        self._judged: set[_Judgement] = set()
+        """The verdicts of honest instances, until `_forget_settled` drops their slots."""
         self._voted: set[tuple[int, Digest]] = set()
+        """The slot and value of each honest vote, until `_forget_settled` drops the slot."""
         self._refused_by: dict[tuple[int, Digest], set[NodeId]] = {}
+        """By slot and candidate, the honest hospitals that rejected it."""
         self._refused_updates: dict[tuple[int, str], set[NodeId]] = {}
+        """By slot and name of a score, the honest hospitals whose verdicts have that score. Under
+        an author's `refusal_score_name`, they are those that refused its update."""
         self._violations: dict[Invariant, InvariantFinding] = {}
+        """The first violation of each invariant."""
 
     @property
     def honest(self) -> Set[str]:
@@ -121,7 +139,7 @@ class InvariantChecker:
 
     def corrupted(self, hospital: NodeId) -> None:
         """Exempt a hospital that an adversary has corrupted; its signatures stay on the ledger."""
-        self._honest = {each for each in self._honest if hospital_of(each) != hospital}
+        self._honest = {instance for instance in self._honest if hospital_of(instance) != hospital}
         self._blameless.discard(hospital)
 
     def said(self, instance: str, statement: Statement) -> None:
@@ -169,7 +187,7 @@ class InvariantChecker:
         self._check_validity(instance, block, time_us)
         height = block.core.height
         if height % _FORGET_EVERY == 0 and all(
-            each.height >= height for each in self._chains.values()
+            state.height >= height for state in self._chains.values()
         ):
             self._forget_settled()
 
@@ -216,7 +234,7 @@ class InvariantChecker:
         return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
 
     def _termination(self, why: str | None) -> InvariantFinding:
-        late = sorted(each for each in self._correct & self._honest if not self._chains[each].ended)
+        late = sorted(name for name in self._correct & self._honest if not self._chains[name].ended)
         if not late:
             return InvariantFinding(Status.HELD, self._describe_end())
         first = late[0]
@@ -229,9 +247,9 @@ class InvariantChecker:
     def _describe_end(self) -> str:
         """Say who reached the end block, once all correct hospitals with a quorum have."""
         stranded = [
-            f"{each} (at height {self._chains[each].height})"
-            for each in sorted(self._without_quorum & self._honest, key=natural_sort_key)
-            if not self._chains[each].ended
+            f"{instance} (at height {self._chains[instance].height})"
+            for instance in sorted(self._without_quorum & self._honest, key=natural_sort_key)
+            if not self._chains[instance].ended
         ]
         if not stranded:
             return "every correct hospital reached the end block"
@@ -263,7 +281,7 @@ class InvariantChecker:
         """
         conviction = self._check_on_any_chain(evidence)
         self.convicted.update(conviction.culprits)
-        innocent = sorted(set(conviction.culprits) & {hospital_of(each) for each in self._honest})
+        innocent = sorted(set(conviction.culprits) & {hospital_of(name) for name in self._honest})
         if innocent:
             reason = f"evidence incriminates {', '.join(innocent)}, which followed the protocol"
             self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
@@ -275,7 +293,7 @@ class InvariantChecker:
         Raises:
             Violation: It proves nothing.
         """
-        longest_first = sorted(self._chains.values(), key=lambda each: -each.height)
+        longest_first = sorted(self._chains.values(), key=lambda state: -state.height)
         *chains, last = longest_first or [self._start]
         for state in chains:
             with suppress(Violation):
@@ -285,7 +303,7 @@ class InvariantChecker:
     @property
     def _longest(self) -> ChainState:
         """The longest chain of an honest hospital; the first block where there is none."""
-        return max(self._chains.values(), key=lambda each: each.height, default=self._start)
+        return max(self._chains.values(), key=lambda state: state.height, default=self._start)
 
     def _check_quarantine(self, instance: str, block: Block, time_us: int) -> None:
         """Judge the quarantine of a blameless hospital by the candidates that the chain counts."""
@@ -297,7 +315,7 @@ class InvariantChecker:
         self.quarantined_honest.add(notice.node)
         objections = []
         for counted in self._chains[instance].against(notice.node):
-            blocks = [self._recorded[each.height][2] for each in counted]
+            blocks = [self._recorded[rejection.height][2] for rejection in counted]
             reasons = [self._explain_no_cause(notice.node, block) for block in blocks]
             objections.append(
                 next(filter(None, reasons), None if counted else "with no candidate against it")
@@ -326,7 +344,7 @@ class InvariantChecker:
         refusers = refusers & self._blameless
         trusted = self._longest.trust_at(core.slot).quorum_sets
         judges = self._blameless & trusted.keys()
-        if any(is_v_blocking(trusted[each], refusers) for each in judges):
+        if any(is_v_blocking(trusted[judge], refusers) for judge in judges):
             return None
         names = ", ".join(sorted(refusers, key=natural_sort_key)) or "nobody"
         return f"{where}, which too few honest hospitals refused: {names}"
@@ -341,7 +359,9 @@ class InvariantChecker:
             return
         if not reviews.is_conclusive(notice, members):
             why = "because scores were missing"
-        elif all(score >= reviews.bar for by, score in notice.reviews if by in self._honest):
+        elif all(
+            score >= reviews.bar for reviewer, score in notice.reviews if reviewer in self._honest
+        ):
             why = "by the scores of attackers alone"
         else:
             return
@@ -381,11 +401,11 @@ class InvariantChecker:
         stage = self._chains[instance].search.stage
         for entry in body.updates:
             attacks = [
-                each for each in self._poisonings.get(entry.author, ()) if each.active(number)
+                attack for attack in self._poisonings.get(entry.author, ()) if attack.active(number)
             ]
             if attacks and entry.author in self._chains[instance].rekeyed:
-                attacks = [each for each in attacks if not each.stolen_key]
-            if attacks and not any(each.pauses(stage) for each in attacks):
+                attacks = [attack for attack in attacks if not attack.stolen_key]
+            if attacks and not any(attack.pauses(stage) for attack in attacks):
                 if self._weights_of(body).get(entry.author) == 0:
                     continue  # a rule has dropped it
                 reason = (
@@ -397,25 +417,31 @@ class InvariantChecker:
     def _forget_settled(self) -> None:
         """Drop the slots that all honest replicas have passed, unless a quarantine needs them."""
         states = self._chains.values()
-        floor = min(each.height for each in states)
-        counted = (each for state in states for each in (state.rejections, state.left_out))
+        floor = min(state.height for state in states)
+        counted = (by_node for state in states for by_node in (state.rejections, state.left_out))
         cited = {
-            each.height
+            rejection.height
             for by_node in counted
             for rejections in by_node.values()
-            for each in rejections
+            for rejection in rejections
         }
 
         def is_needed(slot: int) -> bool:
             return slot > floor or slot in cited
 
-        self._externalized = {at: each for at, each in self._externalized.items() if at > floor}
-        self._judged = {each for each in self._judged if each[0] > floor}
-        self._voted = {each for each in self._voted if each[0] > floor}
-        self._recorded = {at: each for at, each in self._recorded.items() if is_needed(at)}
-        self._refused_by = {at: by for at, by in self._refused_by.items() if is_needed(at[0])}
+        self._externalized = {
+            slot: decision for slot, decision in self._externalized.items() if slot > floor
+        }
+        self._judged = {verdict for verdict in self._judged if verdict[0] > floor}
+        self._voted = {vote for vote in self._voted if vote[0] > floor}
+        self._recorded = {
+            height: record for height, record in self._recorded.items() if is_needed(height)
+        }
+        self._refused_by = {
+            key: refusers for key, refusers in self._refused_by.items() if is_needed(key[0])
+        }
         self._refused_updates = {
-            at: by for at, by in self._refused_updates.items() if is_needed(at[0])
+            key: refusers for key, refusers in self._refused_updates.items() if is_needed(key[0])
         }
 
     def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:

@@ -62,5 +62,5 @@ def _describe_span(since_us: int, until_us: int | None, end_us: int) -> str:
 
 
 def _describe_partition(partition: Partition) -> str:
-    groups = " from ".join(f"{{{', '.join(each)}}}" for each in partition.groups)
+    groups = " from ".join(f"{{{', '.join(group)}}}" for group in partition.groups)
     return f"a partition separated {groups}"

@@ -83,8 +83,11 @@ class Recorder:
         self.updates = UpdateLog()
         """The submitted updates."""
         self._lies: dict[str, set[str]] = {}
+        """By culprit, the names of its proven violations: one for each slot and kind."""
         self._suspicions: dict[str, set[str]] = {}
+        """By suspect, or by several joined with "or", the instances that suspect it."""
         self._false_ciphertexts: dict[str, set[int]] = {}
+        """By author, the rounds in which a leader refused its ciphertexts."""
 
     def said(self, instance: str, statement: Statement, time_us: int) -> None:
         """Keep a verdict, and pass every statement on to the accounts."""
@@ -140,7 +143,7 @@ class Recorder:
 
     def branch(self, head: Digest) -> Branch:
         """The results of the branch that leads to a replica's head."""
-        records = [self._records[each] for each in self.chain.list_branch(head)]
+        records = [self._records[block_hash] for block_hash in self.chain.list_branch(head)]
         return Branch(
             rounds=tuple(record.row for record in records),
             defences=tuple(record.defences for record in records if record.defences is not None),
@@ -191,7 +194,9 @@ class Recorder:
     @property
     def suspected(self) -> Mapping[str, tuple[str, ...]]:
         """By suspect, or group of suspects, the instances that suspect it, sorted."""
-        return {nodes: tuple(sorted(by)) for nodes, by in sorted(self._suspicions.items())}
+        return {
+            nodes: tuple(sorted(instances)) for nodes, instances in sorted(self._suspicions.items())
+        }
 
     @property
     def accused(self) -> Mapping[str, int]:
@@ -245,8 +250,12 @@ def _find_needed_scores(block: Block) -> dict[str, tuple[int, int]]:
     """Find the thresholds that verdicts missed. A liar's score may lie above its own threshold."""
     needed = {}
     for reason, name in ((Reason.GLOBAL_SCORE, "global"), (Reason.LOCAL_SCORE, "local")):
-        stated = (dict(each.scores) for each in block.seal.verdicts if each.reason == reason)
-        pairs = ((each[name], each.get(THRESHOLDS[name], 0)) for each in stated if name in each)
+        stated = (
+            dict(verdict.scores) for verdict in block.seal.verdicts if verdict.reason == reason
+        )
+        pairs = (
+            (scores[name], scores.get(THRESHOLDS[name], 0)) for scores in stated if name in scores
+        )
         if minima := [least for score, least in pairs if score < least]:
             needed[reason.value] = min(minima), max(minima)
     return needed

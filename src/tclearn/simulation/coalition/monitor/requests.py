@@ -41,8 +41,8 @@ def list_open_requests(
     The plan shows most of them. Recalls and rollbacks depend on what a hospital has found, so
     `last_made` gives the last request of each hospital, after the height at which it was made.
     """
-    for each in agenda.expected(state):
-        yield OpenRequest(each.kind, each.hospital, is_possible(each, state.members.nodes))
+    for request in agenda.expected(state):
+        yield OpenRequest(request.kind, request.hospital, is_possible(request, state.members.nodes))
     for height, notice in last_made:
         topic = notice_topic(notice)
         if topic is None or is_overtaken(notice, state) or topic[1] not in state.members.nodes:
@@ -67,10 +67,10 @@ def judge_requests(
         return InvariantFinding(Status.HELD, "every request was decided")
     span = Span(state.round_count + 1, max(0, state.time_us - last_call_us), state.time_us)
     lost = [
-        each
-        for each in requests
-        if each.is_possible and each.hospital in correct
-        if outages.reaches_quorum(each.hospital, state.members.quorum_sets, span)
+        request
+        for request in requests
+        if request.is_possible and request.hospital in correct
+        if outages.reaches_quorum(request.hospital, state.members.quorum_sets, span)
     ]
     if not lost:
         reason = "requests stay open only where the hospital is faulty, cut off or no member"

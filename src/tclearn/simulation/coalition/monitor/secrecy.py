@@ -10,7 +10,7 @@ docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Collection, Iterator, Mapping
-from typing import Final
+from typing import Final, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -35,6 +35,13 @@ from ..learning.norms import Norm
 _WAITS: Final = 2
 """Slots in which a collection waits for its model, at most."""
 
+_SeedOwners: TypeAlias = frozenset[NodeId]
+"""Identifies a seed: one hospital for its own mask, or two for their pairwise mask."""
+_Authors: TypeAlias = frozenset[NodeId]
+"""Identifies a sum within its slot: the hospitals whose updates it contains."""
+_Trained: TypeAlias = tuple[int, NDArray[np.int64]]
+"""The slot of an update, and the integers that its author trained."""
+
 
 class SecrecyChecker:
     """Watches a run whose updates are hidden; ask for `findings` when it is over."""
@@ -55,18 +62,30 @@ class SecrecyChecker:
         self._norm, self._files = norm, files
         first = chain.start(genesis, core_hash(genesis.core))
         self._masks = first.genesis.masks
+        """Whether updates are masked; only then is confidentiality reported."""
         self._states = {first.head: first}
+        """By core hash, the state after each block of every branch."""
         self._epochs: list[Epoch] = []
+        """The epochs of all branches, in the order in which they were first recorded."""
         self._honest = frozenset(honest)
         self._liars = frozenset(members) - self._honest
-        self._trained: dict[UpdateEntry, tuple[int, NDArray[np.int64]]] = {}
-        self._shown: dict[tuple[int, frozenset[NodeId]], set[NodeId]] = {}
-        self._opened: dict[int, set[frozenset[NodeId]]] = {}
+        self._trained: dict[UpdateEntry, _Trained] = {}
+        """The submitted updates, until their sum is checked or can no longer become a model."""
+        self._revealed_by: dict[tuple[int, _SeedOwners], set[NodeId]] = {}
+        """By slot and seed, the hospitals whose shares are public. A seed that was revealed itself
+        counts as the shares of all members."""
+        self._opened: dict[int, set[_Authors]] = {}
+        """By slot, the sums that were collected; only a fork gives a slot more than one."""
         self._collected: set[int] = set()
+        """The slots of `_opened`. A revealed seed belongs to the last one before its message."""
         self._violations: dict[Invariant, InvariantFinding] = {}
+        """The first violation of each invariant."""
         self._sums = 0
+        """The number of accepted totals that were compared with the trained updates."""
         self._unopened: dict[int, set[str]] = {}
+        """By slot, the reasons for which honest hospitals failed to recover its sum."""
         self._settled: set[int] = set()
+        """The slots whose failures are not reported, because a model or a conviction followed."""
 
     def submitted(self, slot: int, entry: UpdateEntry, integers: NDArray[np.int64]) -> None:
         """Note the integers behind an update."""
@@ -84,13 +103,13 @@ class SecrecyChecker:
         members = epoch.candidate.members
         everybody = set(members)
         if message.own_seed:
-            self._shown[slot, frozenset({message.author})] = everybody
+            self._revealed_by[slot, frozenset({message.author})] = everybody
         for partner, _ in message.pairs:
-            self._shown[slot, frozenset({message.author, partner})] = everybody
+            self._revealed_by[slot, frozenset({message.author, partner})] = everybody
         for author, number, _ in message.shares:
-            partners = [each for each in members if each != author]
+            partners = [member for member in members if member != author]
             secret = {author} if number == OWN else {author, *partners[number - 1 : number]}
-            self._shown.setdefault((slot, frozenset(secret)), set()).add(message.author)
+            self._revealed_by.setdefault((slot, frozenset(secret)), set()).add(message.author)
         self._check_masks(epoch, slot, time_us)
 
     def unopened(self, node: NodeId, slot: int, why: str) -> None:
@@ -119,7 +138,9 @@ class SecrecyChecker:
         last = block.core.slot - _WAITS
         if isinstance(body, ModelCandidate):
             self._settled.update(range(last, block.core.slot))
-        self._trained = {entry: each for entry, each in self._trained.items() if each[0] > last}
+        self._trained = {
+            entry: trained for entry, trained in self._trained.items() if trained[0] > last
+        }
 
     def findings(self) -> Mapping[Invariant, InvariantFinding]:
         """The status of both invariants; secrecy only if it is claimed against insiders."""
@@ -182,24 +203,26 @@ class SecrecyChecker:
         left = sorted(self._honest & set(epoch.candidate.members))
         while left:
             group = [left.pop(0)]
-            for each in group:  # which grows
+            for author in group:  # which grows
                 joined = [
-                    one for one in left if not self._is_known(epoch, slot, frozenset({each, one}))
+                    partner
+                    for partner in left
+                    if not self._is_known(epoch, slot, frozenset({author, partner}))
                 ]
-                left = [one for one in left if one not in joined]
+                left = [partner for partner in left if partner not in joined]
                 group += joined
             yield group
 
-    def _is_known(self, epoch: Epoch, slot: int, secret: frozenset[NodeId]) -> bool:
+    def _is_known(self, epoch: Epoch, slot: int, secret: _SeedOwners) -> bool:
         """Whether the revealed shares and the attackers' own suffice to recover a secret."""
-        shown = self._shown.get((slot, secret), set())
+        shown = self._revealed_by.get((slot, secret), set())
         liars = self._liars & set(epoch.candidate.members)
         return len(shown | liars) >= epoch.threshold
 
-    def _check_sets(self, opened: Collection[frozenset[NodeId]], time_us: int) -> None:
+    def _check_sets(self, opened: Collection[_Authors], time_us: int) -> None:
         """Check that no combination of the sums of one slot reveals an honest update."""
         honest = sorted(self._honest)
-        sums = np.array([[each in one for each in honest] for one in opened], float)
+        sums = np.array([[node in authors for node in honest] for authors in opened], float)
         for node, alone in zip(honest, np.eye(len(honest)), strict=True):
             if np.linalg.matrix_rank(np.vstack((sums, alone))) == np.linalg.matrix_rank(sums):
                 reason = f"the recovered sums of one slot reveal the update of {node}"

@@ -30,7 +30,9 @@ class StallDetector:
         self._loss = loss
         self._instance_count = len(plan.configs)
         self._turn_us = self._settled_us = plan.settled_us
+        """The end of the current turn; never before the scenario's last scheduled change."""
         self._quiet_count = 0
+        """The number of turns that have begun since the last progress."""
 
     def interrupt(self) -> None:
         """Note progress: a new statement or a new block."""

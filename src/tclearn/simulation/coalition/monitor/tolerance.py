@@ -46,7 +46,7 @@ def _name_change(before: Membership, after: Membership) -> str:
         return f"the join of {min(joined)}"
     if left := old.keys() - new.keys():
         return f"the leave of {min(left)}"
-    return f"the new quorum set of {min(each for each in new if new[each] != old[each])}"
+    return f"the new quorum set of {min(node for node in new if new[node] != old[node])}"
 
 
 def count_tolerated_failures(sets: QuorumSets) -> int:
@@ -90,7 +90,7 @@ def _shared_flat_set(sets: QuorumSets) -> QuorumSet | None:
     """The quorum set of all members, if it is one threshold over members."""
     first, *others = sets.values()
     is_flat = not first.inner_sets and sets.keys() >= set(first.validators)
-    return first if is_flat and all(each == first for each in others) else None
+    return first if is_flat and all(other == first for other in others) else None
 
 
 def _limit_steps() -> Callable[[], bool]:

@@ -5,13 +5,16 @@ The network counts by sender and receiver; the sums over both are equal.
 
 from collections import Counter
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, TypeAlias
 
 from tclearn.crypto.channel import COPY_OVERHEAD
 from tclearn.ledger.wire import Purpose, WireMessage
 
 from ...engine.network import Network, Traffic
 from ..wire.messages import UpdateMessage
+
+_TrafficByPair: TypeAlias = Mapping[tuple[str, str], Traffic]
+"""The traffic by sender and receiver."""
 
 
 class TrafficMeter:
@@ -34,12 +37,16 @@ class TrafficMeter:
         self._round_of = round_of
         self._network = network
         self._receivers: dict[str, Callable[[str, Any], None]] = {}
-        self._before: list[Mapping[tuple[str, str], Traffic]] = []
+        """The callback of each connected instance, kept to connect it to the next network."""
+        self._before: list[_TrafficByPair] = []
+        """The final traffic of each network that has been replaced."""
         self._seal_bytes = COPY_OVERHEAD if sealed else 0
         self._overhear = overhear
         self._payloads_as_proofs = payloads_as_proofs
         self._messages: Counter[tuple[str, Purpose]] = Counter()
+        """By sender and purpose, the number of messages; each receiver of a broadcast counts."""
         self._sizes: Counter[tuple[str, Purpose]] = Counter()
+        """By sender and purpose, the bytes sent. Each byte counts under exactly one purpose."""
 
     @property
     def sealed(self) -> bool:
@@ -108,7 +115,7 @@ class TrafficMeter:
     def total(self) -> Traffic:
         """The total traffic so far."""
         total = self._network.total()
-        return sum((each for part in self._before for each in part.values()), start=total)
+        return sum((sent for part in self._before for sent in part.values()), start=total)
 
     def sent(self, instance: str) -> Mapping[Purpose, Traffic]:
         """The traffic of an instance so far, by purpose, in the order of the stages.
@@ -116,7 +123,7 @@ class TrafficMeter:
         Models and proofs travel inside other messages and count as bytes alone.
         """
         return {
-            each: Traffic(self._messages[instance, each], self._sizes[instance, each])
-            for each in Purpose
-            if (instance, each) in self._sizes
+            purpose: Traffic(self._messages[instance, purpose], self._sizes[instance, purpose])
+            for purpose in Purpose
+            if (instance, purpose) in self._sizes
         }

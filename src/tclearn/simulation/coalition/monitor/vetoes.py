@@ -28,7 +28,9 @@ class VetoCounter:
         self._limit = VETOES_PER_FOUNDER * founder_count
         self._settled_us = settled_us
         self._count = 0
+        """The vetoes since the last progress; a slot that times out does not reset them."""
         self._late_count = 0
+        """The slots that have timed out since the last progress; a veto does not reset them."""
         self.reason = BLOCKED
         """Why the run stops, once it `is_blocked`."""
 

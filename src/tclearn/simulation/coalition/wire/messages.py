@@ -360,13 +360,15 @@ class MissedAnswer(WireMessage):
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         blocks = sum(len(payload) + sum(map(len, files)) for payload, files in self.blocks)
-        return 16 + len(self.model) + blocks + sum(each.size_bytes for each in self.statements)
+        return (
+            16 + len(self.model) + blocks + sum(message.size_bytes for message in self.statements)
+        )
 
     def checks(self, height: int) -> Checks:
         """Its statements, and the blocks that the receiver does not have yet."""
-        parts = [each.checks(height) for each in self.statements]
+        parts = [message.checks(height) for message in self.statements]
         parts += [_checks_of_block(payload, height) for payload, _ in self.blocks[:BLOCKS_MAX]]
-        return Checks(sum(each.signatures for each in parts), sum(each.proofs for each in parts))
+        return Checks(sum(part.signatures for part in parts), sum(part.proofs for part in parts))
 
 
 def _checks_of_block(payload: bytes, height: int) -> Checks:
@@ -380,7 +382,7 @@ def _checks_of_block(payload: bytes, height: int) -> Checks:
         case ModelCandidate(collection=bytes()):
             return Checks(signature_count(block))
         case ModelCandidate(entries=updates) | CollectionCandidate(entries=updates):
-            return Checks(signature_count(block), sum(each.proof is not None for each in updates))
+            return Checks(signature_count(block), sum(entry.proof is not None for entry in updates))
         case EvidenceNotice():
             return Checks(signature_count(block) + EXHIBIT_SIGNATURES)
         case _:

@@ -58,15 +58,17 @@ class Signer:
         self._node = node
         self._keys = keys
         self._key = keys[0]
+        """The voting key in use; always one of `_keys`."""
         self._launch_id = launch_id
         self._nonce_of = nonce_of
         self._quorum_set = _NO_QUORUM_SET
+        """The digest of this node's quorum set; empty unless `follow` found it to be a member."""
         self._state = state
 
     def follow(self, members: Membership, *, lost: bool) -> None:
         """Use the key and quorum set that the members know; never the first key once `lost`."""
         registered, held = members.nodes.get(self._node), self._keys[1:] if lost else self._keys
-        self._key = next((each for each in held if each.public_key == registered), held[0])
+        self._key = next((key for key in held if key.public_key == registered), held[0])
         self._quorum_set = members.digests.get(self._node, _NO_QUORUM_SET)
 
     @property
@@ -101,7 +103,7 @@ class Signer:
         """A replacement key signs for itself: the old one may be in a thief's hands."""
         match notice:
             case MembershipNotice(action=Action.REPLACE, member=Member(voting_key=new)):
-                return next((each for each in self._keys if each.public_key == new), self._key)
+                return next((key for key in self._keys if key.public_key == new), self._key)
             case _:
                 return self._key
 

@@ -55,7 +55,7 @@ class SumRequest(WireMessage):
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire: names count as digests."""
-        terms = sum(64 + len(each.payload) + len(each.signature) for each in self.terms)
+        terms = sum(64 + len(term.payload) + len(term.signature) for term in self.terms)
         return 48 + 32 * len(self.responders) + len(self.signature) + terms
 
     def checks(self, height: int) -> Checks:

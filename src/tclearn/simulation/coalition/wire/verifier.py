@@ -5,6 +5,7 @@ program verifies a broadcast once, and each hospital still pays for it in simula
 """
 
 from collections.abc import Iterable, Sequence
+from typing import TypeAlias
 
 from tclearn.consensus.statements import Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest, label_bytes, sha256
@@ -53,6 +54,9 @@ _STATEMENTS_MAX = 4096
 NO_PARENT = Digest(b"")
 """The signatures of notices do not cover the previous block."""
 
+_Checked: TypeAlias = tuple[Signed[Statement], PublicKey, Digest]
+"""A statement, with the key and the digest of the quorum set under which it is valid."""
+
 
 def key_of(node: NodeId, members: Membership) -> PublicKey:
     """A member's voting key.
@@ -72,10 +76,11 @@ class Verifier:
     def __init__(self, launch_id: Digest, nonce_of: NonceOf = no_nonce) -> None:
         self._launch_id = launch_id
         self._nonce_of = nonce_of
-        self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
-        """The statements that passed `check`, with their keys: all receivers get the same object.
-        """
+        self._sound: dict[int, _Checked] = {}
+        """The statements that passed `check`, by `id`: all receivers get the same object."""
         self._verified: set[tuple[PublicKey, Digest]] = set()
+        """The valid signatures, each as its key and a digest of message and signature. Failures are
+        never cached, and emptying the cache changes no result."""
         self._proven: dict[NodeId, tuple[object, ProofFile]] = {}
         """The last valid proof of each author, after the arguments with which it was checked."""
 
@@ -128,12 +133,14 @@ class Verifier:
             SignatureError: Somebody did not, or is no member.
         """
         needed = required_attestations(notice, self._launch_id, slot, NO_PARENT)
-        if [each.node for each in needed] != [seal.node for seal in seals]:
-            names = ", ".join(each.node for each in needed) or "nobody"
+        if [attestation.node for attestation in needed] != [seal.node for seal in seals]:
+            names = ", ".join(attestation.node for attestation in needed) or "nobody"
             raise SignatureError(f"expected a notice signed by {names}, found other signers")
-        for each, seal in zip(needed, seals, strict=True):
-            key = attesting_key(notice, each.node, members) or key_of(each.node, members)
-            self.check_fields(key, each.label, each.fields, seal.signature)
+        for attestation, seal in zip(needed, seals, strict=True):
+            key = attesting_key(notice, attestation.node, members) or key_of(
+                attestation.node, members
+            )
+            self.check_fields(key, attestation.label, attestation.fields, seal.signature)
 
     def check_answer(self, answer: Answer, signature: bytes, members: Membership) -> None:
         """Check the signature of an answer.
