@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.attacks.objectives import by_autograd, by_hand
+from tclearn.fl.attacks.objectives import LinearObjective, by_autograd, by_hand
 from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 
@@ -19,3 +19,14 @@ def test_they_equal_those_of_autograd(objective, score, batch):
     spec = ModelSpec("logistic", 5, 3, evaluation_batch=batch)
     arguments = spec, flatten(initial_weights(spec, 2)), samples, score, objective
     torch.testing.assert_close(by_hand(*arguments), by_autograd(*arguments))
+
+
+@pytest.mark.parametrize(("ranks_by_log_odds", "expected"), [(True, 1_000_000), (False, 750_000)])
+def test_attackers_rank_confident_predictions_as_the_voters_do(ranks_by_log_odds, expected):
+    samples = Samples(np.array([[1], [2]], np.float32), np.array([0, 1]))
+    spec = ModelSpec("logistic", 1, 2, ranks_by_log_odds=ranks_by_log_odds)
+    model = torch.tensor([0.0, 0.0, 0.0, 100.0])  # both risks round to 1
+    for measure in by_autograd, by_hand:
+        assert measure(spec, model, samples, "auroc", "loss")[0] == expected
+    objective = LinearObjective(spec, samples, "auroc", "loss")
+    assert objective.measure(model.double().numpy()[None])[0] == [expected]
