@@ -65,8 +65,15 @@ class Protocol:
 
     def enter(self, number):
         """Begin a round (lines 11 to 21)."""
+        abstentions = self.abstain()
         self.round, self.phase = number, "propose"
-        return self.wait("propose") + self.propose() + self.look()
+        return abstentions + self.wait("propose") + self.propose() + self.look()
+
+    def abstain(self):
+        """Cast the round's missing votes for nothing. Without gossip, peers may wait for them."""
+        missing = {"propose": ("prevote", "commit"), "prevote": ("commit",)}.get(self.phase, ())
+        votes = (Message(self.slot, phase, self.round, None) for phase in missing)
+        return tuple(output for vote in votes for output in say(vote))
 
     def propose(self):
         """Propose what was valid last, else what may be decided here (lines 14 to 19)."""
