@@ -2,7 +2,8 @@
 
 Algorithm 1 of Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus", arXiv 1807.04938;
 the comments name its lines. Its PRECOMMIT is the `commit` here, of which a quorum shows a decision.
-The paper assumes gossip. Here a proposal carries the prevotes for its value instead.
+The paper assumes gossip. Here a proposal carries the prevotes for its value instead, and a hospital
+casts its missing votes before it leaves a round.
 """
 
 from tclearn.protocols import (
@@ -66,6 +67,9 @@ class Protocol:
     def enter(self, number):
         """Begin a round (lines 11 to 21)."""
         abstentions = self.abstain()
+        if number > self.round + 1:  # peers may still wait in the last of the skipped rounds
+            self.round, self.phase = number - 1, "propose"
+            abstentions += self.abstain()
         self.round, self.phase = number, "propose"
         return abstentions + self.wait("propose") + self.propose() + self.look()
 

@@ -59,8 +59,12 @@ class Modest(Protocol):
 TENDERMINT_VARIANTS = """
 class WithoutValidValue(Protocol):
     # As in the paper, a proposal carries no prevotes, and does not fall back on the empty block.
+    # Nobody votes on leaving a round.
     def prevotes(self, number, value):
         return []
+
+    def abstain(self):
+        return ()
 
     def own_value(self):
         return next(iter(self.justified), None)

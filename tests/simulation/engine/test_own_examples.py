@@ -13,6 +13,8 @@ from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import TwinsResult, search
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.user_code.plugins import PluginError, load_plugin
+from tclearn.consensus.messages import Broadcast, Externalize, SetTimer, TimerExpired
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.loading.scenario import parse
 from tclearn.protocols import Growing, Message, Persist
@@ -22,6 +24,8 @@ from tclearn.simulation.consensus_only.properties import Property as Explored
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.findings import Status
+from tclearn.simulation.engine.node_config import Me
+from tclearn.simulation.engine.protocols import protocol_kind
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import parse as parse_study
 from tclearn.studies.execution.cell import replications
@@ -160,3 +164,48 @@ def test_a_liar_cannot_pad_the_write_ahead_log(name: str, phase: str) -> None:
     )
     (persist,) = (output for output in outputs if isinstance(output, Persist))
     assert persist.statements == ((H1, vote), (H3, vote), (H4, vote))
+
+
+def test_tendermint_decides_after_liars_made_a_hospital_skip_a_round() -> None:
+    """Two hospitals in round 2 are too few to be followed, and three wait for votes of round 1."""
+    hospitals = names(7)
+    liars, honest = hospitals[:2], hospitals[2:]
+    ahead, skipping, *waiting = honest
+    kind = protocol_kind(PROTOCOLS[0], ledger=True)
+    sets = CompiledQuorumSets(coalition(7))
+    nodes = {name: kind.make(Me(name, sets, 1_000_000), {}) for name in honest}
+    inboxes = {name: [opened(liars[0]), may(A)] for name in honest}
+    timers = {name: [] for name in honest}
+    decided = set()
+
+    def lie(phase, number, receivers):
+        for name in receivers:
+            inboxes[name] += [heard(liar, Message(1, phase, number)) for liar in liars]
+
+    def settle(awake):
+        """Deliver all messages to these hospitals, and fire timers when no message is left."""
+        while due := [
+            (name, queue) for queue in (inboxes, timers) for name in awake if queue[name]
+        ]:
+            name, queue = due[0]
+            for output in nodes[name].step(queue[name].pop(0)):
+                match output:
+                    case Broadcast(statement=message):
+                        for other in set(honest) - {name}:
+                            inboxes[other].append(heard(name, message))
+                    case SetTimer(timer=timer):
+                        timers[name].append(TimerExpired(1, timer))
+                    case Externalize():
+                        decided.add(name)
+
+    for phase, number in (("prevote", 0), ("commit", 0), ("prevote", 1)):
+        lie(phase, number, [ahead, *waiting])
+    lie("commit", 1, [ahead])
+    lie("prevote", 2, [skipping])
+    settle([ahead, *waiting])
+    # A vote of round 2 overtakes all other honest messages.
+    vote = heard(ahead, Message(1, "prevote", 2, A))
+    inboxes[skipping].remove(vote)
+    inboxes[skipping].insert(1, vote)
+    settle(honest)
+    assert decided == set(honest)
