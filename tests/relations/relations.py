@@ -287,10 +287,10 @@ def idle(played):
             continue
         others = [each for at, each in enumerate(keys["faults"]) if at != index]
         without = played.measure(keys | {"faults": others})
-        if fault.lies and _count_crashes(keys["faults"], measures) != _count_crashes(
-            others, without
-        ):
-            continue  # the run does not wait for a liar, so a crash near its end may come too late
+        if fault.lies:
+            # The run does not wait for a liar, so a crash near its end may come too late.
+            missed = _count_crashes(others, without) - _count_crashes(keys["faults"], measures)
+            without = without | {"outages": without["outages"] - missed}
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
         but = f"{about_faults}|{COSTS}" if fault.lies or fault.loses_messages else about_faults
         if fault.kind == "poison" and measures["poisoned_count"]:

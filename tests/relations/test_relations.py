@@ -10,7 +10,7 @@ from tclearn.osutil.library_call import library_call
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.studies.execution.replication import measure_trial
-from tests.support.campaign import CAMPAIGN, thinned, tries
+from tests.support.campaign import CAMPAIGN, tries
 from tests.support.faults import EXPERIMENTS, TESTED
 
 from .cases import Case
@@ -23,8 +23,6 @@ pytestmark = pytest.mark.slow
 FIRST_SEED = 10_000
 """Each release takes new seeds: 10,000 is for 0.10.0."""
 BATCH_SIZE = 20
-OFFSETS = thinned(range(BATCH_SIZE), [0, 1, 2, 3, 6, 8, 9, 11, 12, 13, 15, 16, 18, 19])
-"""The seeds of a batch, counted from its first. Choose the kept ones anew with `FIRST_SEED`."""
 FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml").read_text())
 
 
@@ -32,7 +30,7 @@ FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml"
 @pytest.mark.parametrize("batch", range(tries(1, 15)))
 def test_the_relations_hold_on_drawn_cases_and_each_applies_to_some(tmp_path, batch):
     applied, failures = Counter(), []
-    for offset in OFFSETS:
+    for offset in range(BATCH_SIZE):
         seed = FIRST_SEED + batch * BATCH_SIZE + offset
         relations, found = check_seed(seed, tmp_path, shrinks=True)
         applied.update(relations)
