@@ -128,7 +128,10 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
         expected_gain = np.square(point.gradient * units).sum()
         if not expected_gain > tolerance * point.value:  # NaN ends the fit too
             break
-        point = _descend(objective, point, _find_newton_step(objective, point, units))
+        moved = _descend(objective, point, _find_newton_step(objective, point, units))
+        if moved is None:  # another try would take the same step
+            break
+        point = moved
     return point.coefficients
 
 
@@ -149,13 +152,13 @@ def _find_newton_step(objective: Objective, point: Point, units: Array) -> Array
     return step
 
 
-def _descend(objective: Objective, point: Point, step: Array) -> Point:
-    """Halve a step until it does not raise the objective, and take it."""
+def _descend(objective: Objective, point: Point, step: Array) -> Point | None:
+    """Halve a step until it does not raise the objective, and take it; None if it always does."""
     for halvings in range(_HALVINGS_MAX):
         moved = objective.evaluate(point.coefficients + step / 2**halvings)
         if moved.value <= point.value * (1 + _VALUE_NOISE):
             return moved
-    return point
+    return None
 
 
 LBFGS: Final = Solver(_minimise_by_lbfgs, search_tolerance=1e-5, final_tolerance=1e-8)
