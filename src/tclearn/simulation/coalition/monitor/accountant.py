@@ -218,16 +218,10 @@ class Accountant:
                 loss = SlotLoss(Cause(cause), sort_names(hospitals), str(detail))
             self._settled[Digest(bytes.fromhex(head))] = SlotAccount(loss, sort_names(late))
         self._saved_count = len(self._settled)
-        self._due_counts = Counter({name: int(count) for name, count in dict(saved["due"]).items()})
-        self._omitted_counts = Counter(
-            {name: int(count) for name, count in dict(saved["omitted"]).items()}
-        )
-        self._keyless_counts = Counter(
-            {name: int(count) for name, count in dict(saved["keyless"]).items()}
-        )
-        self._hidden_counts = Counter(
-            {name: int(count) for name, count in dict(saved["hid"]).items()}
-        )
+        self._due_counts = _read_counts(saved["due"])
+        self._omitted_counts = _read_counts(saved["omitted"])
+        self._keyless_counts = _read_counts(saved["keyless"])
+        self._hidden_counts = _read_counts(saved["hid"])
         self.faults.restore(saved["acted"])
 
     # The result
@@ -271,6 +265,10 @@ class Accountant:
             proposal_timeout_us=self._scenario.protocol.proposal_timeout_us,
             vote_timeout_us=self._scenario.protocol.vote_timeout_us,
         )
+
+
+def _read_counts(saved: Mapping[str, Any]) -> Counter[str]:
+    return Counter({name: int(count) for name, count in dict(saved).items()})
 
 
 def _sum_losses(rows: Sequence[RoundRow]) -> Iterator[LossAccount]:

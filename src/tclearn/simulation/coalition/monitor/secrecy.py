@@ -76,8 +76,6 @@ class SecrecyChecker:
         counts as the shares of all members."""
         self._opened: dict[int, set[_Authors]] = {}
         """By slot, the sums that were collected; only a fork gives a slot more than one."""
-        self._collected: set[int] = set()
-        """The slots of `_opened`. A revealed seed belongs to the last one before its message."""
         self._violations: dict[Invariant, InvariantFinding] = {}
         """The first violation of each invariant."""
         self._sums = 0
@@ -95,7 +93,8 @@ class SecrecyChecker:
         """Note the seeds, and the shares of seeds, that a hospital reveals."""
         if not isinstance(message, SeedMessage) or message.author in self._liars:
             return  # what liars hold counts as known in any case
-        earlier = (slot for slot in self._collected if slot < message.slot)
+        # A revealed seed belongs to the last collection before its message.
+        earlier = (slot for slot in self._opened if slot < message.slot)
         slot = max(earlier, default=message.slot - 1)
         epoch = self._find_epoch(slot, message.author)
         if epoch is None:
@@ -127,7 +126,6 @@ class SecrecyChecker:
         body = block.core.body
         if isinstance(body, CollectionCandidate):
             authors = frozenset(entry.author for entry in body.updates)
-            self._collected.add(block.core.slot)
             opened = self._opened.setdefault(block.core.slot, set())
             if authors not in opened:
                 opened.add(authors)
