@@ -119,7 +119,9 @@ def _minimise_by_lbfgs(objective: Objective, start: Array, tolerance: float) -> 
 def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) -> Array:
     """SciPy's Newton methods take no preconditioner, and stop where values no longer differ."""
     squares = np.square(objective.columns)
-    point = objective.evaluate(start)
+    # A start that is confidently wrong on some rows has no curvature there to guide the steps.
+    starts = map(objective.evaluate, (start, np.zeros_like(start)))
+    point = min(starts, key=lambda each: each.value)
     # The signs alternate, because a softmax and Cox's loss ignore a common shift.
     probe = (-1.0) ** np.indices(point.outputs.shape[1:]).sum(axis=0)
     for _ in range(_NEWTON_STEPS_MAX):
@@ -128,7 +130,9 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
         expected_gain = np.square(point.gradient * units).sum()
         if not expected_gain > tolerance * point.value:  # NaN ends the fit too
             break
-        moved = _descend(objective, point, _find_newton_step(objective, point, units))
+        # Without measurable curvature, the step is not finite, and the line search refuses it.
+        with np.errstate(divide="ignore", invalid="ignore"):
+            moved = _descend(objective, point, _find_newton_step(objective, point, units))
         if moved is None:  # another try would take the same step
             break
         point = moved

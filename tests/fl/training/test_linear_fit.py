@@ -155,3 +155,11 @@ def test_folds_keep_patients_whole_and_spread_a_rare_class():
     folds = Learner("local", parts, Method.LINEAR_FIT).assign_folds()
     assert folds[:50].tolist() == folds[50:].tolist()
     assert np.bincount(folds[labels == 1]).tolist() == [2] * 5
+
+
+@pytest.mark.parametrize(("seed", "spread"), [(0, 1e6), (1, 1e9)])
+def test_a_site_with_one_class_and_huge_values_predicts_its_class(seed, spread):
+    features = np.random.default_rng(seed).normal(0, spread, (40, 30)).astype(np.float32)
+    samples = Samples(features, np.zeros(40, np.int64))
+    outputs = predict(CLASSIFICATION, 2, samples, FOLDS[:40], is_portable=True)
+    assert outputs.softmax(dim=1)[:, 0].min() > 0.99
