@@ -76,6 +76,20 @@ def draw(task, **columns):
 RANKS = np.arange(90.0)
 
 
+@pytest.mark.parametrize(
+    ("lowest", "highest", "entry"),
+    [(44, 45, "b: 100.0 %"), (0, 30, "b"), (60, 89, "b"), (-2, -1, "b")],
+)
+def test_a_legend_has_no_auroc_that_rounded_probabilities_would_falsify(lowest, highest, entry):
+    truth = (RANKS >= 45).astype(float)
+    rounded = np.interp(RANKS, (lowest, highest), (0, 1))
+    chart = draw(
+        "multi-label", true_a=truth, prediction_a=RANKS / 90, true_b=truth, prediction_b=rounded
+    )
+    assert [line.name for line in chart.lines] == ["a: 100.0 %", entry, "chance"]
+    assert ("0 or 1" in chart.about) == (entry == "b")
+
+
 def test_the_group_of_high_risk_survives_least():
     chart = draw("survival", true_days=90 - RANKS, true_dead=np.ones(90), prediction=RANKS)
     low, _, high = chart.lines

@@ -31,6 +31,12 @@ _RISKS: Final[Mapping[int, Mapping[str, Role]]] = {
 }
 """The names and colours of the risk groups in a survival chart, by the number of groups."""
 _POOLED: Final = f"To show no single patient, each step covers at least {ROWS_MIN} rows."
+_TIED_SHARE_MAX: Final = 0.001
+"""A smaller share of tied pairs moves an AUROC by less than half of its last printed digit."""
+_SATURATED: Final = (
+    "Probabilities that round to 0 or 1 form one straight step, "
+    "so the area under such a curve is not the model's AUROC."
+)
 _TOO_FEW: Final = (
     "the test set has too few rows of each outcome for a curve that shows no single patient"
 )
@@ -113,19 +119,23 @@ def _chart_labels(table: "pd.DataFrame") -> Iterator[Part]:
 
 def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Part:
     """Draw a ROC curve for each of the most frequent outcomes, against all other rows."""
+    saturated = {name for name, columns in outcomes.items() if _is_saturated(*columns)}
     lines: list[Line] = []
     for name in sorted(outcomes, key=lambda name: -int(outcomes[name][0].sum())):
         positive, scores = outcomes[name]
         if len(lines) < len(SERIES) and (points := roc_points(scores, positive)):
-            area = percent(mean_auroc(scores[:, None], positive[:, None]))
-            entry = f"{name or 'positive'}: {area}" if len(outcomes) > 1 else name or "positive"
+            entry = name or "positive"
+            if len(outcomes) > 1 and name not in saturated:
+                entry += f": {percent(mean_auroc(scores[:, None], positive[:, None]))}"
             x, y = zip(*points, strict=True)
             lines.append(Line(entry, x, y, series(len(lines)), "line"))
     if not lines:
         return Absent("The ROC curve", _TOO_FEW)
     about = f"The final model. {_POOLED}"
-    if len(outcomes) > 1:
-        about += " The legend has the exact AUROC of each outcome against the rest."
+    if len(outcomes) > max(1, len(saturated)):
+        about += " A number in the legend is the AUROC of that outcome against the rest."
+    if saturated:
+        about += f" {_SATURATED}"
     if len(lines) < len(outcomes):
         about += f" Of {len(outcomes)} outcomes, the rarest are omitted."
     return LineChart(
@@ -136,6 +146,13 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
         ChartAxis("true positive rate (sensitivity)", 0, 1, percent=True),
         (*lines, Line("chance", (0, 1), (0, 1), "neutral", "theory")),
     )
+
+
+def _is_saturated(positive: NDArray[np.bool_], risks: Numbers) -> bool:
+    """Whether the risks that were rounded to 0 or 1 have lost an order that the AUROC needs."""
+    cases, controls = risks[positive], risks[~positive]
+    tied_pairs = sum(int((cases == end).sum()) * int((controls == end).sum()) for end in (0, 1))
+    return tied_pairs > _TIED_SHARE_MAX * len(cases) * len(controls)
 
 
 def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
