@@ -20,6 +20,8 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.wire import Purpose
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.engine.payload import Work
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.reading.columns import read_columns
 from tclearn.simulation.runs.reading.history import entries
 from tclearn.simulation.runs.stored.tables import COLUMNS
 from tclearn.simulation.runs.summary import Summary
@@ -236,3 +238,22 @@ def test_the_page_names_every_key_of_the_summary_and_every_stage() -> None:
     }
     (stages,) = re.findall(r"(?m)^\| `stage` (.*)", read_section(page, "tables"))
     assert set(re.findall(r"`([\w-]+)`", stages)) == {*Work, *Purpose}
+
+
+@pytest.mark.parametrize(
+    ("table", "column"),
+    [
+        ("rounds", "height"),
+        ("rounds", "decided_us"),
+        ("verdicts", "slot"),
+        ("messages", "message_count"),
+        ("messages", "size_bytes"),
+    ],
+)
+def test_a_gap_in_a_count_or_a_time_is_damage(run: Path, table: str, column: str) -> None:
+    path = run / "metrics" / f"{table}.csv"
+    cells = pd.read_csv(path, dtype=str)
+    cells.loc[0, column] = ""
+    cells.to_csv(path, index=False)
+    with pytest.raises(ReportError, match=f"{column} has an empty cell"):
+        read_columns(path, COLUMNS[table])

@@ -8,7 +8,7 @@ from typing import Any, Final
 from tclearn.fl.readers.text import unescape_cell
 
 from ..errors import ReportError
-from ..stored.tables import LATER_COLUMNS, Kind
+from ..stored.tables import LATER_COLUMNS, Kind, may_be_empty
 
 TABLE_SIZE_MAX: Final = 2**30
 """The largest table, in bytes."""
@@ -54,6 +54,8 @@ def read_columns(
             raise _damage_error(
                 path, f"column {name} holds a value that is not of type {kind}"
             ) from None
+        if None in read[name] and not may_be_empty(name):
+            raise _damage_error(path, f"column {name} has an empty cell")
     return read
 
 

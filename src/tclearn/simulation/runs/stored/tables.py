@@ -1,6 +1,7 @@
 """The columns and types of a run's tables, shared by writer and reader.
 
-A *number* may be infinite, and is left empty if it is missing or NaN. A *whole* may be empty, too.
+A *number* may be infinite, and is left empty if it is missing or NaN. A *whole* is empty only
+where `may_be_empty` says so.
 """
 
 from collections.abc import Mapping
@@ -89,3 +90,8 @@ LATER_COLUMNS: Final = frozenset(
     }
 )
 """The columns that some runs lack, such as those of earlier releases."""
+
+
+def may_be_empty(column: str) -> bool:
+    """Whether a column of whole numbers may have gaps: scores do, but not counts and times."""
+    return column not in ("height", "slot") and not column.endswith(("_count", "_bytes", "_us"))
