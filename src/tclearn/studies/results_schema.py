@@ -20,6 +20,8 @@ from typing_extensions import TypedDict  # pydantic refuses that of typing on Py
 
 from tclearn.simulation.runs.errors import ReportError
 
+from .measures import is_failure
+
 _Point: TypeAlias = str | int | float | bool
 
 
@@ -160,10 +162,12 @@ class CellResult(_Shape):
     estimate: CellEstimate
     measures: dict[str, MeasureSummary]
     violations: dict[str, Violations] = {}
+    timed_out: int = 0
+    """The runs in which the question's property failed only by reaching the time limit."""
     difference: Estimate | None = None
     """The mean minus that of the cell named by the question's `against`, paired by seed."""
     metric: str | None = None
-    """What `test_score` measures, such as the accuracy; only for a mean with training."""
+    """What `test_score` measures, such as the accuracy; up to release 0.10.0 only for a mean."""
     curve: Curve | None = None
     """The learning curve; only for a mean with training."""
     sets: dict[str, PatientSet] = {}
@@ -185,8 +189,24 @@ class CellResult(_Shape):
     @property
     def halted_count(self) -> int:
         """The number of runs that did not terminate."""
-        statuses = self.measures.get("termination", MeasureSummary())
-        return statuses.get("violated", 0) + statuses.get("undecided", 0)
+        return self.count_failures("termination")
+
+    def count_failures(self, of: str) -> int:
+        """Count the runs in which a property failed."""
+        summary = self.measures.get(of, MeasureSummary())
+        undecided = summary.get("undecided", 0) if is_failure(of, "undecided") else 0
+        return summary.get("violated", 0) + undecided
+
+    def estimate_failures(self, of: str) -> CellEstimate:
+        """Return the rate at which a property failed; its interval mirrors that of `held`."""
+        held, failed_count = self.estimate_measure(of), self.count_failures(of)
+        value = None if held.value is None else failed_count / self.replications
+        if held.low is None or held.high is None:
+            return CellEstimate(of=of, value=value, low=None, high=None)
+        # Runs that neither held nor failed would raise the lower limit.
+        is_complement = failed_count + self.measures[of]["held"] == self.replications
+        low = 1 - held.high if is_complement else 0.0
+        return CellEstimate(of=of, value=value, low=low, high=1 - held.low)
 
     def count_missing(self, of: str) -> int:
         """Count the runs that have no value of a measure."""

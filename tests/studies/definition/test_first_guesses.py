@@ -34,7 +34,6 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
         ("question: {kind: accuracy}", "of: test_score"),
         ("question: accuracy", "of: test_score"),
         ("question: {kind: fork}", "of: agreement"),
-        ("question: {kind: threshold, of: fork}\nfaulty: {}", "of: agreement"),
         ("question: {kind: mean, of: test_score}\nfidelity: protocol", "fidelity: learning"),
         (RATE + "faulty: {share: 30 %}", "chance: 30 %"),
         (RATE + "faulty.share: 30 %", "chance: 30 %"),

@@ -139,7 +139,8 @@ class Expectation(Section):
     """The cells, selected by axis values; all by default."""
 
     of: Line | None = None
-    """The metric whose rate or mean is compared; by default the question's estimate."""
+    """The metric whose rate or mean is compared, or `fork` or `halt`; by default the question's
+    estimate."""
 
     at_least: Bound | None = None
     """The lowest value that the selected cells may have."""

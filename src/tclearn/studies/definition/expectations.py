@@ -11,7 +11,7 @@ from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.schema.units import PPM
 
 from ..errors import StudyError
-from ..measures import MEASURES, Quantity, measures_of
+from ..measures import FAILURES, MEASURES, Quantity, measures_of
 from .axes import FAULTY_AXIS, matches
 from .claims import Bound, Expectation, Relation, ThresholdClaim, parse_bound
 from .family import Cell
@@ -32,6 +32,8 @@ class Reading:
     """The name of the measure."""
     is_asked: bool
     """Whether it is the estimate of the cell's question, instead of a mean or a rate of `held`."""
+    counts_failures: bool
+    """Whether a failure was named, whose rate replaces that of `held`."""
     quantity: Quantity
 
 
@@ -118,12 +120,20 @@ def _list_checks(
 def _read(cell: Cell, of: str | None) -> Reading:
     """The number that `of` names in a cell; without `of`, the answer to the cell's question."""
     question = cell.question
-    measure = MEASURES[of or question.of]
-    counts_held = measure.kind == "number" or question.status == "held"
-    is_asked = of is None or (of == question.of and counts_held)
+    name = FAILURES.get(of, of) if of else question.of
+    measure = MEASURES[name]
+    status = "violated" if of in FAILURES else "held"
+    has_asked_status = measure.kind == "number" or question.status == status
+    is_asked = of is None or (name == question.of and has_asked_status)
     is_difference = is_asked and question.kind == "difference"
     quantity = measure.quantity.difference if is_difference else measure.quantity
-    return Reading(cell=cell.id, of=of or question.of, is_asked=is_asked, quantity=quantity)
+    return Reading(
+        cell=cell.id,
+        of=name,
+        is_asked=is_asked,
+        counts_failures=of in FAILURES and not is_asked,
+        quantity=quantity,
+    )
 
 
 def _make_check(
@@ -173,6 +183,6 @@ def _find_measure_problems(
     path: YamlPath, measure: str | None, file: StudyFile
 ) -> Iterator[Problem]:
     measures = measures_of(file.study.fidelity)
-    if measure is not None and measure not in measures:
-        problem = "unknown metric" if measure not in MEASURES else "no metric of this fidelity"
+    if measure is not None and (name := FAILURES.get(measure, measure)) not in measures:
+        problem = "unknown metric" if name not in MEASURES else "no metric of this fidelity"
         yield path, f"{problem}: '{sanitise_input(measure)}'; {suggest_known(measure, measures)}"

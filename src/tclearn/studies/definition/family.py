@@ -20,7 +20,7 @@ class Question:
     of: str
     """The name of the measure."""
     status: str
-    """The status whose rate each cell estimates."""
+    """The status whose rate each cell estimates; `violated` stands for every failure."""
     quantile: float
     """The probability of the quantile, such as 0.95."""
     level: float
@@ -58,10 +58,6 @@ class Question:
     def success(self) -> str:
         """The status that stopping rules count; a threshold is always that of `held`."""
         return "held" if self.kind == "threshold" else self.status
-
-    def fails(self, status: str) -> bool:
-        """Whether a run with this status failed; a missed deadline is a failure of termination."""
-        return status == "violated" if self.of in SAFETY else status != "held"
 
 
 @dataclass(frozen=True, slots=True)

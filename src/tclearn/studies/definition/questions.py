@@ -7,7 +7,7 @@ from tclearn.config.constraints.checks import suggest_known
 from tclearn.config.errors import MisfitError, standard_value, suggestion
 from tclearn.config.parsing.guesses import advise_on_word
 
-from ..measures import MEASURES, SAFETY, Fidelity, measures_of
+from ..measures import FAILURES, MEASURES, SAFETY, Fidelity, find_measure, measures_of
 from .axes import FAULTY_AXIS
 from .family import Question
 from .schema import PrecisionSection, QuestionSection
@@ -24,6 +24,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     Raises:
         MisfitError: It cannot be answered.
     """
+    section = _resolve_short_forms(section, file)
     fidelity = file.study.fidelity
     if section.of is None:
         measure_names = ", ".join(measures_of(fidelity))
@@ -58,7 +59,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     return Question(
         section.kind,
         section.of,
-        section.status,
+        section.status or "held",
         section.quantile_ppm / 1e6,
         _level(section),
         section.confidence_ppm / 1e6,
@@ -79,6 +80,26 @@ def _advise_on(typed: str, fidelity: Fidelity) -> str:
         return suggestion(typed, MEASURES)
     question = advise_on_word(("question",), typed)
     return question or f"; {suggest_known(typed, measures_of(fidelity))}"
+
+
+def _resolve_short_forms(section: QuestionSection, file: StudyFile) -> QuestionSection:
+    """Read a failure as the violation of its property, and the rate of a share as its mean."""
+    if of := FAILURES.get(section.of or ""):
+        if section.status not in (None, "violated"):
+            problem = f"a {section.of} is a violation of {of}; remove 'is', or write 'of: {of}'"
+            raise MisfitError(("question", "is"), problem)
+        return section.model_copy(update={"of": of, "status": "violated"})
+
+    measure = find_measure(section.of)
+    is_share = measure.kind == "number" and measure.quantity.shown_unit == "%"
+    if section.kind != "rate" or not is_share:
+        return section
+    reason = f"the rate of '{section.of}' is its mean"
+    if section.status not in (None, "held"):
+        raise MisfitError(("question", "is"), f"applies to a status, and {reason}; remove it")
+    if isinstance(file.study.replications, PrecisionSection):
+        raise MisfitError(("replications",), f"expected a number: {reason}")
+    return section.model_copy(update={"kind": "mean"})
 
 
 def _check_margin(section: QuestionSection, *, is_score: bool) -> None:

@@ -211,7 +211,8 @@ class QuestionSection(Section):
 
     kind: Kind = "rate"
     """The statistic: the `rate` of a status, a `mean`, a `quantile`, the `threshold` number of
-    faulty hospitals, or the paired `difference` from the cell named by `against`."""
+    faulty hospitals, or the paired `difference` from the cell named by `against`. The rate of a
+    share, such as `accepted_rate`, is its mean."""
 
     against: Annotated[Where, Field(min_length=1)] | None = None
     """For a difference or a mean: the axis values that select each cell's reference cell.
@@ -227,18 +228,21 @@ class QuestionSection(Section):
     seeds without faulty hospitals."""
 
     of: Line | None = None
-    """The metric; required unless an axis sets it."""
+    """The metric, or a failure: `fork` (agreement is violated) or `halt` (termination is violated).
+    Required unless an axis sets it."""
 
-    status: Literal["held", "violated", "undecided"] = Field(default="held", alias="is")
-    """The status whose rate each cell estimates. A threshold always asks where `held` ends."""
+    status: Literal["held", "violated", "undecided"] | None = Field(default=None, alias="is")
+    """The status whose rate each cell estimates; by default `held`. `violated` counts every failed
+    run: except for safety, also one that was `undecided` at the time limit. A threshold always asks
+    where failures begin."""
 
     quantile_ppm: OpenFractionPpm = Field(default=yaml_default("50 %"), alias="quantile")
     """The quantile to estimate."""
 
     level_ppm: OpenFractionPpm | None = Field(default=None, alias="level")
-    """For a threshold: the rate below which the metric is broken. By default it is 50 %, except
-    for `termination`: one run that does not decide breaks it, and it holds after 299 distinct runs
-    (59 above 16 hospitals). One violation always breaks safety."""
+    """For a threshold: the share of runs without a failure below which the metric is broken. By
+    default it is 50 %, except for `termination`: one run that does not decide breaks it, and it
+    holds after 299 distinct runs (59 above 16 hospitals). One violation always breaks safety."""
 
     spare_timeouts: Annotated[int, Field(ge=0, le=1000)] | None = None
     """Replaces `time_limit` by a deadline in timeouts: once the network has healed, a slot may take

@@ -11,11 +11,11 @@ from ..definition.family import Family
 from ..errors import StudyError
 from ..execution.stopping import count_successes, decision
 from ..faults.idle_faults import describe_idle
-from ..measures import IDLE, SAFETY
+from ..measures import IDLE, SAFETY, is_failure
 from ..results_schema import AttackCounts, ProbeResult, ThresholdResult
 from ..statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
 from .estimates import Rows, bound_failures, bound_rate, distinct_runs, stops_early
-from .theory import family_theory, predict_cell, verdicts_hide_forks
+from .theory import family_theory, predict_survival, verdicts_hide_forks
 
 TERMINATION_RATE: Final = 0.99
 """The rate that the lower confidence limit must reach for termination to hold."""
@@ -65,7 +65,7 @@ def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     if not rows:
         return ProbeCounts(successes=0, count=0, idle=idle)
     successes = count_successes(rows, question)
-    violated = [row for row in rows if question.fails(row[of])]
+    violated = [row for row in rows if is_failure(of, row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     violations = Counter(row["adversary"] for row in violated if "adversary" in row)
@@ -281,7 +281,7 @@ def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> 
     if not family.question.breaks_once:
         return False
     for faulty, probe in probes.items():
-        rate = predict_cell(family.cell(faulty))
+        rate = predict_survival(family.cell(faulty))
         if rate is None or (rate == 1 if probe.failures else rate**probe.count < family.error):
             return False
     return True

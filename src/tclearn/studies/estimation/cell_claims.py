@@ -8,7 +8,7 @@ from typing import Final, TypeAlias
 from ..definition.claims import Expectation
 from ..definition.expectations import CellCheck, Claim, Reading, format_bound
 from ..definition.selections import Selection
-from ..measures import find_measure
+from ..measures import FAILURES, find_measure
 from ..measures.notation import format_interval, format_value
 from ..presentation.captions import name_measure, name_statistic
 from ..presentation.omissions import describe_omitted
@@ -142,6 +142,9 @@ def _name_bound(checks: Sequence[CellCheck]) -> str:
 
 def _name_subject(of: str | None, results: StudyFacts) -> str:
     """Name the estimate of a measure that an expectation is about, such as "median latency"."""
+    if of is not None and of in FAILURES:
+        is_asked = (results.question.of, results.question.status) == (FAILURES[of], "violated")
+        return name_statistic(results) if is_asked else f"share of runs with a {of}"
     is_status = find_measure(of).kind == "status"
     is_as_asked = not is_status or results.question.status == "held"
     if of is None or (of == results.question.of and is_as_asked):
@@ -189,8 +192,14 @@ class _CellJudge:
 
     def _subtract(self, reading: Reading, reference: Reading) -> tuple[Mean, str]:
         """One reading minus another, and the evidence in words."""
-        if self._by_intervals and self._kind == "mean" and reading.of == reference.of:
+        is_alike = (reading.of, reading.counts_failures) == (
+            reference.of,
+            reference.counts_failures,
+        )
+        if self._by_intervals and self._kind == "mean" and is_alike:
             gap = self._paired(reading.of, reading.cell, reference.cell)
+            if reading.counts_failures:
+                gap = gap.negate()
             quantity = reading.quantity.difference
             if gap.interval is not None:
                 ends = format_interval(gap.interval.low, gap.interval.high, quantity)
@@ -203,6 +212,8 @@ class _CellJudge:
 
     def _read_estimate(self, reading: Reading) -> CellEstimate:
         cell = self._cells[reading.cell]
+        if reading.counts_failures:
+            return cell.estimate_failures(reading.of)
         return cell.estimate if reading.is_asked else cell.estimate_measure(reading.of)
 
     def _read_mean(self, reading: Reading) -> Mean:

@@ -1,13 +1,12 @@
 """Estimates with intervals, and a summary of each measure, from a cell's replications."""
 
 from collections import Counter
-from math import inf
 
 from tclearn.formatting.humanize import finite_or_none
 
 from ..definition.family import Cell, Family, Question
 from ..definition.schema import PrecisionSection
-from ..measures import CURVE, MEASURES, METRIC, SAFETY, SAMPLING
+from ..measures import CURVE, MEASURES, METRIC, SAFETY, SAMPLING, counts_as, has_timed_out
 from ..results_schema import CellEstimate, CellResult, Curve, Estimate, MeasureSummary, Violations
 from ..statistics import (
     Interval,
@@ -29,8 +28,8 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
     """Summarise every measure over the replications of a cell.
 
     A status gets its counts, and the interval of the rate at which it held. A number gets its mean,
-    interval and quantiles. A missing number is left out of the mean. It counts as infinite in the
-    quantiles, because an event that never happened is later than all others.
+    interval and quantiles. A missing number is left out of the mean. `Measure.missing_rank` says
+    how it counts in the quantiles.
     """
     summaries: dict[str, MeasureSummary] = {}
     for name in rows[0] if rows else ():
@@ -113,7 +112,7 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
     interval: Interval | None
     match question.kind if question.margin_ppm is None else "mean":
         case "rate" | "threshold":
-            successes = sum(row[question.of] == question.status for row in rows)
+            successes = sum(_match_status(question.of, question, rows))
             value: float | None = successes / len(rows) if rows else None
             interval = bound_rate(
                 question.of, question, rows, successes, sequential=stops_early(family)
@@ -126,9 +125,20 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
             gap = difference(question.of, question, rows, others)
             value, interval = gap.value, gap.interval
         case _:
-            ordered = [inf if row[question.of] is None else row[question.of] for row in rows]
+            ordered = _order_for_quantiles(question.of, rows)
             value, interval = quantile_interval(ordered, question.quantile, question.confidence)
     return CellEstimate(of=question.of, **with_interval(value, interval), theory=theory)
+
+
+def _match_status(of: str, question: Question, rows: Rows) -> list[bool]:
+    """Whether each run counts for the status that a question asks about."""
+    return [counts_as(of, row[of], question.status) for row in rows]
+
+
+def _order_for_quantiles(of: str, rows: Rows) -> list[float]:
+    """The values of a measure in ascending order, with the missing ones that have a rank."""
+    values = (MEASURES[of].missing_rank if row[of] is None else row[of] for row in rows)
+    return sorted(value for value in values if value is not None)
 
 
 def summarise_mean(of: str, cell: Cell, rows: Rows) -> Estimate:
@@ -155,8 +165,9 @@ def summarise_difference(cell: Cell, rows: Rows, others: Rows) -> Estimate:
 def difference(of: str, question: Question, rows: Rows, others: Rows) -> Mean:
     """A measure minus that of another cell, paired over the seeds that both cells have."""
     if MEASURES[of].kind == "status":
-        pairs = [(one[of], other[of]) for one, other in zip(rows, others, strict=False)]
-        table = Counter((one == question.status, other == question.status) for one, other in pairs)
+        matches = _match_status(of, question, rows)
+        pairs = list(zip(matches, _match_status(of, question, others), strict=False))
+        table = Counter(pairs)
         only, missing = table[True, False], table[False, True]
         both, neither = table[True, True], table[False, False]
         rates_interval = paired_rates_interval(both, only, missing, neither, question.confidence)
@@ -172,8 +183,9 @@ def bound_rate(
     if not question.has_rates:
         return None
     count = len(rows)
-    if question.breaks_once and successes == count:
-        successes = count = _count_evidence(rows, of, 0)
+    if question.breaks_once and all(row[of] == "held" for row in rows):
+        count = _count_evidence(rows, of, 0)
+        successes = min(successes, count)
     return estimate_rate_interval(of, question, successes, count, sequential=sequential)
 
 
@@ -211,9 +223,12 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         result = result.model_copy(update={"sets": rows[0][SAMPLING]})
         if cell.task.scenario.has_guide:
             result = result.model_copy(update={"guided": True})
+    if timed_out := sum(has_timed_out(cell.question.of, row) for row in rows):
+        result = result.model_copy(update={"timed_out": timed_out})
+    if rows and CURVE in rows[0]:
+        result = result.model_copy(update={"metric": rows[0].get(METRIC)})
     if cell.question.kind == "mean" and rows and CURVE in rows[0]:
-        details = {"metric": rows[0].get(METRIC), "curve": _estimate_curve(cell, rows)}
-        result = result.model_copy(update=details)
+        result = result.model_copy(update={"curve": _estimate_curve(cell, rows)})
     if cell.question.kind == "mean" and cell.question.against:
         return result.model_copy(update={"difference": summarise_difference(cell, rows, others)})
     return result
@@ -236,13 +251,13 @@ def _summarise_number(of: str, cell: Cell, rows: Rows) -> MeasureSummary:
     values = [row[of] for row in rows]
     numbers = [value for value in values if value is not None]
     mean = summarise_mean(of, cell, rows)
-    late = sorted(inf if value is None else value for value in values)
+    ordered = _order_for_quantiles(of, rows)
     return {
         "mean": mean["value"],
         "low": mean["low"],
         "high": mean["high"],
-        "median": finite_or_none(late[(len(late) + 1) // 2 - 1]),
-        "p95": finite_or_none(late[-(-len(late) * 95 // 100) - 1]),
+        "median": finite_or_none(ordered[(len(ordered) + 1) // 2 - 1]) if ordered else None,
+        "p95": finite_or_none(ordered[-(-len(ordered) * 95 // 100) - 1]) if ordered else None,
         "min": min(numbers) if numbers else None,
         "max": max(numbers) if numbers else None,
         "count": len(numbers),

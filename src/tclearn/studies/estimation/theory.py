@@ -15,7 +15,6 @@ The numbers come from `bounds`, which shares no code with the protocols or the a
 """
 
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from typing import Final, Literal
 
 from pydantic import TypeAdapter, ValidationError
@@ -55,7 +54,7 @@ _Rule = Power | Literal["nothing"]
 def family_theory(family: Family) -> ThresholdBracket | None:
     """Return the threshold that theory predicts for a family; None if it predicts none."""
     question, counts = family.question, family.counts or ()
-    rate = _predict_task(family.task, replace(question, status=question.success))
+    rate = _predict_task(family.task, question)
     # Theory may break with fewer hospitals than the study has tried.
     return None if rate is None else _locate(rate, question.level, 0, max(counts))
 
@@ -64,6 +63,14 @@ def predict_cell(cell: Cell) -> float | None:
     """The rate of a cell's status, or the mean of a price; None where theory has none."""
     if cell.question.of in PRICED:
         return _predict_price(cell.task, cell.question.of)
+    rate = predict_survival(cell)
+    if rate is None or cell.question.status == "undecided":
+        return None  # theory does not say how a protocol spends the time after a halt
+    return rate if cell.question.status == "held" else 1 - rate
+
+
+def predict_survival(cell: Cell) -> float | None:
+    """The probability that a run of a cell does not fail; None where theory has none."""
     rate = _predict_task(cell.task, cell.question)
     return None if rate is None else rate(cell.task.faulty)
 
@@ -141,7 +148,7 @@ def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracke
 def _predict_task(task: CellTask, question: Question) -> _Rate | None:
     """Return the predicted rate as a function of the number of faulty hospitals or groups."""
     unknown = task.fault is None and not task.adversaries
-    if unknown or task.fidelity != "protocol" or question.status != "held":
+    if unknown or task.fidelity != "protocol":
         return None
     scenario, verdicts = (
         _heal_network(task, question.of),

@@ -10,6 +10,7 @@ from typing import Any, Final, TypeAlias
 
 from ..definition.family import Cell, Family, Question, fewest
 from ..definition.schema import PrecisionSection
+from ..measures import counts_as, is_failure
 from ..statistics import Decision, decide, rate_sequence
 
 
@@ -120,10 +121,11 @@ def _count_attacks(adversaries: Sequence[str], turns: int) -> int:
 
 
 def count_successes(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
-    """Count the runs with the asked status; where one failure decides, those that did not fail."""
-    if question.breaks_once:
-        return sum(not question.fails(row[question.of]) for row in rows)
-    return sum(row[question.of] == question.success for row in rows)
+    """Count the runs with the asked status; for a threshold, those that did not fail."""
+    of = question.of
+    if question.kind == "threshold":
+        return sum(not is_failure(of, row[of]) for row in rows)
+    return sum(counts_as(of, row[of], question.status) for row in rows)
 
 
 def limit_rule(rule: Rule, runs_max: int) -> Rule:

@@ -1,6 +1,7 @@
 """The measures of a replication. `table` lists each once, and `notation` writes its values."""
 
 from .definition import NUMBER, RATE, SCORE, Fidelity, Measure, Quantity
+from .failures import FAILURES, counts_as, has_timed_out, is_failure
 from .rows import (
     CURVE,
     IDLE,
@@ -20,6 +21,7 @@ from .table import BESIDE, MEASURES, SAFETY, find_measure, measures_of
 __all__ = [
     "BESIDE",
     "CURVE",
+    "FAILURES",
     "IDLE",
     "JACKKNIFE",
     "MEASURES",
@@ -39,6 +41,9 @@ __all__ = [
     "Row",
     "Value",
     "convert_units",
+    "counts_as",
     "find_measure",
+    "has_timed_out",
+    "is_failure",
     "measures_of",
 ]

@@ -96,6 +96,15 @@ class Measure:
         return -1 if self.better == "lower" else 1
 
     @property
+    def missing_rank(self) -> float | None:
+        """What a missing value counts as in a quantile; None if it is left out.
+
+        An event that never came is later than all others. A share or a score cannot be infinite,
+        and is missing where nothing was tested.
+        """
+        return inf if self.quantity.most == inf else None
+
+    @property
     def meaning(self) -> str:
         """The heading and the detail, in one line."""
         return f"{self.heading}. {self.detail}" if self.detail else self.heading

@@ -1,0 +1,31 @@
+"""Decides whether a run failed, for rates, thresholds, theory and expectations alike.
+
+Without a quorum, PBFT falls silent and its termination is `violated`. SCP keeps trying until the
+time limit, so its termination is `undecided`. Both have halted.
+"""
+
+from collections.abc import Mapping
+from typing import Final
+
+from .rows import Row
+from .table import SAFETY
+
+FAILURES: Final[Mapping[str, str]] = {"fork": "agreement", "halt": "termination"}
+"""The failures that a study may name instead of a metric, each with the property that fails."""
+
+
+def is_failure(of: str, status: str) -> bool:
+    """Whether a run failed: safety only by a violation, and any other property unless it held."""
+    return status == "violated" if of in SAFETY else status != "held"
+
+
+def counts_as(of: str, status: str, asked: str) -> bool:
+    """Whether a run counts for the rate of the `asked` status; every failure is a violation."""
+    return is_failure(of, status) if asked == "violated" else status == asked
+
+
+def has_timed_out(of: str, row: Row) -> bool:
+    """Whether a run failed only by reaching the time limit, so that it might have decided later."""
+    if row.get("agreement") == "undecided":
+        return False  # no hospital is correct, so more time would not help
+    return row[of] == row.get("termination") == "undecided" and is_failure(of, "undecided")
