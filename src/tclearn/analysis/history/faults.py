@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable, Sequence
 
-from tclearn.config.faults import Fault, Firewall, Partition, Silence, hospital_of
+from tclearn.config.faults import Crash, Fault, Firewall, Partition, Silence, hospital_of
 from tclearn.config.faults.windows import Span
-from tclearn.formatting.humanize import abbreviate_names
+from tclearn.formatting.humanize import abbreviate_names, seconds
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.adversaries.timeline import FaultTimeline
 
@@ -24,6 +24,32 @@ def mark_faulty(
         dict.fromkeys(FaultTimeline(faults).find_by_hospital(Silence, round_number), SILENT)
     )
     return {each: marks[hospital_of(each)] for each in instances if hospital_of(each) in marks}
+
+
+def find_absences(
+    faults: Sequence[Fault], round_number: int, time_us: int, lane: str
+) -> dict[str, str]:
+    """The instances that a lane cannot hear at a moment, each with the cause and its beginning."""
+    timeline, moment = FaultTimeline(faults), Span(round_number, time_us, time_us)
+    causes: dict[str, str] = {}
+    for wall in timeline.find_during(Firewall, moment):
+        if lane in wall.receivers:
+            causes |= dict.fromkeys(wall.senders, f"cut off since round {wall.rounds.first}")
+    for partition in timeline.find_during(Partition, moment):
+        if any(lane in side for side in partition.groups):
+            others = (other for side in partition.groups if lane not in side for other in side)
+            causes |= dict.fromkeys(others, f"cut off since {_name_time(partition.start_us)}")
+
+    # A hospital's own outage replaces that of its links.
+    for silence in timeline.find_during(Silence, moment):
+        causes[silence.hospital] = f"silent since round {silence.from_round}"
+    for crash in timeline.find_during(Crash, moment):
+        causes[crash.hospital] = f"down since {_name_time(crash.at_us)}"
+    return causes
+
+
+def _name_time(time_us: int) -> str:
+    return seconds(time_us) if time_us else "the start"
 
 
 def record_partition(recorder: Recorder, sides: Iterable[Sequence[str]]) -> None:

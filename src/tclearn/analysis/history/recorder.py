@@ -1,14 +1,20 @@
 """Builds the history of a slot from the inputs and outputs of its nodes."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.consensus.statements import Proposal, Statement, Verdict
 from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
 
 from .folding import find_repeats
-from .steps import History, Receipt, Step, StepKind
+from .reasons import Wait, describe_wait, explain_step, explain_wait
+from .rules import Rule, list_deciding_rules, list_signing_rules
+from .steps import BYZANTINE, History, Receipt, Step, StepKind
 from .wording import (
     ValueLetters,
     describe_forwarded,
@@ -17,6 +23,9 @@ from .wording import (
     label_statement,
 )
 
+Absences = Callable[[str], Mapping[str, str]]
+"""Gives the lanes that a lane cannot hear, each with the cause."""
+
 _VERDICTS: Final = {True: StepKind.ACCEPT, False: StepKind.REJECT}
 
 
@@ -24,9 +33,16 @@ class Recorder:
     """Collects steps. A message is no step: it belongs to the next step of its receiver."""
 
     def __init__(
-        self, lanes: Sequence[str], faulty: Mapping[str, str], values: Iterable[Digest] = ()
+        self,
+        lanes: Sequence[str],
+        faulty: Mapping[str, str],
+        values: Iterable[Digest] = (),
+        quorum_sets: QuorumSets | None = None,
     ) -> None:
-        """Start a history in which `values` are called A, B and so on."""
+        """Start a history in which `values` are called A, B and so on.
+
+        With `quorum_sets`, steps and waits get their reasons.
+        """
         self.name = ValueLetters(values)
         self.now_us: int | None = None
         """The time of the next steps; the caller advances it."""
@@ -40,9 +56,26 @@ class Recorder:
         self._origins: dict[tuple[str, Statement], Receipt] = {}
         self._latest: dict[str, dict[tuple[str, bool], str]] = {}
         self._down: set[str] = set()
+        self._quorum_sets = quorum_sets or {}
+        self._statements: dict[int | None, tuple[str, Statement]] = {}
+        """By the number of a step, its lane and the statement that it signs."""
+        self._own: defaultdict[str, list[Statement]] = defaultdict(list)
+        """By lane, the statements that it has signed, in order."""
+        self._heard: defaultdict[str, dict[Statement, set[NodeId]]] = defaultdict(dict)
+        """By lane, its own statements and those received since its restart, with their signers."""
+        self.caught_up: set[str] = set()
+        """The lanes that have copied the slot's block without a decision; the caller adds them."""
 
     def act(
-        self, lane: str, kind: StepKind, label: str, words: str, detail: str = "", value: str = ""
+        self,
+        lane: str,
+        kind: StepKind,
+        label: str,
+        words: str,
+        detail: str = "",
+        value: str = "",
+        *,
+        reason: str = "",
     ) -> int:
         """Add a step of a lane, and return its number."""
         if kind is StepKind.CRASH:
@@ -50,6 +83,7 @@ class Recorder:
         elif kind is StepKind.RECOVER:
             self._down.discard(lane)
             self._delivered.pop(lane, None)
+            self._heard[lane] = {said: {_node_of(lane)} for said in self._own[lane]}
         step = Step(
             number=len(self._steps),
             kind=kind,
@@ -57,6 +91,7 @@ class Recorder:
             label=label,
             detail=detail,
             words=words,
+            reason=reason,
             value=value,
             time_us=self.now_us,
             received=tuple(self._unread.pop(lane, ())),
@@ -81,7 +116,13 @@ class Recorder:
         else:
             kind = StepKind.PROPOSE if isinstance(statement, Proposal) else StepKind.SEND
             words = describe_statement(statement, self.name)
-        number = self.act(lane, kind, label, f"signs '{words}'", detail, value)
+
+        self._hear(lane, lane, statement)
+        reason = self._explain(lane, list_signing_rules(statement, self._own[lane], self.name))
+        number = self.act(lane, kind, label, f"signs '{words}'", detail, value, reason=reason)
+        self._own[lane].append(statement)
+        self._statements[number] = lane, statement
+
         latest = self._latest.setdefault(lane, {})
         for key in (phase, False), (phase, bool(value)):
             latest.pop(key, None)
@@ -98,23 +139,42 @@ class Recorder:
     ) -> None:
         """Deliver a statement. If no node has signed it, it is a lie that the sender signs now."""
         receipt = self.sign(sender, statement)
-        self.deliver(lane, replace(receipt, forwarded=describe_forwarded(forwarded, self.name)))
+        carried = tuple(forwarded)
+        for signer, said in carried:
+            self._hear(lane, signer, said)
+        self.deliver(lane, replace(receipt, forwarded=describe_forwarded(carried, self.name)))
 
-    def deliver(self, lane: str, receipt: Receipt) -> None:
-        """Keep a message for the lane's next step, unless it has it since its last restart."""
+    def deliver(self, lane: str, receipt: Receipt, *, is_exact: bool = True) -> None:
+        """Keep a message for the lane's next step, unless it has it since its last restart.
+
+        Unless it `is_exact`, the statement may have arrived altered, and explains no step.
+        """
         if receipt not in (delivered := self._delivered.setdefault(lane, set())):
             delivered.add(receipt)
             self._unread.setdefault(lane, []).append(receipt)
+            if is_exact and receipt.origin in self._statements:
+                self._hear(lane, *self._statements[receipt.origin])
 
     def has_signed(self, lane: str, statement: Statement) -> bool:
         """Whether a step of the lane has sent this statement."""
         return (lane, statement) in self._origins
 
-    def acknowledge(self) -> None:
-        """Add a step for each undecided lane that has not reacted to its last messages."""
+    def acknowledge(self, absences: Absences | None = None) -> dict[str, Wait]:
+        """Add a step for each undecided lane that waits; return the waits that have a reason.
+
+        A lane gets the step if it has unanswered messages, or if `absences` leave it no quorum.
+        """
+        waits = {}
         for lane in self._lanes:
-            if lane in self._unread and lane not in self.decided:
-                self.act(lane, StepKind.NOTE, "waits", "waits")
+            if lane in self.decided:
+                continue
+            reason = ""
+            if wait := self._find_wait(lane, absences(lane) if absences else {}):
+                waits[lane] = wait
+                reason = describe_wait(wait)
+            if lane in self._unread or (wait and absences):
+                self.act(lane, StepKind.NOTE, "waits", "waits", reason=reason)
+        return waits
 
     def time_out(self, lane: str, timer: str) -> None:
         """Add the expiry of a timer."""
@@ -125,17 +185,24 @@ class Recorder:
         if lane not in self.decided:
             letter = self.decided[lane] = self.name(value)
             words = f"decides {letter} {how}".rstrip()
-            self.act(lane, StepKind.DECIDE, f"decides {letter}", words, how, letter)
+            rules = () if how else list_deciding_rules(value, self._heard[lane], self.name)
+            reason = self._explain(lane, rules)
+            self.act(lane, StepKind.DECIDE, f"decides {letter}", words, how, letter, reason=reason)
 
     def __len__(self) -> int:
         return len(self._steps)
 
     def finish(
-        self, *, fold_from: int = 0, without_node: Iterable[str] = (), notes: Iterable[str] = ()
+        self,
+        *,
+        fold_from: int = 0,
+        without_node: Iterable[str] = (),
+        notes: Iterable[str] = (),
+        absences: Absences | None = None,
     ) -> History:
         """The history in the order of time, with repeats folded from the step `fold_from` on."""
         self.now_us = max((step.time_us or 0 for step in self._steps), default=0) or self.now_us
-        self.acknowledge()
+        waits = self.acknowledge(absences)
         steps = sorted(self._steps, key=lambda step: step.time_us or 0)
         stateless = set(without_node)
         return History(
@@ -145,7 +212,35 @@ class Recorder:
             states={lane: self._state(lane) for lane in self._lanes if lane not in stateless},
             values={letter: value.hex()[:16] for value, letter in self.name.letters.items()},
             notes=tuple(notes),
+            waits=waits,
         )
+
+    def _hear(self, lane: str, signer: str, statement: Statement) -> None:
+        self._heard[lane].setdefault(statement, set()).add(_node_of(signer))
+
+    def _follows_rules(self, lane: str) -> bool:
+        return lane not in self._faulty and _node_of(lane) in self._quorum_sets
+
+    def _explain(self, lane: str, rules: Iterable[Rule]) -> str:
+        if not self._follows_rules(lane):
+            return ""
+        return explain_step(_node_of(lane), rules, self._heard[lane], self._quorum_sets)
+
+    def _find_wait(self, lane: str, absent: Mapping[str, str]) -> Wait | None:
+        if not self._follows_rules(lane) or lane in self._down or lane in self.caught_up:
+            return None
+        if not self._own[lane]:
+            return None  # it may not have reached this slot
+
+        heard = self._heard[lane]
+        senders = {receipt.sender for receipt in self._delivered.get(lane, ())}
+        audible = senders.union(*heard.values()).intersection(self._lanes).difference(absent)
+        present = set(map(_node_of, (lane, *audible)))
+
+        # A liar may claim any quorum set, so no wait is put down to its declared one.
+        liars = (_node_of(name) for name, mark in self._faulty.items() if mark == BYZANTINE)
+        claimed = {**self._quorum_sets, **{liar: QuorumSet(1, (liar,)) for liar in liars}}
+        return explain_wait(_node_of(lane), present, heard, claimed, absent)
 
     def _state(self, lane: str) -> str:
         if lane in self.decided:
@@ -154,6 +249,10 @@ class Recorder:
         if latest := self._latest.get(lane):
             return f"{state}; last signed " + ", ".join(f"'{each}'" for each in latest.values())
         return f"{state}; signed nothing"
+
+
+def _node_of(lane: str) -> NodeId:
+    return NodeId(hospital_of(lane))
 
 
 def _fold(steps: Sequence[Step], lanes: Sequence[str]) -> list[Step]:

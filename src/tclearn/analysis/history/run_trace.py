@@ -9,9 +9,11 @@ from a statement that enters a later round although no message has just arrived.
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any, Final
 
 from tclearn.config.faults import Fault, Twin, hospital_of
+from tclearn.consensus.quorums.sets import QuorumSets
 from tclearn.consensus.statements import (
     REASON_DEADLINE,
     Confirm,
@@ -25,7 +27,7 @@ from tclearn.formatting.humanize import abbreviate_names
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.runs.errors import ReportError
 
-from .faults import mark_faulty, record_disturbances
+from .faults import find_absences, mark_faulty, record_disturbances
 from .recorder import Recorder
 from .steps import History, Receipt, StepKind
 from .traced_statements import read_digest, read_statement
@@ -49,6 +51,8 @@ class SlotLines:
     by_slot: dict[int, list[Line]] = field(default_factory=dict)
     outages: list[Line] = field(default_factory=list)
     """Crashes, restarts and adopted blocks, which may span many slots."""
+    end_us: int = 0
+    """The time of the trace's last line."""
 
 
 def collect_lines(
@@ -64,6 +68,7 @@ def collect_lines(
     try:
         for line in trace:
             event, slot = line["event"], line.get("slot")
+            lines.end_us = line["time_us"]
             if event in ("append", "catch-up", "recover"):
                 slot = heights[line["at"]] = line["height"]
             if event in _OUTAGES:
@@ -89,14 +94,17 @@ def read_history(
     round_number: int,
     instances: Sequence[str],
     faults: Sequence[Fault],
+    quorum_sets: QuorumSets | None = None,
 ) -> History:
     """The history of a collected slot; the expanded faults apply by its round of learning.
 
     Raises:
         ReportError: A line is malformed.
     """
-    recorder = Recorder(instances, mark_faulty(instances, faults, round_number))
-    reader, known = _Reader(recorder), set(instances)
+    faulty = mark_faulty(instances, faults, round_number)
+    recorder = Recorder(instances, faulty, quorum_sets=quorum_sets)
+    altering = lying_hospitals([fault for fault in faults if fault.stage is not None])
+    reader, known = _Reader(recorder, altering), set(instances)
     try:
         own = [line for line in lines.by_slot[slot] if line["at"] in known]
         start_us = min((line["time_us"] for line in own), default=0)
@@ -109,9 +117,10 @@ def read_history(
             recorder.now_us = max(start_us, line["time_us"])
             reader.read(line)
         record_disturbances(recorder, faults, round_number, start_us, reader.end_us)
+        absences = partial(find_absences, faults, round_number, lines.end_us)
+        return recorder.finish(notes=_list_limits(faults), absences=absences)
     except _MALFORMED:
         raise _damaged() from None
-    return recorder.finish(notes=_list_limits(faults))
 
 
 def _damaged() -> ReportError:
@@ -161,10 +170,12 @@ def _select_outages(
 class _Reader:
     """Turns the lines of one slot into steps."""
 
-    def __init__(self, recorder: Recorder) -> None:
+    def __init__(self, recorder: Recorder, altering: frozenset[str]) -> None:
         self.end_us = 0
         """The time of the last line that is no message."""
         self._recorder = recorder
+        self._altering = altering
+        """The hospitals that may send other statements than the trace has."""
         self._signed: dict[tuple[str, str], Receipt] = {}
         self._sent: defaultdict[tuple[str, str], list[Receipt]] = defaultdict(list)
         self._arrivals: Counter[tuple[str, str, str]] = Counter()
@@ -192,6 +203,8 @@ class _Reader:
                 self._sent[at, line["kind"]].append(signed)
             return
         self.end_us = line["time_us"]
+        if event == "catch-up":
+            self._recorder.caught_up.add(at)
         if (statement := read_statement(line)) is not None:
             self._infer_timeout(at, statement, line["time_us"])
             self._signed[at, event] = self._recorder.sign(at, statement)
@@ -215,7 +228,8 @@ class _Reader:
             self._arrivals[at, sender, kind] += 1
         else:
             receipt = Receipt(sender, kind, None)
-        self._recorder.deliver(at, receipt)
+        is_exact = hospital_of(sender) == author and author not in self._altering
+        self._recorder.deliver(at, receipt, is_exact=is_exact)
 
     def _infer_timeout(self, at: str, statement: Statement, time_us: int) -> None:
         match statement:

@@ -1,9 +1,11 @@
 """The history of one slot, as a value."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
+
+from .reasons import Wait
 
 BYZANTINE: Final = "Byzantine"
 SILENT: Final = "silent"
@@ -59,6 +61,8 @@ class Step:
     """What a diagram shows below the label."""
     words: str
     """The action in full, as the predicate of a sentence about the lane."""
+    reason: str = ""
+    """Why it acts or waits, by its quorum set; empty if that does not tell."""
     value: str = ""
     """The letter of the value that it supports."""
     time_us: int | None = None
@@ -84,6 +88,8 @@ class History:
     """By letter, the first hexadecimal digits of each value."""
     notes: tuple[str, ...] = ()
     """What a reader must know about its source."""
+    waits: Mapping[str, Wait] = field(default_factory=dict)
+    """The honest lanes that lack a quorum at the end, each with the reason."""
 
     @property
     def decisions(self) -> dict[str, list[str]]:

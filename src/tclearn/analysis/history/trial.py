@@ -22,7 +22,8 @@ from tclearn.simulation.engine.calendar_clock import CalendarClock
 from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.engine.trace import TraceField
 
-from .faults import mark_faulty, record_disturbances
+from .faults import find_absences, mark_faulty, record_disturbances
+from .reasons import select_quorum_sets
 from .recorder import Recorder
 from .steps import History, StepKind
 
@@ -53,7 +54,8 @@ def record_trial(trial: Trial) -> tuple[History, dict[str, str]]:
         for of, each in outcome.findings.items()
         if each.status is not Status.HELD
     }
-    return recorder.finish(notes=(_FORWARDING, *cut)), violated
+    absences = partial(find_absences, trial.faults, slot, outcome.end_us)
+    return recorder.finish(notes=(_FORWARDING, *cut), absences=absences), violated
 
 
 class _Observer:
@@ -107,7 +109,9 @@ class _Observer:
         if slot not in self._recorders:
             faults = self._trial.faults
             instances = sorted(self._trial.instances, key=natural_sort_key)
-            self._recorders[slot] = Recorder(instances, mark_faulty(instances, faults, slot))
+            faulty = mark_faulty(instances, faults, slot)
+            quorum_sets = select_quorum_sets(self._trial.protocol, self._trial.quorum_sets)
+            self._recorders[slot] = Recorder(instances, faulty, quorum_sets=quorum_sets)
         return self._recorders[slot]
 
     def _recorder(self, instance: str) -> Recorder:

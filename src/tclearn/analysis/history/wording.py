@@ -128,9 +128,9 @@ def describe_statement(statement: Statement, name: Namer) -> str:
             return _format_prepare(statement, name)
         case Confirm(ballot=ballot):
             counters = f"p {statement.prepared_counter}, c {statement.commit_counter}"
-            return f"confirm {_format_ballot(ballot, name)}, {counters}, h {statement.high_counter}"
+            return f"confirm {format_ballot(ballot, name)}, {counters}, h {statement.high_counter}"
         case Externalized(commit=commit, high_counter=high):
-            return f"externalize {_format_ballot(commit, name)}, h {high}"
+            return f"externalize {format_ballot(commit, name)}, h {high}"
         case Message() | Growing():
             letter = "nothing" if statement.value is None else name(statement.value)
             what = f"{statement.phase} {letter} in round {statement.round}"
@@ -153,11 +153,11 @@ def _format_view_change(statement: ViewChange, name: Namer) -> str:
 
 
 def _format_prepare(statement: Prepare, name: Namer) -> str:
-    words = [f"prepare {_format_ballot(statement.ballot, name)}"]
+    words = [f"prepare {format_ballot(statement.ballot, name)}"]
     if statement.prepared is not None:
-        words.append(f"p {_format_ballot(statement.prepared, name)}")
+        words.append(f"p {format_ballot(statement.prepared, name)}")
     if statement.prepared_prime is not None:
-        words.append(f"p' {_format_ballot(statement.prepared_prime, name)}")
+        words.append(f"p' {format_ballot(statement.prepared_prime, name)}")
     if statement.commit_counter:
         words.append(f"c {statement.commit_counter}")
     if statement.high_counter:
@@ -165,7 +165,8 @@ def _format_prepare(statement: Prepare, name: Namer) -> str:
     return ", ".join(words)
 
 
-def _format_ballot(ballot: Ballot, name: Namer) -> str:
+def format_ballot(ballot: Ballot, name: Namer) -> str:
+    """A ballot of SCP as its counter and the letter of its value."""
     counter = "infinity" if ballot.counter == COUNTER_MAX else str(ballot.counter)
     return f"({counter}, {name(ballot.value)})"
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import islice
 from pathlib import Path
 from typing import Final
 
@@ -87,12 +86,6 @@ def read_steps(reference: Reference | None) -> Iterator[ChainStep]:
     """Yield the sound blocks of the chosen replica, as far as it can be read."""
     if reference is not None:
         yield from (step for step in walk(reference.directory) if isinstance(step, ChainStep))
-
-
-def read_rounds(reference: Reference | None, last_slot: int) -> dict[int, int]:
-    """Map each slot up to `last_slot` to its round of learning, as far as the ledger reaches."""
-    steps = islice(read_steps(reference), last_slot)
-    return {step.after.height + 1: step.after.round_count + 1 for step in steps}
 
 
 def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:

@@ -6,18 +6,17 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby, zip_longest
 from typing import Final
 
+from tclearn.analysis.history.reasons import describe_waits, list_names
 from tclearn.analysis.history.recorder import fold_steps
 from tclearn.analysis.history.steps import History, Step, StepKind
 from tclearn.consensus.statements import REASON_DEADLINE
-from tclearn.formatting.humanize import abbreviate_names, join_names, plural
+from tclearn.formatting.humanize import join_names, plural
 
 LANES_MAX: Final = 12
 """The most lanes that a diagram draws in full; if there are more, it picks `LANES_CHOSEN`."""
 LANES_CHOSEN: Final = 8
 STEPS_MAX: Final = 300
 """The most steps that are drawn in full; a longer history keeps its ends and turning points."""
-NAMES_MAX: Final = 6
-"""The most hospitals that a sentence lists."""
 _TURNING_POINTS: Final = frozenset({StepKind.DECIDE, StepKind.NETWORK, StepKind.FOLD})
 _VERDICTS: Final = {StepKind.ACCEPT: "accepted it", StepKind.REJECT: "rejected it"}
 _SCP_NOTATION: Final = (
@@ -76,7 +75,7 @@ def make_diagram(key: str, title: str, history: History, finding: str = "") -> D
 def _summarise(history: History) -> Iterator[str]:
     proposers = dict.fromkeys(step.lane for step in history.steps if step.kind is StepKind.PROPOSE)
     if proposers:
-        yield f"{_list_names(list(proposers))} proposed a candidate."
+        yield f"{list_names(list(proposers))} proposed a candidate."
     verdicts = {
         step.lane: "got no candidate in time" if step.detail == REASON_DEADLINE else words
         for step in history.steps
@@ -89,17 +88,14 @@ def _summarise(history: History) -> Iterator[str]:
     honest = [lane for lane in history.states if lane not in history.faulty]
     for value, lanes in decisions.items():
         everybody = "Every honest hospital" if history.faulty else "Every hospital"
-        who = everybody if len(lanes) == len(honest) else _list_names(lanes)
+        who = everybody if len(lanes) == len(honest) else list_names(lanes)
         yield f"{who} decided {value}."
     decided = {lane for lanes in decisions.values() for lane in lanes}
     if not decisions:
         yield "No honest hospital decided."
-    elif others := [lane for lane in honest if lane not in decided]:
-        yield f"{_list_names(others)} did not decide."
-
-
-def _list_names(names: Sequence[str]) -> str:
-    return join_names(names) if len(names) <= NAMES_MAX else abbreviate_names(names, NAMES_MAX)
+    elif others := [lane for lane in honest if lane not in decided | history.waits.keys()]:
+        yield f"{list_names(others)} did not decide."
+    yield from describe_waits(history.waits)
 
 
 def _choose_lanes(history: History) -> tuple[str, ...]:

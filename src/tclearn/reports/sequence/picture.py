@@ -10,6 +10,7 @@ from string import ascii_uppercase
 from textwrap import wrap
 from typing import Final
 
+from tclearn.analysis.history.reasons import NAMES_MAX
 from tclearn.analysis.history.steps import Step, StepKind
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, printable
@@ -17,7 +18,7 @@ from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
 
 from ..charts.palette import PALETTE
-from .diagram import NAMES_MAX, Diagram
+from .diagram import Diagram
 from .layout import BOX_PX, LINE_PX, NARROW_GAP_PX, Box, place_steps
 
 LANE_PX: Final = 128
@@ -83,11 +84,12 @@ def draw_figure(diagram: Diagram) -> str:
 
 
 def narrate_step(step: Step) -> str:
-    """Describe a step: one line for its action, and one for each statement that led to it."""
+    """Describe a step: a line for its action and reason, and one for each statement before it."""
     senders: dict[tuple[str, tuple[str, ...]], list[str]] = {}
     for each in step.received:
         senders.setdefault((each.words, each.forwarded), []).append(each.sender)
-    lines = [f"{step.lane} {step.words}".strip()]
+    action = f"{step.lane} {step.words}".strip()
+    lines = [f"{action}. {step.reason}" if step.reason else action]
     for (words, forwarded), names in senders.items():
         carried = f", with {'; '.join(forwarded)}" if forwarded else ""
         who = abbreviate_names(sorted(names, key=natural_sort_key), NAMES_MAX)

@@ -2,22 +2,20 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from tclearn.analysis.history.run_trace import collect_lines, read_history
+from tclearn.analysis.history.run_slots import RunSlots
+from tclearn.analysis.history.run_trace import collect_lines
 from tclearn.analysis.history.steps import History
-from tclearn.config.errors import SimulationError
-from tclearn.config.faults import Crash, Firewall, Silence
+from tclearn.config.faults import Crash
 from tclearn.formatting.humanize import join_names
 from tclearn.ledger.format.block import RecordType
-from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.reading.results import RunResult, find_chain
+from tclearn.simulation.runs.reading.results import RunResult
 
-from ..chain.blocks import StoredBlock, block_anchor, block_look, read_rounds
+from ..chain.blocks import StoredBlock, block_anchor, block_look
 from ..chain.branches import ChainTree
 from ..page.parts import Absent, PageSection
 from .diagram import Diagram, Diagrams, make_diagram
@@ -66,18 +64,12 @@ def draw_slots(
     if missing := [slot for slot in asked if slot not in lines.seen]:
         last = max(lines.seen, default=0)
         raise ReportError(f"the trace has no slot {missing[0]}; its slots are 1 to {last}")
-    scenario = run.scenario
-    with suppress(SimulationError):
-        scenario = expand_faults(scenario)
-    by_round = any(isinstance(each, Firewall | Silence) for each in scenario.faults)
-    rounds = read_rounds(find_chain(run), max(lines.by_slot, default=0)) if by_round else {}
+    slots = RunSlots(run, lines)
     diagrams: dict[int, Diagram] = {}
     room = MARKS_MAX if others else 0
     for slot in dict.fromkeys((*asked, *chosen)):
         if slot in lines.by_slot and (slot in asked or room > 0 or not diagrams):
-            number = _find_round(rounds, slot)
-            history = read_history(lines, slot, number, scenario.instances, scenario.faults)
-            diagram = _make_slot_diagram(slot, history, tree, reasons.get(slot))
+            diagram = _make_slot_diagram(slot, slots.read(slot), tree, reasons.get(slot))
             diagrams[slot] = replace(diagram, notable=slot in asked or slot in reasons)
             room -= _count_marks(diagram.history)
     if not diagrams:
@@ -90,12 +82,6 @@ def link_slots(tree: ChainTree | None, section: PageSection) -> ChainTree | None
     parts = (part for part in section.parts if isinstance(part, Diagrams))
     slots = frozenset(each.slot or 0 for part in parts for each in part.diagrams)
     return tree and replace(tree, drawn_slots=slots)
-
-
-def _find_round(rounds: Mapping[int, int], slot: int) -> int:
-    """Return the round of a slot; beyond the end of the ledger, each slot counts as a round."""
-    last, number = max(rounds.items(), default=(0, 0))
-    return rounds.get(slot, number + slot - last)
 
 
 def _count_marks(history: History) -> int:

@@ -6,17 +6,20 @@ from tclearn.consensus.messages import Receive
 from tclearn.crypto.digest import Digest
 
 from ...history.faults import record_healing, record_partition
+from ...history.reasons import select_quorum_sets
 from ...history.recorder import Recorder
 from ...history.steps import BYZANTINE, History
+from ..system import System
 from .configurations import Configuration, Round
 
 
-def record_rounds(rounds: Sequence[Round], values: Sequence[Digest]) -> History:
+def record_rounds(rounds: Sequence[Round], values: Sequence[Digest], system: System) -> History:
     """The history of a case, from its opening and its rounds."""
     before, cut = rounds[0].after, tuple[int, ...]()
     names, honest = before.roster.names, before.roster.honest
     twins = (name for index, name in enumerate(names) if index not in honest)
-    recorder = Recorder(names, dict.fromkeys(twins, BYZANTINE), values)
+    quorum_sets = select_quorum_sets(system.protocol, system.quorum_sets)
+    recorder = Recorder(names, dict.fromkeys(twins, BYZANTINE), values, quorum_sets)
     cuts = [each.faults.cut for each in rounds[1:]]
     # The first round's partition stops the messages of the opening, so it is shown before them.
     for played, next_cut in zip(rounds, [*(cuts[:1] or [()]), *cuts], strict=True):

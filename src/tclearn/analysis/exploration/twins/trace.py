@@ -38,7 +38,7 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
     return CaseTrace(
         lines=tuple(chain(*described)),
         folded=(*chain(*described[:attack]), *fold_lines(described[attack:], names)),
-        history=record_rounds(rounds, lockstep.values),
+        history=record_rounds(rounds, lockstep.values, lockstep.system),
         violation=find_case_violation(end, case, lockstep, live=live),
         undecided=tuple(end.roster.names[each] for each in end.undecided),
         length=plural(end.round_number, "round"),

@@ -1,0 +1,186 @@
+"""Explains a hospital's steps and waits by its own quorum set, under SCP and PBFT.
+
+A reason is given only if the statements that the hospital has received bear it out.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import dataclass
+from typing import Final
+
+from tclearn.consensus.quorums.sets import (
+    QuorumSet,
+    QuorumSets,
+    greatest_quorum,
+    is_quorum_slice,
+    is_v_blocking,
+    nodes_of,
+)
+from tclearn.consensus.statements import Externalized, Statement
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names, join_names
+
+from .rules import Rule
+
+Heard = Mapping[Statement, Set[NodeId]]
+"""The statements that a hospital has received or signed, each with its signers."""
+
+NAMES_MAX: Final = 6
+"""The most hospitals that a sentence lists."""
+WAITS_MAX: Final = 3
+"""The most different waits that are described for one slot."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wait:
+    """Why a hospital cannot decide: those whom it hears contain no quorum for it."""
+
+    quorum_set: QuorumSet
+    """Its own."""
+    heard: frozenset[NodeId]
+    """The hospitals that it has heard in the slot and can still hear, and itself."""
+    through: tuple[NodeId, QuorumSet] | None
+    """If it hears a whole slice: a hospital on which it depends, whose slices are incomplete."""
+    missing: tuple[tuple[NodeId, str], ...]
+    """The hospitals with which it would have a quorum, each with why it is not heard."""
+
+
+def select_quorum_sets(protocol: str, quorum_sets: QuorumSets) -> QuorumSets:
+    """The quorum sets that explain a protocol's steps; none if its rules are not known here."""
+    return quorum_sets if protocol in ("scp", "pbft") else {}
+
+
+def explain_step(
+    hospital: NodeId, rules: Iterable[Rule], heard: Heard, quorum_sets: QuorumSets
+) -> str:
+    """Word the first of the rules that a hospital's statements satisfy; empty if none is."""
+    own = quorum_sets[hospital]
+    for rule in rules:
+        backers = {node for said, signers in heard.items() if rule.counts(said) for node in signers}
+        if rule.is_blocking:
+            backers.discard(hospital)  # its own statement is the effect
+            holds = is_v_blocking(own, backers)
+        else:
+            holds = is_quorum_slice(own, _find_quorum(backers, heard, quorum_sets))
+        if holds:
+            who = "a blocking set" if rule.is_blocking else "a quorum"
+            count = _describe_count(own, backers, "has", is_blocking=rule.is_blocking)
+            return f"It {rule.effect}, because {who} {rule.cause}. It {count}."
+    return ""
+
+
+def explain_wait(
+    hospital: NodeId,
+    present: Set[NodeId],
+    heard: Heard,
+    quorum_sets: QuorumSets,
+    absences: Mapping[str, str],
+) -> Wait | None:
+    """Find why the `present` hospitals are no quorum for one of them; None if they are.
+
+    `absences` has the known causes, such as "silent since round 2".
+    """
+    quorum = _find_quorum(present, heard, quorum_sets)
+    if is_quorum_slice(quorum_sets[hospital], quorum):
+        return None
+
+    # Some hospital along the present ones lacks a slice, or they would all be in the quorum.
+    nearest_first = _follow_needs(hospital, quorum, quorum_sets, present)
+    stuck = next(node for node in nearest_first if not is_quorum_slice(quorum_sets[node], present))
+
+    # A hospital that returns needs a slice too, so the needs of the missing ones count.
+    needed = _follow_needs(hospital, quorum, quorum_sets, quorum_sets.keys())
+    missing = sorted(set(needed) - present, key=natural_sort_key)
+    return Wait(
+        quorum_set=quorum_sets[hospital],
+        heard=frozenset(present),
+        through=None if stuck == hospital else (stuck, quorum_sets[stuck]),
+        missing=tuple((node, absences.get(node, "")) for node in missing),
+    )
+
+
+def describe_wait(wait: Wait, subject: str = "It") -> str:
+    """Say what a waiting hospital needs, whom it hears, and why the others are missing."""
+    count = _describe_count(wait.quorum_set, wait.heard, "hears")
+    if wait.through is not None:
+        other, its_set = wait.through
+        its_count = _describe_count(its_set, wait.heard, "has")
+        count += f", but depends on {other}, which among those heard {its_count}"
+
+    by_cause: dict[str, list[str]] = {}
+    for node, cause in wait.missing:
+        by_cause.setdefault(cause, []).append(node)
+    clauses = [f"{subject} {count}"]
+    for cause, nodes in by_cause.items():
+        verb = "has" if len(nodes) == 1 else "have"
+        state = f"been {cause}" if cause else "not been heard in this slot"
+        clauses.append(f"{list_names(nodes)} {verb} {state}")
+    return "; ".join(clauses) + "."
+
+
+def describe_waits(waits: Mapping[str, Wait], where: str = "") -> Iterator[str]:
+    """Describe the waits of a slot; hospitals with the same reason share their sentences."""
+    alike: dict[str, list[str]] = {}
+    for lane, wait in waits.items():
+        alike.setdefault(describe_wait(wait), []).append(lane)
+    # Those who lack a slice of their own come first, because the others wait for them.
+    groups = sorted(alike.values(), key=lambda lanes: waits[lanes[0]].through is not None)
+    for lanes in groups[:WAITS_MAX]:
+        verb, subject = ("waits", "It") if len(lanes) == 1 else ("wait", "Each")
+        yield f"{list_names(lanes)} {verb}{where}. {describe_wait(waits[lanes[0]], subject)}"
+    if others := [lane for lanes in groups[WAITS_MAX:] for lane in lanes]:
+        yield f"There is no quorum for {list_names(others)} either."
+
+
+def list_names(names: Sequence[str]) -> str:
+    """Join the names of hospitals, or the first of many."""
+    return join_names(names) if len(names) <= NAMES_MAX else abbreviate_names(names, NAMES_MAX)
+
+
+def _find_quorum(nodes: Set[NodeId], heard: Heard, quorum_sets: QuorumSets) -> frozenset[NodeId]:
+    """The largest quorum among some nodes. In SCP, one that has externalized needs no slice."""
+    decided = (node for said in heard if isinstance(said, Externalized) for node in heard[said])
+    alone = {node: QuorumSet(1, (node,)) for node in decided}
+    return greatest_quorum(nodes, {**quorum_sets, **alone})
+
+
+def _follow_needs(
+    hospital: NodeId, quorum: Set[NodeId], quorum_sets: QuorumSets, among: Set[NodeId]
+) -> list[NodeId]:
+    """A hospital, those `among` some that it needs beyond a quorum, those that they need, etc."""
+    found = [hospital]
+    unseen = set(among & quorum_sets.keys()) - {hospital}
+    for node in found:  # breadth first: the list grows
+        if not unseen:
+            break
+        new = [other for other in _list_needed(quorum_sets[node], quorum) if other in unseen]
+        unseen.difference_update(new)
+        found += new
+    return found
+
+
+def _list_needed(quorum_set: QuorumSet, quorum: Set[NodeId]) -> Iterator[NodeId]:
+    """The nodes outside a quorum, in those levels of a quorum set that it does not satisfy."""
+    if not is_quorum_slice(quorum_set, quorum):
+        yield from (node for node in quorum_set.validators if node not in quorum)
+        for inner in quorum_set.inner_sets:
+            yield from _list_needed(inner, quorum)
+
+
+def _describe_count(
+    quorum_set: QuorumSet, nodes: Set[NodeId], verb: str, *, is_blocking: bool = False
+) -> str:
+    """Evaluate each level of a quorum set, as in "needs 5 of 7, and has 4"."""
+    entries, inner_sets = quorum_set.entry_count, quorum_set.inner_sets
+    needed = entries - quorum_set.threshold + 1 if is_blocking else quorum_set.threshold
+    is_met = is_v_blocking if is_blocking else is_quorum_slice
+    found = sum(node in nodes for node in quorum_set.validators)
+    found += sum(is_met(inner, nodes) for inner in inner_sets)
+    if not inner_sets:
+        return f"needs {needed} of {entries}, and {verb} {found}"
+
+    levels = []
+    for inner in inner_sets:
+        names = abbreviate_names(sorted(nodes_of(inner), key=natural_sort_key), 3)
+        levels.append(f"{names}: {_describe_count(inner, nodes, verb, is_blocking=is_blocking)}")
+    unit = "hospitals and groups" if quorum_set.validators else "groups"
+    return f"needs {needed} of {entries} {unit}, and {verb} {found} ({'; '.join(levels)})"
