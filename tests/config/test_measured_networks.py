@@ -8,7 +8,7 @@ from tclearn.config.networks.delay_files import read_delays
 from tclearn.config.networks.latency_tables import read_latencies
 from tclearn.config.networks.network import NetworkSection
 from tclearn.config.networks.network_files import describe_unused, read_graph
-from tclearn.loading.scenario import parse
+from tclearn.loading.scenario import load, parse
 from tests.support.places import ROOT
 
 HOSPITALS = ("ghent", "liege", "mons")
@@ -87,11 +87,27 @@ def test_an_unclear_table_is_refused_with_its_cause(tmp_path, text, cause):
         ("{latencies: a.csv, regions: {preset: world}}", "remove one of them"),
         ("{latencies: a.json}", "ends in one of .csv"),
         ("{uplinks: {nowhere: 1 Mbit/s}}", "unknown hospital 'nowhere'"),
+        ("{links: [[1, nowhere, {loss: 1 %}]]}", "unknown hospital 'nowhere'"),
+        ("{links: [[1, 2]]}", "says nothing"),
+        ("{links: [[1, 2, {loss: 1 %}], [2, 1, {loss: 2 %}]]}", "again"),
+        ("{links: [[1, 3, {loss: 1 %}]], graph: ring}", "does not link"),
+        ("{links: [[1, 3, {loss: 1 %}]], graph: [[1, 2], [2, 3], [3, 4]]}", "does not link"),
+        ("{links: [[1, 3, {loss: 1 %}]], graph: random-regular, degree: 3}", "with the seed"),
+        ("{graph: [[1, 2, {loss: 1 %}]]}", "network.links"),
     ],
 )
 def test_keys_that_cannot_apply_are_refused(network, cause):
     with pytest.raises(ScenarioError, match=cause):
         parse(f"scenario: s\nnetwork: {network}", "s.yaml")
+
+
+def test_a_link_that_differs_must_be_in_the_graph_file(tmp_path):
+    nx.write_graphml(nx.path_graph(HOSPITALS), tmp_path / "path.graphml")
+    text = "scenario: s\nhospitals: [ghent, liege, mons]\nnetwork: {graph: path.graphml}"
+    file = str(written(tmp_path, text, "s.yaml"))
+    assert load(file, ["network.links=[[2, 1, {loss: 1 %}]]"]).network.links
+    with pytest.raises(ScenarioError, match="does not link 'ghent' and 'mons'"):
+        load(file, ["network.links=[[1, 3, {loss: 1 %}]]"])
 
 
 @pytest.mark.parametrize(

@@ -397,7 +397,13 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     (regular(4, 4), "network.degree: expected fewer than the 4 hospitals, found 4"),
     (regular(5, 3), "network.degree: expected an even number with 5 hospitals, found 3"),
     (regular(5, 2), "network.degree: expected at least 3, found 2"),
-    (edges(["a", "b"]), "network.graph: no path leads from 'a' to 'c'; add an edge"),
+    (
+        edges(["a", "b"]),
+        (
+            "network.graph: no path leads from 'a' to 'c'; add an edge, or list only the links "
+            "that differ under 'network.links'"
+        ),
+    ),
     (edges(["a", "b"], ["c", "c"]), "network.graph.1: links 'c' with itself; remove it"),
     (
         edges(["a", "b"], ["b", "c"], ["b", "a"]),

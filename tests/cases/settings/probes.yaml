@@ -236,6 +236,7 @@
     network.bandwidth: 1 Mbit/s
     network.uplink: 1 Mbit/s
     network.uplinks: {hospital-1: 1 Mbit/s}
+    network.links: [[[1, 2, {loss: 50 %}]]]
     network.loss: 20 %
     network.duplication: 50 %
     network.order: fifo
@@ -390,6 +391,8 @@
   acts: {faults.0.hospitals: [[2, 3]]}
 - given: {faults: [{kind: collude, hospitals: [1, 2, 3]}, {kind: poison, hospital: [1, 2], attack: sign-flip, factor: 30}]}
   acts: {faults.0.from_round: 2, faults.0.until_round: 1}
+- given: {faults: [{kind: collude, hospitals: [4]}, {kind: bias, hospital: 4, verdict: reject}]}
+  acts: {faults.0.false_scores: true}
 - given: {faults: [{kind: bias, hospital: 2, verdict: reject}]}
   acts: {faults.0.verdict: accept, faults.0.hospital: 3, faults.0.from_round: 2, faults.0.until_round: 1}
 - given: {faults: [{kind: partition, groups: [[1, 2], [3, 4]], heal: 3 s}]}

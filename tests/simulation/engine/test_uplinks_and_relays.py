@@ -43,6 +43,29 @@ def test_a_later_message_waits_and_an_idle_uplink_saves_nothing_up():
     assert arrivals(sent, uplink="1 Mbit/s") == [(18, "b"), (26, "c"), (118, "d")]
 
 
+@pytest.mark.parametrize("graph", ["complete", "star", [["a", "b"], ["a", "c"]]])
+@pytest.mark.parametrize(
+    ("own", "times"),
+    [
+        ({"distribution": "constant", "value": "70 ms"}, [70, 170]),
+        ({"bandwidth": "1 Mbit/s"}, [18, 118]),
+        ({"loss": "100 %"}, []),
+    ],
+)
+def test_one_link_differs_in_both_directions_and_no_other_does(graph, own, times):
+    sent = [(0, "a", "bc"), (100, "b", "a")]
+    log = arrivals(sent, count=3, graph=graph, links=[["b", "a", own]], retransmit="never")
+    assert log == [(10, "c"), *zip(times, "ba", strict=False)]
+
+
+def test_the_latency_of_one_link_replaces_the_measured_one(tmp_path):
+    table = tmp_path / "times.csv"
+    table.write_text(",a,b,c\na,0,1,2\nb,1,0,3\nc,2,3,0", "utf-8")
+    links = [["a", "b", {"distribution": "constant", "value": "70 ms"}]]
+    log = arrivals([(0, "a", "bc"), (100, "b", "a")], count=3, latencies=str(table), links=links)
+    assert log == [(2, "c"), (70, "b"), (170, "a")]
+
+
 def test_each_hospital_has_its_own_uplink():
     own = {"a": "100 kbit/s", "b": "unlimited"}
     log = arrivals([(0, each, "e") for each in "abcd"], uplink="1 Mbit/s", uplinks=own)

@@ -201,6 +201,11 @@ class Collude(BaseFault):
     hospitals: Annotated[tuple[HospitalRef, ...], Listed, Field(min_length=1, max_length=LIARS_MAX)]
     """The colluding hospitals."""
 
+    false_scores: bool = False
+    """Whether they sign scores that fit their false verdicts, also those that `bias` or `accepts`
+    demands. Only the audit level L4 exposes such scores, but L3 still finds a step over the
+    limit."""
+
     from_round: Round = 1
     """The first round of the fault."""
 

@@ -1,6 +1,7 @@
 """The network section of a scenario file: topology and link properties."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from itertools import combinations, pairwise
 from pathlib import Path
 from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
 
@@ -181,6 +182,9 @@ def _form_of_graph(value: object) -> str:
     return "edges" if isinstance(value, (list, tuple)) else "name"
 
 
+Edges: TypeAlias = Annotated[
+    tuple[Annotated[Edge, BeforeValidator(_as_list)], ...], Listed, Field(max_length=EDGES_MAX)
+]
 GraphName: TypeAlias = Literal["complete", "ring", "star", "path", "random-regular"]
 Graph: TypeAlias = Annotated[
     Annotated[GraphName, Tag("name")]
@@ -189,14 +193,24 @@ Graph: TypeAlias = Annotated[
         WithJsonSchema({"type": "string", "pattern": r"\.(graphml|gml)$"}),
         Tag("file"),
     ]
-    | Annotated[
-        tuple[Annotated[Edge, BeforeValidator(_as_list)], ...],
-        Listed,
-        Field(max_length=EDGES_MAX),
-        Tag("edges"),
-    ],
+    | Annotated[Edges, Tag("edges")],
     Discriminator(_form_of_graph),
 ]
+
+
+def list_shape_links(shape: str, hospitals: Sequence[str]) -> list[tuple[str, str]]:
+    """Return the links of a ring, a star, a path or else a complete graph."""
+    first, last = hospitals[0], hospitals[-1]
+    path = list(pairwise(hospitals))
+    match shape:
+        case "ring":
+            return [*path, (last, first)] if len(hospitals) > 2 else path
+        case "star":
+            return [(first, other) for other in hospitals[1:]]
+        case "path":
+            return path
+        case _:
+            return list(combinations(hospitals, 2))
 
 
 class BeforeGst(Section):
@@ -232,6 +246,10 @@ class NetworkSection(Section):
     graph: Graph = "complete"
     """The topology: a shape, a list of edges, or a GraphML or GML file. Shapes follow the order of
     `hospitals`."""
+
+    links: Edges = ()
+    """Links of the graph that differ from the others, such as `[[1, 2, {loss: 30 %}]]`. Each can
+    have its own `latency`, `loss` and `bandwidth`, which hold in both directions."""
 
     degree: Annotated[int, Field(ge=3, le=DEGREE_MAX)] | None = None
     """The links of each hospital, with the graph `random-regular` only."""
@@ -301,10 +319,14 @@ class NetworkSection(Section):
         return Path(str(self.graph)) if is_file else None
 
     @property
+    def listed_edges(self) -> dict[str, tuple[Edge, ...]]:
+        """The edges that the section itself lists, by their key."""
+        return {"graph": () if isinstance(self.graph, str) else self.graph, "links": self.links}
+
+    @property
     def loses(self) -> bool:
         """Whether a link can lose a message for good, apart from the links of a graph file."""
         before = self.before_gst
         lossy = self.loss_ppm or (before is not None and before.loss_ppm)
-        own = () if isinstance(self.graph, str) else self.graph
-        links = any(edge.link.loss_ppm for edge in own)
+        links = any(edge.link.loss_ppm for edges in self.listed_edges.values() for edge in edges)
         return self.retransmit_us is None and bool(lossy or links)

@@ -3,7 +3,7 @@
 Each function returns its errors as a YAML path and one sentence.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from ..constraints.checks import Path, Problem, suggest_known, unknown_hospital
 from ..errors import sanitise_input
@@ -20,6 +20,7 @@ from .network import (
     Normal,
     RegionsSection,
     Uniform,
+    list_shape_links,
 )
 from .region_presets import region_preset
 
@@ -48,6 +49,37 @@ def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> It
         yield path, f"expected an even number with {count} hospitals, found {degree}"
     if not isinstance(network.graph, str):
         yield from problems_in_edges(network.graph, hospitals)
+    if network.links:
+        yield from _breaks_in_links(network, hospitals)
+
+
+def _breaks_in_links(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+    """Check the links that differ; those of a graph file are looked up when it is read."""
+    path: Path = ("network", "links")
+    for index, edge in enumerate(network.links):
+        if edge.own is None:
+            yield (*path, index), "says nothing about the link; add an entry such as {loss: 30 %}"
+    if problems := list(_breaks_in_each_edge(path, network.links, hospitals)):
+        yield from problems
+    elif network.graph == "random-regular":
+        yield path, "the links of graph 'random-regular' change with the seed; choose another graph"
+    elif not isinstance(network.graph, str):
+        yield from find_absent_links(network, (edge[:2] for edge in network.graph))
+    elif network.graph_file is None:
+        yield from find_absent_links(network, list_shape_links(network.graph, hospitals))
+
+
+def find_absent_links(
+    network: NetworkSection, pairs: Iterable[tuple[str, str]]
+) -> Iterator[Problem]:
+    """Yield the entries of `links` that are not among the linked pairs of the graph."""
+    linked = set(pairs)
+    for index, (first, second, _) in enumerate(network.links):
+        if linked.isdisjoint([(first, second), (second, first)]):
+            yield (
+                ("network", "links", index),
+                f"the graph does not link '{first}' and '{second}'; name two neighbours",
+            )
 
 
 def _breaks_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
@@ -98,8 +130,24 @@ def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Ite
 def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check that edges join known hospitals, each pair once, and connect them all."""
     path: Path = ("network", "graph")
-    hospital_names = frozenset(hospitals)
+    yield from _breaks_in_each_edge(path, edges, hospitals)
+
     neighbours: dict[str, set[str]] = {hospital: set() for hospital in hospitals}
+    for first, second, _ in edges:
+        if first in neighbours and second in neighbours:
+            neighbours[first].add(second)
+            neighbours[second].add(first)
+    reached = _find_reachable(neighbours, hospitals[0])
+    if apart := [hospital for hospital in hospitals if hospital not in reached]:
+        advice = "add an edge, or list only the links that differ under 'network.links'"
+        yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; {advice}"
+
+
+def _breaks_in_each_edge(
+    path: Path, edges: Sequence[Edge], hospitals: Sequence[str]
+) -> Iterator[Problem]:
+    hospital_names = frozenset(hospitals)
+    linked: set[frozenset[str]] = set()
     for index, edge in enumerate(edges):
         here = (*path, index)
         unknown = [
@@ -115,16 +163,12 @@ def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterat
             yield from _breaks_in_latency((*here, 2), edge.own)
         if unknown:
             continue
+        ends = frozenset((edge.first, edge.second))
         if edge.first == edge.second:
             yield here, f"links '{edge.first}' with itself; remove it"
-        elif edge.second in neighbours[edge.first]:
+        elif ends in linked:
             yield here, f"links '{edge.first}' and '{edge.second}' again; remove it"
-        neighbours[edge.first].add(edge.second)
-        neighbours[edge.second].add(edge.first)
-    reached = _find_reachable(neighbours, hospitals[0])
-    apart = [hospital for hospital in hospitals if hospital not in reached]
-    if apart:
-        yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; add an edge"
+        linked.add(ends)
 
 
 def _find_reachable(neighbours: Mapping[str, set[str]], start: str) -> set[str]:

@@ -40,7 +40,7 @@ from .network import (
     Lognormal,
     NetworkSection,
 )
-from .network_checks import problems_in_edges
+from .network_checks import find_absent_links, problems_in_edges
 from .physical_links import LENGTH_HINT, SPEED_HINT, Attributes, propagation_us, speed_bits_per_s
 
 if TYPE_CHECKING:
@@ -203,7 +203,9 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     here: YamlPath = ("network", "graph")
     try:
         if network.graph_file is not None:
-            read_graph(network.graph_file, hospitals, network)
+            edges = read_graph(network.graph_file, hospitals, network)
+            if absent := next(find_absent_links(network, (edge[:2] for edge in edges)), None):
+                return absent
         if network.latencies is not None:
             here = ("network", "latencies")
             read_latencies(Path(network.latencies), hospitals)
@@ -233,12 +235,12 @@ def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
     latencies: list[tuple[YamlPath, Latency]] = [(("network", "latency"), network.latency)]
     if network.before_gst is not None and network.before_gst.latency is not None:
         latencies.append((("network", "before_gst", "latency"), network.before_gst.latency))
-    if not isinstance(network.graph, str):
-        for index, edge in enumerate(network.graph):
+    for key, edges in network.listed_edges.items():
+        for index, edge in enumerate(edges):
             latency = edge.link.latency
             if latency is not None:
                 own = ("latency",) if isinstance(edge.own, LinkSection) else ()
-                latencies.append((("network", "graph", index, 2, *own), latency))
+                latencies.append((("network", key, index, 2, *own), latency))
     return latencies
 
 
@@ -444,6 +446,8 @@ FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
     ("network", "graph"): GRAPH_SUFFIXES,
     ("network", "graph", "*", 2, "file"): DELAYS_SUFFIXES,
     ("network", "graph", "*", 2, "latency", "file"): DELAYS_SUFFIXES,
+    ("network", "links", "*", 2, "file"): DELAYS_SUFFIXES,
+    ("network", "links", "*", 2, "latency", "file"): DELAYS_SUFFIXES,
     ("network", "latencies"): DELAYS_SUFFIXES,
     ("network", "latency", "file"): DELAYS_SUFFIXES,
     ("network", "before_gst", "latency", "file"): DELAYS_SUFFIXES,

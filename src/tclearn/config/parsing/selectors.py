@@ -34,6 +34,8 @@ _SINGLE: Final = (
     "faults.*.victim",
     "network.graph.*.0",
     "network.graph.*.1",
+    "network.links.*.0",
+    "network.links.*.1",
     "notices.*.hospital",
     "protection.holder",
     "protocol.authority",

@@ -165,7 +165,7 @@ def _lasting_network_faults(run: RunResult, origins: Sequence[int]) -> Iterator[
 
 
 def _lost_messages(scenario: Scenario) -> Iterator[Advice]:
-    if scenario.network.loss_ppm and scenario.network.retransmit_us is None:
+    if scenario.network.loses:
         yield Advice("lost messages are never sent again", ("network.retransmit=200 ms",))
 
 

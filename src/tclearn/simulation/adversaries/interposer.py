@@ -37,6 +37,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.verdict_scores import GLOBAL_MIN, LOCAL_MIN
 
 from .fault_log import FaultLog, Occasion
 from .timeline import FaultTimeline
@@ -86,7 +87,13 @@ class Interposer:
         accept = dictated.accept
         if accept == validated.accept:
             return validated
-        return replace(validated, accept=accept, reason=false_reason(accept=accept))
+        lie = replace(validated, accept=accept, reason=false_reason(accept=accept))
+        for collusion in self.timeline.find_all(Collude, self.hospital, self.log.round_of(slot)):
+            if collusion.false_scores:
+                if self.find(Silence, slot) is None:
+                    self.log.acted(collusion)
+                return _fit_scores(lie)
+        return lie
 
     def _report_causes(
         self, causes: Sequence[BaseFault], honest: Validated, leader: NodeId
@@ -170,6 +177,20 @@ class Interposer:
     def widens_randomness(self, slot: int) -> bool:
         """Whether it commits to its update of this slot with too long randomness."""
         return self.find(LongRandomness, slot) is not None
+
+
+def _fit_scores(lie: Validated) -> Validated:
+    """Move the scores of a false verdict just far enough that they do not contradict it."""
+    scores = dict(lie.scores)
+    if lie.accept:
+        scores["global"] = max(scores.get("global", 0), scores.get(GLOBAL_MIN, 0))
+        if LOCAL_MIN in scores:
+            scores["local"] = max(scores.get("local", 0), scores[LOCAL_MIN])
+    else:
+        # The reason of a false rejection is L, and no score can miss a threshold of zero.
+        scores[LOCAL_MIN] = max(scores.get(LOCAL_MIN, 0), 1)
+        scores["local"] = scores[LOCAL_MIN] - 1
+    return replace(lie, scores=tuple(sorted(scores.items())))
 
 
 def build_interposer(

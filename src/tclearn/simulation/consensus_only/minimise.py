@@ -106,7 +106,8 @@ def _remove_hospitals(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
         for fault in trial.faults
         for key in ("hospital", "victim")
     )
-    if rule is None or named or not rest or trial.authority in gone:
+    has_link = any(end in gone for edge in trial.network.links for end in edge[:2])
+    if rule is None or named or has_link or not rest or trial.authority in gone:
         return None
     faults: list[Fault] = []
     for fault in trial.faults:

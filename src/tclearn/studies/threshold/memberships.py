@@ -131,10 +131,11 @@ def _write_inner_sets(quorum_set: QuorumSet, members: Collection[str]) -> Iterat
 
 def _restrict_network(network: Mapping[str, Any], members: Collection[str]) -> dict[str, Any]:
     restricted = dict(network)
-    if not isinstance(network["graph"], str):
-        restricted["graph"] = [
-            edge for edge in network["graph"] if edge[0] in members and edge[1] in members
-        ]
+    for key in ("graph", "links"):
+        if not isinstance(network[key], str):
+            restricted[key] = [
+                edge for edge in network[key] if edge[0] in members and edge[1] in members
+            ]
     uplinks = network["uplinks"]
     restricted["uplinks"] = {name: uplinks[name] for name in uplinks if name in members}
     if "regions" in network:

@@ -13,7 +13,7 @@ from functools import cache
 from heapq import heappop, heappush
 from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.networks.latency_tables import read_latencies
@@ -23,6 +23,7 @@ from tclearn.config.networks.network import (
     Lognormal,
     NetworkSection,
     RegionsSection,
+    list_shape_links,
 )
 from tclearn.config.networks.network_files import read_graph
 from tclearn.config.networks.region_presets import assign_regions, region_preset
@@ -72,25 +73,25 @@ def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) ->
         "bandwidth_bits_per_s": network.bandwidth_bits_per_s,
     }
     edges = _read_edges(network, hospitals)
-    if edges is None:
-        for first, second in _links(network, hospitals, seed):
-            graph.add_edge(first, second, latency=latency_of(first, second), **common)
-        return graph
-    for edge in edges:
-        own = edge.link
-        latency = own.latency
-        named: dict[str, Any] = {
-            "latency": latency_of(edge.first, edge.second)
-            if latency is None
-            else load_latency(latency),
-            "loss_ppm": own.loss_ppm,
-            "bandwidth_bits_per_s": own.bandwidth_bits_per_s,
-        }
-        graph.add_edge(edge.first, edge.second, **common)
-        graph.edges[edge.first, edge.second].update(
-            {key: value for key, value in named.items() if value is not None}
-        )
+    pairs = _links(network, hospitals, seed) if edges is None else [edge[:2] for edge in edges]
+    for first, second in pairs:
+        graph.add_edge(first, second, latency=latency_of(first, second), **common)
+    for edge in (*(edges or ()), *network.links):
+        _set_own_properties(graph, edge)
     return graph
+
+
+def _set_own_properties(graph: "nx.Graph[str]", edge: Edge) -> None:
+    """Replace the properties of a link by those that an edge states."""
+    own, properties = edge.link, graph.edges[edge.first, edge.second]
+    if own.latency is not None:
+        properties["latency"] = load_latency(own.latency)
+        graph.graph["measured"].pop((edge.first, edge.second), None)
+        graph.graph["measured"].pop((edge.second, edge.first), None)
+    if own.loss_ppm is not None:
+        properties["loss_ppm"] = own.loss_ppm
+    if own.bandwidth_bits_per_s is not None:
+        properties["bandwidth_bits_per_s"] = own.bandwidth_bits_per_s
 
 
 def latency_over(graph: "nx.Graph[str]", link: Link) -> LinkLatency:
@@ -138,23 +139,9 @@ def _between_regions(section: RegionsSection, first: str, second: str) -> LinkLa
 
 def _links(network: NetworkSection, hospitals: Sequence[str], seed: int) -> list[Link]:
     """Return the links of a named graph; ring, star and path follow the order of the hospitals."""
-    first, last = hospitals[0], hospitals[-1]
-    path = list(pairwise(hospitals))
-    match network.graph:
-        case "complete":
-            return [
-                (node, other)
-                for place, node in enumerate(hospitals)
-                for other in hospitals[place + 1 :]
-            ]
-        case "ring":
-            return [*path, (last, first)] if len(hospitals) > 2 else path
-        case "star":
-            return [(first, other) for other in hospitals[1:]]
-        case "path":
-            return path
-        case _:
-            return _draw_random_regular(network.degree or 0, hospitals, seed)
+    if network.graph == "random-regular":
+        return _draw_random_regular(network.degree or 0, hospitals, seed)
+    return list_shape_links(str(network.graph), hospitals)
 
 
 def _draw_random_regular(degree: int, hospitals: Sequence[str], seed: int) -> list[Link]:
