@@ -118,7 +118,7 @@ def test_a_failed_attempt_counts_what_each_side_lacked(split_by, liar_count, mis
 @pytest.mark.parametrize(
     ("liars", "fault", "missing_counts", "is_exact"),
     [
-        ([6, 7], {"kind": "silence"}, (0, 2), True),
+        ([6, 7], {"kind": "silence"}, (1, 1), True),
         ([5, 6, 7], {"kind": "crash", "at": "0 s"}, (0, 1), True),
         ([6, 7], {"kind": "crash", "at": "1 s"}, (0, 1), False),
     ],

@@ -182,8 +182,8 @@ def test_a_split_in_a_scenario_is_expanded_in_its_place() -> None:
     before = scenario({"kind": "silence", "hospital": "hospital-1"}, {"kind": "split"})
     after = expand_faults(before)
     kinds = [fault.kind for fault in after.faults]
-    assert kinds == ["silence", "twin", "twin", "partition"]
-    assert after.instances[-2:] == ("hospital-3/twin", "hospital-4/twin")
+    assert kinds == ["silence", "twin", "partition"]
+    assert after.instances[4:] == ("hospital-4/twin",)
 
 
 def test_a_scenario_without_a_split_stays_as_it_is() -> None:

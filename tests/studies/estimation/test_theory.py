@@ -210,7 +210,11 @@ def test_theory_looks_at_all_numbers_up_to_the_last_one_tried() -> None:
         ("termination", {"kind": "twin"}, {}),
         ("termination", {"kind": "crash", "at": "1 s"}, {}),
         ("termination", SILENCE, {"network": {"loss": "1 %", "retransmit": "never"}}),
-        ("termination", SILENCE, {"faults": [{"kind": "silence", "hospital": "hospital-1"}]}),
+        (
+            "termination",
+            SILENCE,
+            {"faults": [{"kind": "crash", "hospital": "hospital-1", "at": "1 s"}]},
+        ),
     ],
 )
 def test_theory_is_silent_where_it_knows_nothing(

@@ -119,7 +119,7 @@ def test_attackers_build_on_the_crashes_of_the_scenario(tmp_path, protocol, cras
     crash = f"faults=[{{kind: crash, hospital: {crashed}, at: 0 s}}]"
     results = measure(tmp_path, NESTED, crash, *protocol)
     assert results.thresholds[0].broken == broken
-    assert ("more harm" in describe_finding(results)) == (broken > 1)
+    assert results.thresholds[0].theory_interval == [broken - 1, broken]
 
 
 def test_of_equal_hospitals_the_first_leader_is_taken(tmp_path):

@@ -6,13 +6,17 @@ A side that decides nothing leaves no certificate, so this counts with the decla
 from collections.abc import Iterator, Set
 from dataclasses import dataclass
 
-from tclearn.config.faults import Crash, Fault, Partition, Poison, Silence, hospital_of
+from tclearn.config.faults import Partition, Poison, hospital_of
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import plural
-from tclearn.simulation.adversaries.fault_model import lying_hospitals, stopping_hospitals
+from tclearn.simulation.adversaries.fault_model import (
+    down_hospitals,
+    lying_hospitals,
+    stopping_hospitals,
+)
 from tclearn.simulation.adversaries.splitting import splits
 from tclearn.simulation.runs.reading.results import RunResult
 
@@ -48,7 +52,7 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
         return None  # in the last two cases, the declared quorums may not be those that counted
     faults = expand_acted_faults(run)
     liars = frozenset(lying_hospitals(faults))
-    absent = stopping_hospitals([*filter(_begins_at_start, faults)]) - liars
+    absent = down_hospitals(faults) - liars
     stopped_later = stopping_hospitals(faults) - absent
 
     for fault in faults:
@@ -78,12 +82,6 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
 def find_poisoners(run: RunResult) -> frozenset[NodeId]:
     """The hospitals that poison: they may follow the protocol, but are not called honest."""
     return frozenset(fault.hospital for fault in run.scenario.faults if isinstance(fault, Poison))
-
-
-def _begins_at_start(fault: Fault) -> bool:
-    if isinstance(fault, Crash):
-        return fault.at_us == 0
-    return isinstance(fault, Silence) and fault.from_round == 1
 
 
 def _count_missing(side: Set[NodeId], liars: Set[NodeId], sets: QuorumSets) -> int:

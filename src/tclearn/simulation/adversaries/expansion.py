@@ -4,7 +4,7 @@ Each Byzantine hospital runs twice under one key, once on each side, so that two
 honest member. Both instances follow the protocol: the fork shows a bound, not a bug.
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Set
 from dataclasses import dataclass
 from itertools import permutations
 
@@ -14,6 +14,7 @@ from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSets, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
 
+from .fault_model import down_hospitals
 from .splitting import Splitting, convinced_members, find_splitting_by, minimum_splitting
 
 _TELLS_SLICES = "scp"
@@ -138,6 +139,48 @@ def _false_quorum_sets(quorum_sets: QuorumSets, splitting: Splitting) -> list[Sl
     ]
 
 
+def find_unusable(scenario: Scenario) -> frozenset[NodeId]:
+    """Return the hospitals that an attack does without, because they are down."""
+    if not scenario.data.behaviour.plans_around_outages:
+        return frozenset()
+    return down_hospitals(scenario.faults)
+
+
+def usable_quorum_sets(scenario: Scenario) -> QuorumSets:
+    """Return the quorum sets of the hospitals that an attack can use; they may name others."""
+    sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
+    down = find_unusable(scenario)
+    return {name: quorum_set for name, quorum_set in sets.items() if name not in down}
+
+
+def add_to_first_side(split: tuple[Fault, ...], down: Set[NodeId]) -> tuple[Fault, ...]:
+    """Give a side of a split to the hospitals that are down, since a silent one would hear both."""
+    match split:
+        case (*lies, Partition(groups=(first, second)) as partition):
+            groups = (*first, *sorted(down)), second
+            return *lies, partition.model_copy(update={"groups": groups})
+    return split
+
+
+def expand_split(split: Split, scenario: Scenario) -> tuple[Fault, ...]:
+    """Return the faults that carry a split out; its partition comes last.
+
+    Raises:
+        SimulationError: The splitting set cannot be computed.
+    """
+    sets, down = usable_quorum_sets(scenario), find_unusable(scenario)
+    deletion = str(scenario.protocol.name) == _TELLS_SLICES
+    if split.hospitals is None:
+        plan = plan_split(sets, split.faulty, deletion=deletion)
+        if down and plan.needed is None:
+            # Too few are left for a fork. The liars still try, so that the run shows why.
+            plan = plan_split_by(list(sets)[2:][: split.faulty], sets, deletion=deletion)
+    else:
+        liars = [name for name in split.hospitals if name in sets]
+        plan = plan_split_by(liars, sets, deletion=deletion)
+    return add_to_first_side(plan.faults, down)
+
+
 def expand_faults(scenario: Scenario) -> Scenario:
     """Replace a split and partitions of rounds by what they are made of; the rest stays as it is.
 
@@ -147,14 +190,7 @@ def expand_faults(scenario: Scenario) -> Scenario:
     faults: list[Fault] = []
     for fault in scenario.faults:
         if isinstance(fault, Split):
-            sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
-            deletion = str(scenario.protocol.name) == _TELLS_SLICES
-            plan = (
-                plan_split(sets, fault.faulty, deletion=deletion)
-                if fault.hospitals is None
-                else plan_split_by(fault.hospitals, sets, deletion=deletion)
-            )
-            faults += plan.faults
+            faults += expand_split(fault, scenario)
         elif isinstance(fault, Partition) and fault.from_round is not None:
             faults += _build_firewalls(fault, fault.from_round)
         else:

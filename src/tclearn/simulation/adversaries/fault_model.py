@@ -18,6 +18,16 @@ def stopping_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
     return frozenset(hospital for fault in faults if fault.stops for hospital in fault.subjects)
 
 
+def is_down_throughout(fault: Fault) -> bool:
+    """Whether a fault keeps its hospital from sending anything in the whole run."""
+    return fault.stops and fault.active(1) and fault.period.covers(0)
+
+
+def down_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
+    """Return the hospitals that are crashed or silent throughout; they help no quorum or attack."""
+    return stopping_hospitals([fault for fault in faults if is_down_throughout(fault)])
+
+
 def faulty_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
     """Byzantine hospitals and those that stop for good; termination depends on the others."""
     return lying_hospitals(faults) | stopping_hospitals(faults)

@@ -105,19 +105,21 @@ def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
     """The splitting set of one common flat or two-level quorum set: None if it is another kind.
 
     Flat, T of n: 2T - n. Two levels, T of N organisations, t of k members in each:
-    (2T - N)(2t - k), each factor at least 0.
+    (2T - N)(2t - k), each factor at least 0. A hospital without a quorum set is down, and is not
+    among the n.
     """
     declared = set(quorum_sets.values())
     if len(declared) != 1:
         return None
     quorum_set = next(iter(declared))
     named = set(nodes_of(quorum_set))
-    if not named <= set(quorum_sets):
+    running = named.intersection(quorum_sets)
+    if not is_quorum_slice(quorum_set, running):
         return None
     others = sorted(set(quorum_sets) - named)
     if not quorum_set.inner_sets:
-        parts = _divide_flat(sorted(quorum_set.validators), quorum_set.threshold)
-    elif _is_even(quorum_set):
+        parts = _divide_flat(sorted(running), quorum_set.threshold)
+    elif running == named and _is_even(quorum_set):
         parts = _divide_organisations(quorum_set)
     else:
         return None

@@ -33,6 +33,13 @@ def satisfies(hospitals: Set[str], formula: AtLeast) -> bool:
     return len(formula.members & hospitals) + inner >= formula.threshold
 
 
+def without(formula: AtLeast, down: Set[str]) -> AtLeast:
+    """The formula without the entries that no longer count if some hospitals are down."""
+    inner = (without(entry, down) for entry in formula.inner)
+    satisfiable = tuple(entry for entry in inner if entry.threshold <= entry.size)
+    return AtLeast(formula.threshold, formula.members - down, satisfiable)
+
+
 def overlap(formula: AtLeast) -> AtLeast:
     """The formula of the sets in which two satisfying sets can intersect: 2T - k at each level."""
     threshold = max(0, 2 * formula.threshold - formula.size)
@@ -41,7 +48,7 @@ def overlap(formula: AtLeast) -> AtLeast:
 
 def blocking(formula: AtLeast) -> AtLeast:
     """The formula of the sets that intersect every satisfying set: k - T + 1 at each level."""
-    threshold = formula.size - formula.threshold + 1
+    threshold = max(0, formula.size - formula.threshold + 1)
     return AtLeast(threshold, formula.members, tuple(map(blocking, formula.inner)))
 
 

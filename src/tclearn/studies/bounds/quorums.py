@@ -1,6 +1,7 @@
 """Which faulty hospitals halt, outvote or split a coalition.
 
 With quorums of T among n hospitals, n - T + 1 halt it, T outvote the others, and 2T - n split it.
+A hospital that is down lowers n, but not T.
 """
 
 from collections.abc import Mapping, Set
@@ -15,7 +16,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.sections import ProtocolSection, QuorumSetSection
 from tclearn.simulation.engine.network import find_relay_graph
 
-from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_counts
+from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_counts, without
 from .search import SUBSETS_MAX, Subsets, least_overlap
 
 Power: TypeAlias = Literal["halt", "cut", "outvote", "split"]
@@ -51,6 +52,11 @@ class Quorums:
         """The quorum set of all hospitals; None if they differ."""
 
     @property
+    def hospitals(self) -> Set[str]:
+        """The hospitals that are not down."""
+        return self._trust.keys()
+
+    @property
     def has_equal_votes(self) -> bool:
         """Whether only the number of hospitals makes a quorum."""
         common = self.common
@@ -61,6 +67,7 @@ class Quorums:
 
         The answer is None if the coalition is too large to tell.
         """
+        faulty = self.hospitals & faulty
         match power:
             case "halt":
                 return not self._count_deciding(self._trust.keys() - faulty)
@@ -77,6 +84,8 @@ class Quorums:
 
     def share_that_can(self, power: Power, count: int) -> float | None:
         """The share of all sets of `count` hospitals that have a power; None if too many to try."""
+        if self.is_halted:
+            return float(power in ("halt", "cut"))
         total = comb(len(self._trust), count)
         if power == "split" and not self._leaves_two(count):
             return 0.0
@@ -89,12 +98,17 @@ class Quorums:
         return None if None in outcomes else outcomes.count(True) / total
 
     @cached_property
+    def is_halted(self) -> bool:
+        """Whether so many hospitals are down that the common quorum set cannot be satisfied."""
+        return self.common is not None and not satisfies(self.hospitals, self.common)
+
+    @cached_property
     def fewest_splitting(self) -> int | None:
         """The fewest liars that can split the others; n + 1 if no set can, and None if unknown."""
         never = len(self._trust) + 1
         if self.common is not None:
             needed = fewest(overlap(self.common))
-            return needed if self._leaves_two(needed) else never
+            return needed if self._leaves_two(needed) and not self.is_halted else never
         if self._subsets is None:
             return least_overlap(self._trust, deletion=self._deletion)
         return next((size for size in range(never) if self.share_that_can("split", size)), never)
@@ -137,10 +151,14 @@ def quorum_size(rule: str, hospital_count: int) -> int:
     return floor(Fraction(_SHARES.get(rule, rule)) * hospital_count) + 1
 
 
-def quorums_of(scenario: Scenario) -> Quorums:
-    """The quorums that a scenario declares."""
+def quorums_of(scenario: Scenario, down: Set[str] = frozenset()) -> Quorums:
+    """The quorums that a scenario declares, among the hospitals that are not `down`."""
     protocol, names = scenario.protocol, frozenset(scenario.hospitals)
-    trust = tuple((name, _declared(protocol, name, names)) for name in scenario.hospitals)
+    trust = tuple(
+        (name, without(_declared(protocol, name, names), down))
+        for name in scenario.hospitals
+        if name not in down
+    )
     graph = find_relay_graph(scenario)
     return _shared(trust, protocol.name == "scp", () if graph is None else tuple(graph.edges))
 

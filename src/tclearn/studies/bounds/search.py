@@ -47,7 +47,7 @@ class Subsets:
     def _satisfying(self, formula: AtLeast) -> npt.NDArray[np.bool_]:
         entries = [self._all & self._bits.get(name, 0) != 0 for name in formula.members]
         entries += map(self._satisfying, formula.inner)
-        return np.asarray(np.sum(entries, axis=0) >= formula.threshold)
+        return np.asarray(sum(entries, np.zeros_like(self._all)) >= formula.threshold)
 
 
 def least_overlap(trust: Mapping[str, AtLeast], *, deletion: bool) -> int | None:

@@ -2,9 +2,10 @@
 
 from dataclasses import replace
 
+from tclearn.simulation.adversaries.expansion import usable_quorum_sets
+
 from ..execution.cell import build_scenario, trial_at
 from ..execution.task import CellTask
-from ..faults.placement import sets_of
 from ..faults.stranding_sets import find_stranding_set
 from ..results_schema import ThresholdResult
 
@@ -22,7 +23,7 @@ def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResu
 
 def _find_fewer_stranding(threshold: ThresholdResult, task: CellTask) -> list[str]:
     """The hospitals whose silence strands another; empty unless the threshold tolerates them."""
-    silent = find_stranding_set(sets_of(task.scenario)) or ()
+    silent = find_stranding_set(usable_quorum_sets(task.scenario)) or ()
     count = sum(not set(silent).isdisjoint(group) for group in task.groups)
     is_tolerated = count <= (threshold.held or 0)
     is_silence = (task.fault or {}).get("kind") in ("silence", "crash")

@@ -7,14 +7,19 @@
 | silence, crash | termination, judgement | the others contain a quorum, and can reach it |
 | bias reject | judgement | the others convince everybody: the liars do not block |
 | bias accept | judgement | the liars do not convince anybody |
+| poison that accepts | judgement | they do not convince anybody, or none of them leads |
 | silence, crash, bias | agreement | always, where any two quorums meet |
 | silence, crash | validity | always |
 
-Theory makes no statement about other faults, lossy networks, random verdicts or additional faults.
+Hospitals that the scenario keeps down throughout belong to no quorum. Theory makes no statement
+about its other faults, other attacks, lossy networks or random verdicts.
 The numbers come from `bounds`, which shares no code with the protocols or the attacks.
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from itertools import cycle
+from math import comb
 from typing import Final, Literal
 
 from pydantic import TypeAdapter, ValidationError
@@ -24,6 +29,8 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import PPM
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.adversaries import FaultTimeline
+from tclearn.simulation.adversaries.expansion import find_unusable
+from tclearn.simulation.adversaries.fault_model import is_down_throughout
 from tclearn.simulation.consensus_only.trial import Verdicts
 from tclearn.simulation.engine.network import can_lose, find_relay_graph
 from tclearn.simulation.engine.protocols import protocol_kind
@@ -31,7 +38,7 @@ from tclearn.simulation.engine.protocols import protocol_kind
 from ..bounds.quorums import Power, Quorums, quorums_of
 from ..definition.family import Cell, Family, Question
 from ..errors import StudyError
-from ..execution.cell import SPLIT, fill_fault
+from ..execution.cell import SPLIT, fill_fault, find_unfit_for
 from ..execution.task import CellTask
 from ..faults.incentives import PRICED
 from ..faults.placement import Placement, place, place_groups, purpose_of
@@ -47,7 +54,16 @@ _CERTAIN: Final = Verdicts()
 _Rate = Callable[[int], float | None]
 """A function from the number of faulty hospitals to the probability that a property holds."""
 
-_Rule = Power | Literal["nothing"]
+
+@dataclass(frozen=True, slots=True)
+class _OutvoteAsLeader:
+    """The power of poisoners: they need a quorum, and a turn to propose their model."""
+
+    leaders: frozenset[NodeId]
+    """The hospitals that propose a candidate during the run."""
+
+
+_Rule = Power | _OutvoteAsLeader | Literal["nothing"]
 """Which power of the faulty hospitals breaks a property."""
 
 
@@ -89,7 +105,8 @@ def chance_theory(
     Raises:
         StudyError: The fault is invalid.
     """
-    quorums, rule = quorums_of(scenario), _find_rule_for_given(scenario, of, fault, verdicts)
+    quorums = _running_quorums(scenario)
+    rule = _find_rule_for_given(scenario, of, fault, verdicts)
     if rule is None:
         return None
     return survival(
@@ -97,7 +114,7 @@ def chance_theory(
         scenario.hospitals,
         scenario.tags,
         lambda faulty: _survives(rule, quorums, faulty),
-        lambda count: _predict_random_placement(rule, quorums, count),
+        lambda count: _predict_blind_placement(rule, quorums, count, len(scenario.hospitals)),
     )
 
 
@@ -108,6 +125,18 @@ def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
     """
     is_scp = scenario.protocol.name == "scp"
     return of == "agreement" and is_scp and quorums_of(scenario).common is None
+
+
+def _running_quorums(scenario: Scenario) -> Quorums:
+    return quorums_of(scenario, find_unusable(scenario))
+
+
+def _find_proposers(scenario: Scenario) -> dict[int, NodeId]:
+    """The leader of each slot that has a candidate."""
+    in_turn = sorted(scenario.hospitals, key=natural_sort_key)
+    down = find_unusable(scenario)
+    leaders = zip(range(1, scenario.rounds + 1), cycle(in_turn))
+    return {slot: leader for slot, leader in leaders if leader not in down}
 
 
 def _heal_network(task: CellTask, of: str) -> Scenario:
@@ -145,10 +174,25 @@ def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracke
     return ThresholdBracket(held, None)
 
 
+def _has_theory(task: CellTask, question: Question) -> bool:
+    """Whether the runs of a task, as its question counts them, are those that theory describes."""
+    if task.fidelity != "protocol":
+        return False
+    if task.fault is None:
+        # Some adversaries ignore that a hospital is down, and others do not.
+        return bool(task.adversaries) and not find_unusable(task.scenario)
+    if question.of == "judgement" and not task.judged:
+        return False
+    if question.of == "agreement" and task.judged and not _find_proposers(task.scenario):
+        return False  # without a candidate, both sides decide the same empty block
+    # A threshold leaves out the runs in which no poisoner happened to lead.
+    has_random_poisoners = task.fault.get("kind") == "poison" and task.placement == "random"
+    return not (has_random_poisoners and (question.kind, question.of) == ("threshold", "judgement"))
+
+
 def _predict_task(task: CellTask, question: Question) -> _Rate | None:
     """Return the predicted rate as a function of the number of faulty hospitals or groups."""
-    unknown = task.fault is None and not task.adversaries
-    if unknown or task.fidelity != "protocol":
+    if not _has_theory(task, question):
         return None
     scenario, verdicts = (
         _heal_network(task, question.of),
@@ -161,9 +205,11 @@ def _predict_task(task: CellTask, question: Question) -> _Rate | None:
         if rule is None or task.placement == "random":
             return None
 
+        unfit = find_unfit_for(task.fault or {}, scenario)
+
         def of_groups(count: int) -> float | None:
-            faulty = frozenset(place_groups(count, scenario, by, task.placement, task.purpose))
-            survives = _survives(rule, quorums_of(scenario), faulty)
+            faulty = place_groups(count, scenario, by, task.placement, task.purpose, unfit=unfit)
+            survives = _survives(rule, _running_quorums(scenario), frozenset(faulty))
             return None if survives is None else float(survives)
 
         return of_groups
@@ -177,13 +223,15 @@ def _in_time(task: CellTask, count: int) -> int:
 
 def _predict_price(task: CellTask, of: str) -> float | None:
     """The price of a split by its closed form: m = 2T - n are bribed, and all are convicted."""
-    utilities, quorums = task.incentives, quorums_of(task.scenario)
+    utilities, quorums = task.incentives, _running_quorums(task.scenario)
     is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
     if utilities is None or not is_split or not _is_plain(task.scenario):
         return None
+    if task.judged and not _find_proposers(task.scenario):
+        return None
     if quorums.common is None or not (needed := quorums.fewest_splitting):
         return None
-    if _in_time(task, task.faulty) < needed:
+    if _in_time(task, min(task.faulty, len(quorums.hospitals))) < needed:
         return None if of == "attack_cost" else 0.0
     if of == "attack_cost":
         return needed * (utilities.bribe + utilities.reward + utilities.deposit)
@@ -196,7 +244,7 @@ def _find_rule_for_given(
     """The rule that breaks a property if a split cannot choose its own hospitals."""
     if not _is_plain(scenario):
         return None
-    quorums, parsed = quorums_of(scenario), _parse_fault(fault, scenario)
+    quorums, parsed = _running_quorums(scenario), _parse_fault(fault, scenario)
     if of != "agreement":
         return _find_rule(scenario, of, quorums, parsed, verdicts)
     if isinstance(parsed, Split):
@@ -214,7 +262,7 @@ def _predict_by_count(
     """Return the predicted rate as a function of the number of faulty hospitals, or None."""
     if not _is_plain(scenario):
         return None
-    quorums = quorums_of(scenario)
+    quorums = _running_quorums(scenario)
     parsed = None if fault is None else _parse_fault(fault, scenario)
     if of == "accountability":
         return lambda _: 1.0
@@ -227,15 +275,20 @@ def _predict_by_count(
         return None
     if placement == "random":
         return lambda count: _predict_random_placement(rule, quorums, count)
-    order = place(len(scenario.hospitals), scenario, placement, purpose_of(fault))
+    unfit = find_unfit_for(fault, scenario)
+    order = place(len(scenario.hospitals), scenario, placement, purpose_of(fault), unfit=unfit)
     return lambda count: float(bool(_survives(rule, quorums, frozenset(order[:count]))))
 
 
 def _is_plain(scenario: Scenario) -> bool:
-    """Whether a scenario has a reliable, timely network and no faults other than poisoning."""
+    """Whether a scenario has a reliable, timely network and no faults that theory lacks."""
     network = scenario.network
     quiet = not can_lose(network, scenario.hospitals) and network.gst_us is None
-    return quiet and all(isinstance(each, Poison) for each in scenario.faults)
+    others = [fault for fault in scenario.faults if not isinstance(fault, Poison)]
+    # A hospital that is down may also have been a relay.
+    if find_unusable(scenario) and find_relay_graph(scenario) is None:
+        others = [fault for fault in others if not is_down_throughout(fault)]
+    return quiet and not others
 
 
 def _parse_fault(fault: Mapping[str, object], scenario: Scenario) -> Fault:
@@ -258,7 +311,7 @@ def _predict_agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
     if needed is None:
         return None  # it has no closed form, and searching takes too long
     if fault is None or isinstance(fault, Split):
-        return lambda count: float(count < needed)
+        return lambda count: float(min(count, len(quorums.hospitals)) < needed)
     if isinstance(fault, Silence | Crash | Bias) and needed != 0:
         return lambda _: 1.0
     return None
@@ -273,7 +326,7 @@ def _find_rule(
         return None  # honest hospitals judge by chance
     if not all(map(fault.active, (1, scenario.rounds))):
         return None  # the rules are those of a fault in every round
-    stops = fault.stops and fault.period.covers(0)
+    stops = is_down_throughout(fault)
     if stops and of == "validity":
         return "nothing"
     if stops and of in ("termination", "judgement"):
@@ -281,14 +334,29 @@ def _find_rule(
             return "halt"
         # Each replication draws a random graph of its own.
         return None if scenario.network.graph == "random-regular" else "cut"
-    if not isinstance(fault, Bias) or of != "judgement" or quorums.common is None:
+    if of != "judgement" or quorums.common is None or quorums.is_halted:
+        return None
+    if isinstance(fault, Poison):
+        return _find_poison_rule(scenario, fault, verdicts)
+    if not isinstance(fault, Bias):
         return None
     if fault.verdict == "reject":
         return "halt" if True in wanted else "nothing"
     return "outvote" if False in wanted else "nothing"
 
 
+def _find_poison_rule(scenario: Scenario, fault: Poison, verdicts: Verdicts) -> _Rule | None:
+    """The rule by which poisoners vote their model in, if every honest hospital rejects it."""
+    if not fault.accepts or verdicts != _CERTAIN:
+        return None
+    if any(isinstance(own, Poison) for own in scenario.faults):
+        return None
+    return _OutvoteAsLeader(frozenset(_find_proposers(scenario).values()))
+
+
 def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool | None:
+    if isinstance(rule, _OutvoteAsLeader):
+        return rule.leaders.isdisjoint(faulty) or _survives("outvote", quorums, faulty)
     breaks = False if rule == "nothing" else quorums.can(rule, faulty)
     return None if breaks is None else not breaks
 
@@ -297,9 +365,7 @@ def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[b
     """The unanimous verdicts of honest hospitals over all slots; None if they judge by chance."""
     outcomes: set[bool] = set()
     timeline = FaultTimeline.of(scenario)
-    leaders = sorted(scenario.hospitals, key=natural_sort_key)
-    for slot in range(1, scenario.rounds + 1):
-        leader = leaders[(slot - 1) % len(leaders)]
+    for slot, leader in _find_proposers(scenario).items():
         poisoned = timeline.find(Poison, leader, slot) is not None
         ppm = verdicts.poisoned_ppm if poisoned else verdicts.good_ppm
         if ppm not in (0, PPM):
@@ -310,5 +376,26 @@ def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[b
 
 def _predict_random_placement(rule: _Rule, quorums: Quorums, faulty: int) -> float | None:
     """The share of all placements under which a property holds; None if too many to count."""
+    size = len(quorums.hospitals)
+    faulty = min(faulty, size)  # any further ones are down already
+    if isinstance(rule, _OutvoteAsLeader):
+        if not quorums.has_equal_votes:
+            return None
+        without_leader = comb(size - len(rule.leaders), faulty) / comb(size, faulty)
+        return without_leader if quorums.share_that_can("outvote", faulty) else 1.0
     breaking = 0.0 if rule == "nothing" else quorums.share_that_can(rule, faulty)
     return None if breaking is None else 1 - breaking
+
+
+def _predict_blind_placement(rule: _Rule, quorums: Quorums, faulty: int, size: int) -> float | None:
+    """The share of harmless placements among all `size` hospitals, also those that are down."""
+    running_count = len(quorums.hospitals)
+    down_count = size - running_count
+    total = 0.0
+    for hit_count in range(max(0, faulty - down_count), min(faulty, running_count) + 1):
+        rate = _predict_random_placement(rule, quorums, hit_count)
+        if rate is None:
+            return None
+        ways = comb(running_count, hit_count) * comb(down_count, faulty - hit_count)
+        total += rate * (ways / comb(size, faulty))
+    return total

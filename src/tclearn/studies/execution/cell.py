@@ -19,13 +19,14 @@ from tclearn.config.user_code.permission import restart_code
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.models.generators import seeded
 from tclearn.osutil.engines.versions import describe_versions
+from tclearn.simulation.adversaries.expansion import usable_quorum_sets
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.adversaries.splitting import has_disjoint_quorums
 
 from ..faults.conflicts import Unfit, combine_faults, find_unfit
 from ..faults.corruption import corrupt_gradually
 from ..faults.incentives import price_fork
-from ..faults.placement import place, place_groups, sets_of
+from ..faults.placement import place, place_groups
 from ..faults.random_faults import draw_faulty
 from ..measures import Fidelity
 from .task import CellTask, replication_seed
@@ -153,7 +154,7 @@ def build_scenario(task: CellTask, seed: int) -> Scenario:
 
 def _split_without_liars(scenario: Scenario) -> Scenario:
     """Add the partition of a split if two quorums are disjoint, so that it alone forks them."""
-    if not has_disjoint_quorums(sets_of(scenario)):
+    if not has_disjoint_quorums(usable_quorum_sets(scenario)):
         return scenario
     split = Split(kind="split", hospitals=())
     return scenario.model_copy(update={"faults": (*scenario.faults, split)})

@@ -11,6 +11,7 @@ from typing import TypeAlias
 from tclearn.config.faults import Fault, Frame
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.adversaries.fault_model import down_hospitals, stopping_hospitals
 from tclearn.simulation.adversaries.timeline import FaultTimeline
 
 Unfit: TypeAlias = tuple[frozenset[NodeId], ...]
@@ -18,12 +19,15 @@ Unfit: TypeAlias = tuple[frozenset[NodeId], ...]
 
 
 def find_unfit(scenario: Scenario, examples: Sequence[Fault]) -> Unfit:
-    """The hospitals with a fault that conflicts with faults like these, and then their victims."""
+    """The hospitals that have a conflicting fault, that stop, or that faults like these frame."""
     if not scenario.data.behaviour.keeps_faults_apart:
         return ()
     conflicting = (own for own in scenario.faults if _conflicts(own, examples))
     victims = frozenset(fault.victim for fault in examples if isinstance(fault, Frame))
-    return frozenset(hospital for own in conflicting for hospital in own.subjects), victims
+    taken = frozenset(hospital for own in conflicting for hospital in own.subjects)
+    if not scenario.data.behaviour.plans_around_outages:
+        return taken, victims
+    return taken, stopping_hospitals(scenario.faults), down_hospitals(scenario.faults), victims
 
 
 def combine_faults(scenario: Scenario, added: Sequence[Fault]) -> tuple[Fault, ...]:

@@ -7,10 +7,10 @@ the other side then learns the first decision.
 
 from pydantic import Field
 
-from tclearn.config.faults import Twin, twin_of
+from tclearn.config.faults import Split, Twin, twin_of
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import PositiveDurationUs, Section
-from tclearn.simulation.adversaries import expand_faults
+from tclearn.simulation.adversaries.expansion import expand_split
 
 
 class CorruptionSection(Section):
@@ -31,7 +31,8 @@ class CorruptionSection(Section):
 def corrupt_gradually(scenario: Scenario, corruption: CorruptionSection) -> Scenario:
     """Expand the last fault, a split, so that each twin is isolated until its key is stolen."""
     *others, split = scenario.faults
-    attacked = expand_faults(scenario.model_copy(update={"faults": (split,)}))
+    assert isinstance(split, Split)  # noqa: S101  # the plan refuses any other fault
+    attacked = scenario.model_copy(update={"faults": expand_split(split, scenario)})
     if not attacked.faults:  # no set of hospitals splits this coalition
         return scenario
     *lies, cut = attacked.faults

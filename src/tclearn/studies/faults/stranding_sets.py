@@ -12,17 +12,22 @@ from tclearn.crypto.keys.identity import NodeId
 
 
 def find_stranding_set(sets: QuorumSets) -> tuple[NodeId, ...] | None:
-    """A smallest set without which another hospital has no quorum; None if nobody needs others."""
-    blocking = (_find_blocking_set(quorum_set, owner) for owner, quorum_set in sets.items())
+    """A smallest set without which another hospital has no quorum; None if nobody needs others.
+
+    A hospital that is named, but has no quorum set, is down already.
+    """
+    blocking = (_find_blocking_set(quorum_set, owner, sets) for owner, quorum_set in sets.items())
     smallest = min(filter(None, blocking), key=len, default=None)
     return None if smallest is None else tuple(each for each in sets if each in smallest)
 
 
-def _find_blocking_set(quorum_set: QuorumSet, owner: NodeId) -> Sequence[NodeId] | None:
+def _find_blocking_set(
+    quorum_set: QuorumSet, owner: NodeId, sets: QuorumSets
+) -> Sequence[NodeId] | None:
     """A smallest set of others that hits every slice; None if the owner alone is a slice."""
     # A quorum set names each hospital once, so its entries are blocked independently.
-    singles = [(each,) for each in quorum_set.validators if each != owner]
-    inner = [_find_blocking_set(each, owner) for each in quorum_set.inner_sets]
-    entries = [*singles, *sorted(filter(None, inner), key=len)]
+    singles = [(each,) if each in sets else () for each in quorum_set.validators if each != owner]
+    inner = [_find_blocking_set(each, owner, sets) for each in quorum_set.inner_sets]
+    entries = sorted([*singles, *(entry for entry in inner if entry is not None)], key=len)
     needed = quorum_set.entry_count - quorum_set.threshold + 1
     return None if len(entries) < needed else tuple(chain(*entries[:needed]))

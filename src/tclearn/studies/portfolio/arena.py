@@ -33,6 +33,8 @@ class AttackContext:
     """The trial that is attacked, before any hospital is made Byzantine."""
     faulty: int
     """How many hospitals may lie."""
+    down: frozenset[NodeId] = frozenset()
+    """The hospitals that send nothing, and so cannot lie."""
 
     @property
     def sets(self) -> QuorumSets:
@@ -53,7 +55,7 @@ class AttackContext:
     def placements(self) -> Sequence[tuple[int, ...]]:
         """Every way to spread the liars over the `classes`, as the number of liars in each."""
         sizes = [len(members) for members in self.classes]
-        return tuple(islice(spread_liars(self.faulty, sizes), PLACEMENTS_MAX))
+        return tuple(islice(spread_liars(min(self.faulty, sum(sizes)), sizes), PLACEMENTS_MAX))
 
     @cached_property
     def classes(self) -> Sequence[tuple[NodeId, ...]]:
@@ -61,6 +63,8 @@ class AttackContext:
         by_shape: dict[tuple[int, int], list[NodeId]] = {}
         for number, alike in enumerate(group_interchangeable(self.hospitals, self.sets)):
             for index in alike:
+                if self.hospitals[index] in self.down:
+                    continue
                 by_shape.setdefault((number, min(index, _LEADERS)), []).append(
                     self.hospitals[index]
                 )

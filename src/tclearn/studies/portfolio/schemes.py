@@ -17,7 +17,7 @@ from tclearn.config.faults import Fault, Partition
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.adversaries.expansion import plan_split, plan_splitting
+from tclearn.simulation.adversaries.expansion import add_to_first_side, plan_split, plan_splitting
 from tclearn.simulation.adversaries.splitting import SEARCH_MAX, minimal_splittings
 
 from .arena import AttackContext
@@ -41,11 +41,11 @@ def split(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fa
     messages.
     """
     deletion = arena.trial.protocol == "scp"
-    sets = tuple(sorted(arena.sets.items()))
+    sets = tuple((name, arena.sets[name]) for name in sorted(arena.sets.keys() - arena.down))
     splittings = _find_splits(sets, arena.faulty, deletion)
     if not splittings:
         return twins(arena, turn, rng)
-    faults = splittings[turn % len(splittings)]
+    faults = add_to_first_side(splittings[turn % len(splittings)], arena.down)
     if turn < len(splittings):
         return faults
     healing = {
