@@ -220,7 +220,8 @@ def test_one_hospital_without_messages_leaves_whole_tables(tmp_path: Path) -> No
     done = tclearn(*words, cwd=tmp_path, variables={"COLUMNS": "40"})
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
     messages = (tmp_path / "r" / "metrics" / "messages.csv").read_text()
-    assert messages == "sender,receiver,message_count,size_bytes,held_count,dropped_count\n"
+    mishaps = "held_count,dropped_count,lost_count,resent_count"
+    assert messages == f"sender,receiver,message_count,size_bytes,{mishaps}\n"
     audited = tclearn("audit", "r", cwd=tmp_path, variables={"COLUMNS": "40"})
     assert audited.returncode == 0
     assert audited.stdout.endswith("\nVALID\n")

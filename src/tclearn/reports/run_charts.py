@@ -1,7 +1,7 @@
 """Charts of a run's tables: learning, validation and costs."""
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -336,6 +336,19 @@ def _latency(run: RunResult) -> LineChart:
     )
 
 
+def _describe_traffic(counts: Mapping[Any, Any]) -> str:
+    """Count messages and their mishaps. A zero is left out, like a count that a run lacks."""
+    mishaps = {
+        "held_count": "held back",
+        "dropped_count": "cut off",
+        "lost_count": "lost",
+        "resent_count": "resent after a loss",
+    }
+    parts = [plural(int(counts["message_count"]), "message"), size(int(counts["size_bytes"]))]
+    parts += (f"{int(counts[key])} {words}" for key, words in mishaps.items() if counts.get(key))
+    return ", ".join(parts)
+
+
 def _chart_bytes_between(run: RunResult) -> HeatMap:
     table = run.messages
     names = _in_order(run, {*table["sender"], *table["receiver"]})
@@ -348,21 +361,14 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
             row = sent.get((sender, receiver))
             row_values.append(None if row is None else int(row.size_bytes) / _MILLION)
             row_notes.append(
-                ""
-                if row is None
-                else (
-                    f"{sender} → {receiver}\n{plural(int(row.message_count), 'message')}, "
-                    f"{size(int(row.size_bytes))}\n{row.held_count} delayed, {row.dropped_count} "
-                    "lost"
-                )
+                "" if row is None else f"{sender} → {receiver}\n{_describe_traffic(row._asdict())}"
             )
         values.append(tuple(row_values))
         notes.append(tuple(row_notes))
-    total = int(table["size_bytes"].sum())
     return HeatMap(
         "bytes-between",
         "Bytes between hospitals",
-        f"In total {plural(int(table['message_count'].sum()), 'message')}, {size(total)}.",
+        f"In total {_describe_traffic(table.sum(numeric_only=True).to_dict())}.",
         ChartAxis("to"),
         ChartAxis("from"),
         tuple(names),

@@ -284,7 +284,10 @@ def _compare_rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
 def _compare_messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     sums = [_read_tables(run, lambda run: run.messages.sum(numeric_only=True)) for run in runs]
     for name, column, unit, better in _MESSAGES:
-        values = tuple(None if totals is None else int(totals[column]) for totals in sums)
+        values = tuple(
+            None if totals is None or column not in totals else int(totals[column])
+            for totals in sums
+        )
         yield ComparisonRow(name, unit, values, better)
 
 
@@ -293,6 +296,8 @@ _MESSAGES: tuple[tuple[str, str, Unit, Better | None], ...] = (
     ("bytes", "size_bytes", "bytes", "less"),
     ("messages held back", "held_count", "count", None),
     ("messages cut off", "dropped_count", "count", None),
+    ("messages lost", "lost_count", "count", None),
+    ("retransmissions", "resent_count", "count", None),
 )
 
 

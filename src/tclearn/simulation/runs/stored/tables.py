@@ -57,6 +57,8 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
         "size_bytes": "whole",
         "held_count": "whole",
         "dropped_count": "whole",
+        "lost_count": "whole",
+        "resent_count": "whole",
     },
     "costs": {
         "hospital": "text",
@@ -85,6 +87,8 @@ LATER_COLUMNS: Final = frozenset(
         "kept_share",
         "whole_loss",
         "weight",
+        "lost_count",
+        "resent_count",
         "own_score",
         "own_with_global_score",
     }

@@ -52,6 +52,8 @@ _VALUES: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         "size_bytes": lambda row: row[1].size_bytes,
         "held_count": lambda row: row[1].held_count,
         "dropped_count": lambda row: row[1].dropped_count,
+        "lost_count": lambda row: row[1].lost_count,
+        "resent_count": lambda row: row[1].resent_count,
     },
     "costs": {
         "hospital": lambda row: row.instance,
