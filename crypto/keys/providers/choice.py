@@ -68,6 +68,8 @@ def choose(algorithm: Algorithm, name: str | None = None) -> Provider:
             return provider
         else:
             reasons.append(f"{candidate} ({provider.version}) does not do {algorithm}")
+    if name is None and len(names) == 1 and algorithm is Algorithm.ML_DSA_44:
+        reasons.append(f"witnesses sign checkpoints with it, so unset {VARIABLE}")
     raise ProviderError("; ".join(reasons))
 
 
