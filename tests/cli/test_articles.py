@@ -13,7 +13,6 @@ from tclearn.analysis.security_scores import score_security
 from tclearn.crypto.pki import ClassicalSuite
 from tclearn.fl.training.numerics import pin
 from tclearn.simulation.runs.summary_parts.part import WireBytes
-from tclearn.simulation.runs.summary_text import secrecy_limit
 from tests.support.campaign import CAMPAIGN
 from tests.support.program import one_object, tclearn
 
@@ -63,7 +62,7 @@ def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
     assert "up to 1 colluder," in done.stdout.partition("\nprivacy ")[2]
     assert "decrypt 0 of the 3 other updates" in done.stdout
     assert limit in tclearn("sees", "r", cwd=tmp_path).stdout
-    assert "at most 1 of the members" in tclearn("principles", "r", cwd=tmp_path).stdout
+    assert "up to 1 colluder" in tclearn("principles", "r", cwd=tmp_path).stdout
 
     measured = replace(measure(load_run(tmp_path / "r")), wire=WireBytes(100, 25, 50))
     found = {each.name: each for each in score_security(measured)}
@@ -78,7 +77,7 @@ def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
     del summary["cheats"]["colluders_max"]
     path.write_text(json.dumps(summary))
     old = load_run(tmp_path / "r")
-    assert "not from a malicious member" in secrecy_limit(old.scenario, old.facts)
+    assert "not from a malicious member" in measure(old).readers.limit
     assert {each.name: each.value for each in score_security(measure(old))}["gradient privacy"] == 0
 
 

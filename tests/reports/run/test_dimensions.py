@@ -204,7 +204,6 @@ def test_sealed_messages_and_hidden_updates_count_as_what_they_are(tmp_path: Pat
     more = ["training.scheme=fedavg", "proof={norm_bound: 1.0}", "rounds=1", "faults=[]"]
     protection = "protection={transport: classical, aggregation: masking}"
     measured = measure(load_run(recorded(tmp_path, *more, protection)))
-    assert values(replace(measured, encrypts_updates=True))["gradient privacy"] == 0
     found = values(measured)
     assert found["quantum resistance"] < 0.5
     assert found["gradient privacy"] == found["channel confidentiality"] == 1

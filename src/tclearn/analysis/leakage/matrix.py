@@ -15,6 +15,7 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.bootstrap import Coalition
+from tclearn.simulation.coalition.learning.combination.sum_sizes import find_key_holder
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import WHOLE
 from tclearn.simulation.runs.measurements.wiretap import Content, Wiretap, read_frames
@@ -228,6 +229,12 @@ def _observers(
         group = frozenset(nodes[:count])
         name = f"{count} hospitals together" if count > 1 else f"{ONE_HOSPITAL} ({nodes[0]})"
         yield name, Knowledge(coalition, group, epochs), members(group)
+    protection = inputs.scenario.protection
+    if protection is not None and protection.aggregation == "he-single-key":
+        holder = find_key_holder(inputs.scenario)
+        if holder != nodes[0]:  # which has its row already
+            own = frozenset((holder,))
+            yield f"the key holder ({holder})", Knowledge(coalition, own, epochs), members(own)
     for node in sorted(leavers, key=natural_sort_key):
         own = frozenset((node,))
         yield f"{node}, which has left", Knowledge(coalition, own, epochs), members(own)

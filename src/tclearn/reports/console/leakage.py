@@ -5,12 +5,13 @@ from dataclasses import asdict
 from pathlib import Path
 
 from tclearn.analysis.leakage.matrix import Matrix
+from tclearn.analysis.leakage.readers import Readers
 from tclearn.analysis.replay.report import ReplayReport
 from tclearn.formatting.parts import Output, Part, Table, bad, unsure
 
 
 def observers_output(
-    run: Path, matrix: Matrix | None, report: ReplayReport, *, patients: bool, limit: str | None
+    run: Path, matrix: Matrix | None, report: ReplayReport, *, patients: bool, readers: Readers
 ) -> Output:
     """Show one row per observer; `matrix` is None if the run could not be replayed."""
     data = {
@@ -21,10 +22,11 @@ def observers_output(
     }
     status = 3 if matrix is None else 1 if report.findings else 0 if report.reproduced else 3
     parts = list(_parts(matrix, report))
+    parts += ["", f"who can read an update, by cheating if need be: {readers.name}"]
     if patients and matrix is not None:
         parts += ["", *_reconstructions(matrix)]
-    if limit is not None:
-        parts += ["", unsure(limit)]
+    if readers.limit is not None:
+        parts += ["", unsure(readers.limit)]
     return Output(parts, data, status)
 
 
@@ -66,7 +68,7 @@ def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     yield ""
     yield "attack: mean correlation of a record with the nearest one that inversion yields"
     yield "class mean: the same with the mean of the patient's class on G, which needs no attack"
-    yield "chance: the attack scored on the test set, whose patients are in no update"
+    yield "chance: the attack on test patients of the same class and site, who are in no update"
     yield "±: 95 % confidence interval over patients. A stronger attack may find more."
 
 

@@ -39,6 +39,11 @@ def measure_public_rows(run: StoppedRun) -> PublicRows:
 
 def public_row_lines(public: PublicRows) -> Lines:
     """Yield the line that says whose rows every hospital holds."""
+    yield "public", describe_public_rows(public)
+
+
+def describe_public_rows(public: PublicRows) -> str:
+    """Say whose rows every hospital holds."""
     origins = ["the rows that the data name for G"] if public.is_given else []
     if public.drawn_ppm:
         origins.append(
@@ -49,4 +54,4 @@ def public_row_lines(public: PublicRows) -> Lines:
         text += f"; some are from {abbreviate_names(public.hospital_sites, _NAMES_MAX)}"
     elif public.is_given and public.hospital_sites is not None:
         text += "; none is from a hospital's site"
-    yield "public", text
+    return text
