@@ -146,7 +146,7 @@ def test_the_facts_of_a_design_follow_from_its_settings(one: Path, tmp_path: Pat
     assert facts["liars to fork"] == (2, 1, 2, 2)
     assert facts["crashes to halt"] == (2, 3, 2, 2)
     readers = [str(value).split()[-1] for value in facts["who can read an update"]]
-    assert readers == ["network", "member", "leader", "member"]
+    assert readers == ["network", "auditors", "leader", "auditors"]
     assert facts["privacy loss (epsilon)"][1:3] == ("no limit", "3 per record, delta 0.001")
     assert facts["traffic"] == sections["messages"][1].values
 
