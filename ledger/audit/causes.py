@@ -1,8 +1,9 @@
 """Sorts the findings of an audit by what they mean: damage, misconduct, or a contradiction."""
 
 from ..codes import Cause, Code
+from .attribution import list_proven_faults
 from .cosigned import WINDOWS_LINE_ENDS
-from .finding import AuditReport, Finding
+from .finding import AuditReport, Finding, Judgement
 
 
 def list_causes(report: AuditReport) -> list[Cause]:
@@ -11,6 +12,25 @@ def list_causes(report: AuditReport) -> list[Cause]:
     if any(finding.culprits for finding in report.findings):  # a fork can convict as well
         found.add(Cause.MISCONDUCT)
     return [cause for cause in Cause if cause in found]
+
+
+def list_convicted(report: AuditReport) -> list[str]:
+    """The hospitals that their own signatures convict, in order."""
+    faults = list_proven_faults(report.findings, report.recorded)
+    return list(dict.fromkeys(fault.node for fault in faults))
+
+
+def is_only_misconduct(report: AuditReport) -> bool:
+    """Whether a run is invalid for what hospitals have signed, and not for damage or a fork."""
+    causes = set(list_causes(report))
+    return causes - {Cause.STEP_LIMIT, Cause.RECOMPUTATION} == {Cause.MISCONDUCT}
+
+
+def is_intact(report: AuditReport) -> bool:
+    """Whether the whole ledger was checked and is unaltered; it may still convict hospitals."""
+    if not is_only_misconduct(report):
+        return report.judgement is Judgement.VALID
+    return not report.gaps and all(copy.judgement is Judgement.VALID for copy in report.replicas)
 
 
 def find_cause(finding: Finding) -> Cause:

@@ -83,8 +83,8 @@ def test_without_a_defence_only_a_halt_stops_training(tmp_path):
     assert facts["groups to stop training (country)"] == 2
     assert facts["failed checks"] != "none"
     assert describe_failures(compare_with_security([trained, halted])) == (
-        "The time and traffic of halted are those of an unfinished run. "
-        "No model was accepted in halted."
+        "In halted, the simulated time ran out after 0 of 1 round, so time and traffic are those "
+        "of an unfinished run; no model was accepted."
     )
 
 

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.ledger.audit import audit_run
 from tclearn.loading.scenario import load, parse
 from tclearn.reports.run.advice import advise
@@ -123,7 +124,7 @@ def test_poisoners_without_a_turn_get_a_warning(tmp_path):
 
 def test_the_page_tells_of_no_crash_that_never_came(tmp_path):
     done = run(small("faults=[{kind: crash, hospital: 1, at: 9 min}]"), tmp_path / "run")
-    assert "crashed" not in summarise_run(done)
+    assert "crashed" not in summarise_run(done, read_ending(done))
 
 
 def test_a_late_hospital_is_named_and_a_longer_timeout_brings_it_in(tmp_path):

@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
-from dataclasses import fields
+from dataclasses import fields, replace
 from importlib.metadata import distribution
 from pathlib import Path
 
@@ -18,6 +18,7 @@ from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.reports.console import genesis
 from tclearn.reports.console.verdicts import tabulate_verdicts
 from tclearn.reports.run_charts import learning_charts
+from tclearn.simulation.runs.reading.history import entry_at
 from tests.support.program import called, one_object
 from tests.support.recorded import SMALL
 
@@ -107,10 +108,11 @@ def test_a_hospital_is_not_absent_before_it_joins(tmp_path):
     assert not any("hospital-5" in line for line in show(run, "1"))
 
 
-def test_a_narrow_miss_is_shown_with_all_its_digits():
+def test_a_narrow_miss_is_shown_with_all_its_digits(lied):
     scores = (("global", 916_666), ("global-min", 916_667))
     verdict = VerdictSeal("a", b"c" * 32, False, "global-score", scores, b"s")
-    table, _ = tabulate_verdicts([verdict], [])
+    block = entry_at(lied / "ledger" / "hospital-1", 1).block
+    table, *_ = tabulate_verdicts(replace(block, seal=replace(block.seal, verdicts=(verdict,))), [])
     assert table.rows[0][3:5] == ("91.6666 %", "91.6667 %")
 
 

@@ -84,8 +84,8 @@ def test_a_study_measures_the_same_gain_from_cached_baselines(unlike_sites):
 def test_the_page_opens_with_who_gains_and_folds_hashes_and_ballots(unlike_sites):
     page = run_page(unlike_sites[0])
     gain = unlike_sites[0].facts.gain
-    assert page.numbers[1].value == f"{gain.total.over_alone.gain / 10_000:+.1f} points"
-    forest, table, _ = page.sections[0].parts
+    assert page.numbers[3].value == f"{gain.total.over_alone.gain / 10_000:+.1f} points"
+    forest, table, _ = page.sections[3].parts
     (dots,) = forest.bars
     for row in (*gain.sites, gain.total):
         place = forest.categories.index(row.site) if row.site else -1
@@ -95,8 +95,8 @@ def test_the_page_opens_with_who_gains_and_folds_hashes_and_ballots(unlike_sites
             *row.joining.interval,
         ]
     assert table.key == "gain"
-    assert page.sections[1].key == "learning"
-    assert {"ledger", "messages"} <= {section.key for section in page.sections if section.is_folded}
+    unfolded = [section.key for section in page.sections if not section.is_folded]
+    assert unfolded[:5] == ["ledger", "messages", "judgement", "results", "learning"]
 
 
 def test_a_run_names_the_share_of_public_patients(unlike_sites):

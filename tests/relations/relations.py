@@ -1,4 +1,4 @@
-"""Eight relations, which give the numbers of a run a second source.
+"""Nine relations, which give the numbers of a run a second source.
 
 A relation yields triples of a name and two values that must be equal, and nothing where it does not
 apply. It cites the page of the manual that promises it, and each exception has a sentence there.
@@ -13,8 +13,17 @@ from itertools import pairwise
 import numpy as np
 from sklearn import metrics
 
+from tclearn.analysis.ending.run_ending import LedgerFate, read_ending
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, Silence
+from tclearn.formatting.terminal import plain
+from tclearn.ledger.audit import audit_run
+from tclearn.ledger.audit.causes import list_convicted
+from tclearn.reports.chain.blocks import read_replica
+from tclearn.reports.chain.branches import read_tree
+from tclearn.reports.console.run_answers import describe_attack, describe_ledger
+from tclearn.reports.run.key_numbers import list_ledger_numbers
+from tclearn.reports.run.poisoning import name_or_count
 from tclearn.reports.run_charts import _current_scores
 from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Cause
 from tclearn.simulation.coalition.fl_only import unsupported_reason
@@ -273,6 +282,42 @@ def heals(played):
     )
 
 
+def story(played):
+    """outputs.md: the terminal, the page and the audit agree on the ending and the convicted."""
+    run, outcome = played.stored.run, played.outcome
+    audit = audit_run(run.path)
+    ending, audited = read_ending(run), read_ending(run, audit)
+    yield "ending", ending, audited
+
+    lines = [*describe_ledger(run, ending), *describe_attack(run, ending)]
+    terminal = " ".join(plain(lines).split())
+    tree = read_tree(run.path, read_replica(run.reference), audit)
+    page = {number.label: number.value for number in list_ledger_numbers(tree, audit, audited)}
+    convicted = list_convicted(audit)
+    names = name_or_count(convicted, "hospital") if convicted else ""
+    yield "convicted in the terminal", f"convicts {names}" in terminal, bool(convicted)
+    yield "convicted on the page", int(page.get("Hospitals convicted", 0)), len(convicted)
+    is_forked = terminal.startswith("forked") or "second certified branch" in terminal
+    yield "fork", is_forked, page["Ledger"] == "forked"
+    if is_forked or ending.fate is LedgerFate.UNKNOWN:
+        return
+
+    yield "halt", "ledger halted" in terminal, page["Ledger"] == "halted"
+    yield "untouched", page["Ledger"] == "invalid", False
+    accounts = outcome.accounts.hospitals
+    ended = {row.instance for row in outcome.instances if row.ended}
+    is_complete = any(not accounts[name].byzantine for name in ended)
+    yield "complete", ending.fate is LedgerFate.COMPLETE, is_complete
+    yield "left behind", ended & {*ending.left_behind}, set()
+    yield (
+        "poison",
+        bool(ending.poison.accepted_blocks),
+        played.measures["containment"] == "violated",
+    )
+    first_poisoned = min(ending.poison.accepted_blocks, default=None)
+    yield "poisoned slot", run.facts.verdicts["containment"].slot, first_poisoned
+
+
 # Between two runs
 
 
@@ -391,7 +436,7 @@ def learning(played):
 
 RELATIONS = {
     each.__name__: each
-    for each in (rescore, recount, sums, heals, idle, barriers, protocol, learning)
+    for each in (rescore, recount, sums, heals, story, idle, barriers, protocol, learning)
 }
 
 

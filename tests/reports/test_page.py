@@ -158,13 +158,15 @@ def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Op
         header.locator(".verdict strong").inner_text()
         == "Audit: VALID · 7 of the run's 7 checks held"
     )
-    assert header.locator("h1 + .numbers dt").first.inner_text() == "Test accuracy"
-    assert header.locator(".numbers .value").all_inner_texts()[-2:] == ["3 of 4", "valid"]
-    assert header.locator(".numbers div").first.locator(".stated").count() == 1
+    assert header.locator("h1 + .numbers dt").nth(2).inner_text() == "Test accuracy"
+    assert header.locator(".numbers .value").all_inner_texts()[:2] == ["valid", "3 of 4"]
+    assert header.locator(".numbers div").nth(2).locator(".stated").count() == 1
     assert header.locator(".link span").all_inner_texts() == list("◆✓✓✕✓■")
     assert header.locator(".side, mark").count() == 0
     assert "nobody" in page.page.locator("#table-facts tr", has_text="proven faulty").inner_text()
-    assert header.bounding_box()["height"] < 720  # type: ignore[index]  # it has a box
+    votes = header.locator(".votes").bounding_box()
+    assert votes["y"] + votes["height"] < 720
+    assert header.bounding_box()["height"] - votes["height"] < 800
 
 
 def test_a_page_shades_its_partition_and_folds_what_is_secondary(browser, tmp_path):

@@ -9,6 +9,7 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 
 from .design_facts import list_design_facts
+from .ending.run_ending import read_ending
 from .replay.comparison import Comparison, ComparisonRow, compare
 from .run_measurements import RunMeasurements, measure
 from .security_scores import score_security
@@ -22,6 +23,10 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
     """
     comparison = compare(runs)
     measurements = [_measure_if_readable(run) for run in runs]
+    endings = tuple(
+        read_ending(run) if measured is None else measured.ending
+        for run, measured in zip(runs, measurements, strict=True)
+    )
 
     tags = list(dict.fromkeys(tag for run in runs for tag in run.scenario.tags))
     columns = [
@@ -39,7 +44,7 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
         for name in dict.fromkeys(name for scores in run_scores for name in scores)
     )
     sections = {"design": tuple(design), **comparison.sections, "security": security}
-    return replace(comparison, sections=sections)
+    return replace(comparison, sections=sections, endings=endings)
 
 
 def measure_security(run: RunResult) -> dict[str, int | None]:

@@ -159,7 +159,7 @@ def test_a_side_needs_members_of_the_right_organisations(side, count):
 def test_a_comparison_names_the_forked_run_first(split_by):
     comparison = tclearn.compare(split_by(2), split_by(3))
     for text in repr(comparison), comparison_page(comparison).story:
-        assert text.startswith("The ledger forked in by-3,")
+        assert text.startswith("In by-3, the ledger forked,")
     assert "forked" not in repr(tclearn.compare(split_by(1), split_by(2)))
 
 

@@ -3,6 +3,7 @@
 import pytest
 
 from tclearn import load_run
+from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.reports.run.poisoning import describe_poisoning
 from tests.support.recorded import recorded
 
@@ -43,7 +44,7 @@ IDS = ["absent", "rollback", "halt", "fork", "notice", "only-a-notice"]
 @pytest.mark.parametrize("sentence", CASES, ids=IDS)
 def test_the_outcome_of_poisoned_updates(tmp_path, sentence):
     run = load_run(recorded(tmp_path, "training.baselines=none", *CASES[sentence]))
-    assert list(describe_poisoning(run)) == [sentence]
+    assert list(describe_poisoning(read_ending(run))) == [sentence]
 
 
 @pytest.mark.slow
@@ -57,6 +58,6 @@ def test_only_refused_updates_count_in_the_slots_of_reviews(tmp_path):
     reviews = "review={reviewers: 2, every: 2}"
     run = load_run(recorded(tmp_path, *settings, reviews, f"faults=[{{{forger}}}]"))
     sentence = "hospital-1 poisoned round 2; all 5 updates were left out"
-    assert list(describe_poisoning(run)) == [sentence]
+    assert list(describe_poisoning(read_ending(run))) == [sentence]
     proofs = run.facts.proofs
     assert (proofs.honest, proofs.updates) == (5 + 3 * 4, 5 + 3 * 4 + 5)

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 import tclearn
+from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.loading.scenario import parse
 from tclearn.reports.run.key_numbers import list_model_numbers
 from tclearn.reports.run.setup_part import faults_table
@@ -18,9 +19,9 @@ def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) 
     """And not on their collection, which all accept."""
     settings = ["rounds=3", "signature=Ed25519", "training.baselines=none"]
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=settings)
-    assert (
-        summarise_run(found) == "hospital-4 poisoned round 3; it was rejected by 5 of 5 hospitals."
-    )
+    story = summarise_run(found, read_ending(found))
+    assert story.startswith("hospital-4 poisoned round 3")
+    assert "it was rejected by 5 of 5 hospitals" in story
 
 
 def test_a_backdoor_stands_beside_its_control():
@@ -28,6 +29,12 @@ def test_a_backdoor_stands_beside_its_control():
     (number,) = list_model_numbers(facts)
     assert (number.value, number.is_stated) == ("90.0 %", True)
     assert "12.0 %" in number.note
+
+
+def test_only_an_r2_of_zero_may_stand_for_less():
+    for metric, shown in ("r2", "at most 0 %"), ("accuracy", "0.0 %"):
+        facts = Summary(status="finished", test_score={"coalition": 0}, test_score_name=metric)
+        assert [number.value for number in list_model_numbers(facts)] == [shown]
 
 
 def test_a_split_that_names_no_hospital_is_listed() -> None:

@@ -8,6 +8,7 @@ import pytest
 from safetensors.torch import load, load_file
 
 import tclearn
+from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.reference import choose_reference
@@ -165,6 +166,6 @@ def test_a_run_says_what_weight_the_poison_had_if_its_rule_reports_any(
 ):
     faults = [{"kind": "poison", "attack": "zeros", "hospital": hospital}]
     result = run(scenario(rounds=1, combination={"rules": [rule]}, faults=faults), tmp_path / "run")
-    (sentence,) = describe_poisoning(result)
+    (sentence,) = describe_poisoning(read_ending(result))
     assert sentence.endswith(ending)
     assert tclearn.report(result).exists()

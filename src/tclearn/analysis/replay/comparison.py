@@ -26,6 +26,7 @@ from tclearn.simulation.runs.reading.scenario_check import check_committed
 from tclearn.simulation.runs.summary_parts.accounts import count_undecided
 from tclearn.simulation.runs.summary_parts.rounds import Loss, Score
 
+from ..ending.run_ending import RunEnding
 from .fork_point import ReplicaDivergence, find_fork_point
 from .score_basis import ScoreBasis, find_score_basis, name_test_metric
 
@@ -80,6 +81,8 @@ class Comparison:
     """The rows, by topic."""
     parting: ReplicaDivergence | None
     """Where the chains diverge; None unless there are two runs with a ledger."""
+    endings: tuple[RunEnding, ...] = ()
+    """How each run ended; empty unless the runs were audited for the comparison."""
 
 
 def compare(runs: Sequence[RunResult]) -> Comparison:

@@ -1,13 +1,12 @@
 """The result of an audit in one line, which tells misconduct from damage."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Final
 
 from tclearn.config.schema.units import format_fraction
-from tclearn.formatting.humanize import abbreviate_names, join_names
+from tclearn.formatting.humanize import abbreviate_names, join_names, plural
 from tclearn.ledger.audit import AuditReport, Judgement
-from tclearn.ledger.audit.attribution import list_proven_faults
-from tclearn.ledger.audit.causes import list_causes
+from tclearn.ledger.audit.causes import is_intact, is_only_misconduct, list_causes, list_convicted
 from tclearn.ledger.codes import Cause
 
 _NAMES_MAX: Final = 5
@@ -30,7 +29,7 @@ def state_verdict(report: AuditReport) -> str:
     verdict = report.judgement.value
     if causes := list_causes(report):
         clauses = (
-            _describe_misconduct(report, causes) if each is Cause.MISCONDUCT else _CLAUSES[each]
+            _describe_misconduct(report) if each is Cause.MISCONDUCT else _CLAUSES[each]
             for each in causes
         )
         return f"{verdict}: {'; '.join(clauses)}"
@@ -39,12 +38,17 @@ def state_verdict(report: AuditReport) -> str:
     return f"{verdict} within a tolerance of {format_fraction(report.tolerance_ppm)}"
 
 
-def _describe_misconduct(report: AuditReport, causes: Sequence[Cause]) -> str:
-    faults = list_proven_faults(report.findings, report.recorded)
-    liars = list(dict.fromkeys(each.node for each in faults))
+def head_audit(report: AuditReport) -> str:
+    """The audit in the headline of a run's page, where "INVALID" would suggest tampering."""
+    if not is_only_misconduct(report):
+        return f"Audit: {report.judgement.value}"
+    state = "intact" if is_intact(report) else "incomplete"
+    return f"Audit: ledger {state}, {plural(len(list_convicted(report)), 'hospital')} convicted"
+
+
+def _describe_misconduct(report: AuditReport) -> str:
+    liars = list_convicted(report)
     names = join_names(liars) if len(liars) <= _NAMES_MAX else abbreviate_names(liars, _NAMES_MAX)
-    # A ledger of which something is missing or unchecked is not known to be intact.
-    is_whole = not report.gaps and all(e.judgement is Judgement.VALID for e in report.replicas)
-    if is_whole and set(causes) <= {Cause.MISCONDUCT, Cause.STEP_LIMIT, Cause.RECOMPUTATION}:
+    if is_intact(report):
         return f"the ledger is intact, and proves that {names} lied"
     return f"signatures prove that {names} lied"

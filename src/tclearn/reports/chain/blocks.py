@@ -27,6 +27,9 @@ class BlockLook:
     role: Role
 
 
+POISONED: Final = BlockLook(
+    "☠\N{VARIATION SELECTOR-15}", "accepted poison (stated by the run)", "undecided"
+)
 _LOOKS: Final = {
     RecordType.GENESIS: BlockLook("◆", "genesis", "neutral"),
     RecordType.ACCEPTED: BlockLook("✓", "accepted model", "accepted"),

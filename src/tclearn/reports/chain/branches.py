@@ -5,18 +5,21 @@ from dataclasses import dataclass, field
 from itertools import chain, islice
 from pathlib import Path
 
+from tclearn.analysis.ending.tables import PoisonedBlocks, list_poisoners
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.target import LEDGER_FOLDER
-from tclearn.ledger.codes import Cause
-from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.codes import Cause, Code
+from tclearn.ledger.evidence.verdicts import find_contradiction
+from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.format.notice import Misconduct
+from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.storage.folder_names import owner_of
 
-from .blocks import ReplicaBlocks, StoredBlock, read_blocks
+from .blocks import POISONED, BlockLook, ReplicaBlocks, StoredBlock, block_look, read_blocks
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,10 @@ class ChainTree:
     """Whether the audit proves a fork. Branches alone do not: a replica may be forged."""
     drawn_slots: frozenset[int] | None = None
     """The slots that have a sequence diagram in the page; None if there is no trace."""
+    poisoned: PoisonedBlocks = field(default_factory=dict)
+    """The accepted models with poison, as the run states them."""
+    initial_score: int | None = None
+    """The score on G of the genesis's model in millionths, as the run states it."""
 
     @property
     def norm(self) -> NormRule | None:
@@ -63,6 +70,19 @@ class ChainTree:
         names = (each.node for each in self.faults if each.conviction.misconduct is Misconduct.FORK)
         return list(dict.fromkeys(names))
 
+    @property
+    def false_voters(self) -> set[str]:
+        """The hospitals that are convicted of a verdict which contradicts its own scores."""
+        return {fault.node for fault in self.faults if fault.code is Code.FALSE_VERDICT}
+
+    def explain_false_verdict(self, verdict: VerdictSeal, core: Core) -> str | None:
+        """Say how a verdict contradicts its scores; None unless the audit convicts its signer."""
+        return find_contradiction(verdict, core) if verdict.node in self.false_voters else None
+
+    def look_of(self, stored: StoredBlock) -> BlockLook:
+        """The look of a block, which marks accepted poison."""
+        return POISONED if list_poisoners(stored.block.core, self.poisoned) else block_look(stored)
+
     def own_blocks(self, heights: Sequence[int]) -> Iterator[tuple[int, int, StoredBlock]]:
         """Yield the height, branch index and block of each distinct block at the given heights."""
         for height in heights:
@@ -76,9 +96,11 @@ class ChainTree:
         by_type: dict[RecordType, list[int]] = {}
         for height, _, stored in self.own_blocks(range(count)):
             by_type.setdefault(stored.block.core.type, []).append(height)
-        by_type.pop(RecordType.ACCEPTED, None)
+        accepted = by_type.get(RecordType.ACCEPTED, ())
+        by_type[RecordType.ACCEPTED] = [height for height in accepted if height in self.poisoned]
         rarest_first = sorted(by_type.values(), key=len)
-        unusual = islice(chain.from_iterable(rarest_first), most // 2)
+        proven = {height for fault in self.faults for height in fault.heights if height < count}
+        unusual = islice(chain(sorted(proven)[: most // 4], *rarest_first), most // 2)
         splits = (height + step for height in self.split_heights for step in (0, -1))
         chosen = dict.fromkeys((0, count - 1, *splits, *unusual))
         room = max(1, most - len(chosen))

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from tclearn.analysis.ending.tables import list_poisoners
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import percent, plural, seconds, size
 from tclearn.formatting.markup import Markup, html, join, tag
@@ -10,6 +11,7 @@ from tclearn.formatting.parts import Span, Table, Text
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.notice import EvidenceNotice, Notice, summary
+from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 from .blocks import StoredBlock, block_anchor, block_look
@@ -37,10 +39,11 @@ def draw_explorer(tree: ChainTree) -> Markup:
     blocks = list(tree.own_blocks(heights))
     anchors = {block_anchor(stored) for _, _, stored in blocks}
     rejected = (height for height, _, stored in blocks if block_look(stored).role == "rejected")
-    opening = next(iter((*tree.split_heights, *rejected)), min(1, heights[-1]))
+    poisoned = (height for height in heights if height in tree.poisoned)
+    opening = next(iter((*tree.split_heights, *poisoned, *rejected)), min(1, heights[-1]))
     items, articles = [], []
     for height, index, stored in blocks:
-        look, anchor = block_look(stored), block_anchor(stored)
+        look, anchor = tree.look_of(stored), block_anchor(stored)
         split = len(tree.branches) > 1 and height >= tree.split_heights[0]
         name = f"{height}, branch {index + 1}" if split else str(height)
         sign = tag("span", look.sign, class_=f"role-{look.role}", aria_hidden="true")
@@ -51,7 +54,7 @@ def draw_explorer(tree: ChainTree) -> Markup:
                 "article",
                 tag("h3", f"Height {name}: {look.words}"),
                 tag("dl", *(tag("div", tag("dt", key), tag("dd", value)) for key, value in facts)),
-                _tabulate_verdicts(stored),
+                _tabulate_verdicts(tree, stored),
                 id=anchor,
                 data_opening=height == opening,
             )
@@ -104,6 +107,8 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
     body = stored.block.core.body
     if isinstance(body, ModelCandidate | CollectionCandidate):
         yield "updates by", ", ".join(each.author for each in body.updates)
+        if poisoners := list_poisoners(stored.block.core, tree.poisoned):
+            yield "poisoned by", f"{', '.join(poisoners)} (stated by the run)"
         proven = sum(each.proof is not None for each in body.updates)
         if proven and tree.norm is not None:
             count = f"{proven} of {plural(len(body.updates), 'update')}"
@@ -117,14 +122,20 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
         yield "the block alleges" if isinstance(body, EvidenceNotice) else "about", summary(body)
 
 
-def _tabulate_verdicts(stored: StoredBlock) -> Markup | None:
+def _tabulate_verdicts(tree: ChainTree, stored: StoredBlock) -> Markup | None:
     rows: list[tuple[Text, ...]] = [
         (
             each.node,
             Span("✓ accepts", "accepted") if each.accept else Span("✕ rejects", "rejected"),
             *(Span(percent(dict(each.scores).get(on)), number=True) for on in ("global", "local")),
-            each.reason,
+            _describe_reason(tree, each, stored),
         )
         for each in sorted(stored.block.seal.verdicts, key=lambda each: natural_sort_key(each.node))
     ]
     return html(Table(("hospital", "verdict", "on G", "on L", "reason"), rows)) if rows else None
+
+
+def _describe_reason(tree: ChainTree, verdict: VerdictSeal, stored: StoredBlock) -> Text:
+    if tree.explain_false_verdict(verdict, stored.block.core):
+        return Span(f"{verdict.reason}; contradicts its own scores", "rejected")
+    return verdict.reason

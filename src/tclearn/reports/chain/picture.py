@@ -1,4 +1,4 @@
-"""The picture on a page's first screen: the blocks in order, above their models' scores."""
+"""The picture on a page's first screen: the blocks in order, their scores and their votes."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
@@ -11,8 +11,9 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import RollBackNotice
 
 from ..charts.chart import Band
-from .blocks import block_anchor, block_look
+from .blocks import block_anchor
 from .branches import Branch, ChainTree
+from .votes import VOTES_LEGEND, draw_votes
 
 COLUMNS_MAX: Final = 24
 """The most heights in the picture."""
@@ -36,13 +37,19 @@ def draw_chain(
         *_draw_blocks(tree, columns),
         _draw_scores(tree, heights),
         class_="chain-grid",
-        style=f"--columns:{len(heights)}",
     )
     caption = _write_caption(tree, heights, score_name or "score")
+    caption += _describe_outages(list(shaded))
+    if tree.initial_score is not None and _restores_genesis(tree, heights):
+        caption += " The score of the restored initial model is stated by the run."
+    if votes := list(draw_votes(tree, heights)):
+        caption += f" {VOTES_LEGEND}"
+    if tree.false_voters:
+        caption += " A verdict with ! contradicts its own scores."
     return tag(
         "figure",
-        tag("div", grid, class_="chain-scroll"),
-        tag("figcaption", caption, _describe_outages(list(shaded))),
+        tag("div", grid, *votes, class_="chain-scroll", style=f"--columns:{len(heights)}"),
+        tag("figcaption", caption),
         id="chain",
     )
 
@@ -69,7 +76,7 @@ def _describe_outages(outages: Sequence[Band]) -> str:
 
 def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup]:
     for height, index, stored in tree.own_blocks(list(columns)):
-        look = block_look(stored)
+        look = tree.look_of(stored)
         link = tag(
             "a",
             tag("span", look.sign),
@@ -108,7 +115,7 @@ def _name_side(tree: ChainTree, branch: Branch) -> Iterator[str]:
         yield tag("mark", f"{abbreviate_names(marked, NAMES_MAX)} {what}")
 
 
-def _read_scores(branch: Branch) -> dict[int, int]:
+def _read_scores(branch: Branch, initial_score: int | None) -> dict[int, int]:
     """By height, the score on G of each candidate, and of each model that a rollback restores."""
     scores: dict[int, int] = {}
     for height, stored in enumerate(branch.blocks):
@@ -117,13 +124,21 @@ def _read_scores(branch: Branch) -> dict[int, int]:
                 scores[height] = score
             case RecordType.ROLL_BACK, RollBackNotice(height=restored) if restored in scores:
                 scores[height] = scores[restored]
+            case RecordType.ROLL_BACK, RollBackNotice(height=0) if initial_score is not None:
+                scores[height] = initial_score
             case _:
                 pass
     return scores
 
 
+def _restores_genesis(tree: ChainTree, heights: Sequence[int]) -> bool:
+    cores = (stored.block.core for _, _, stored in tree.own_blocks(heights))
+    notices = (core.body for core in cores if core.type is RecordType.ROLL_BACK)
+    return any(isinstance(notice, RollBackNotice) and notice.height == 0 for notice in notices)
+
+
 def _draw_scores(tree: ChainTree, heights: Sequence[int]) -> Markup | None:
-    scores = [_read_scores(branch) for branch in tree.branches]
+    scores = [_read_scores(branch, tree.initial_score) for branch in tree.branches]
     shown = [each[height] for each in scores for height in heights if height in each]
     if not shown:
         return None
@@ -157,7 +172,7 @@ def _dot(x: str, y: str) -> Markup:
 
 
 def _write_caption(tree: ChainTree, heights: Sequence[int], score_name: str) -> str:
-    looks = dict.fromkeys(block_look(stored) for _, _, stored in tree.own_blocks(heights))
+    looks = dict.fromkeys(tree.look_of(stored) for _, _, stored in tree.own_blocks(heights))
     legend = ", ".join(f"{look.sign}\N{NO-BREAK SPACE}{look.words}" for look in looks)
     omitted = heights[-1] + 1 - len(heights)
     gaps = f" Dots stand for {plural(omitted, 'omitted height')}." if omitted else ""

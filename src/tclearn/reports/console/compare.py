@@ -1,20 +1,23 @@
 """A comparison of runs as a table and as JSON."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from tclearn.analysis.ending.run_ending import LedgerFate, RunEnding
 from tclearn.analysis.replay.comparison import Comparison, ComparisonRow, Value
-from tclearn.formatting.humanize import join_names, percent, seconds, shorten_names, size
+from tclearn.formatting.humanize import join_names, percent, plural, seconds, shorten_names, size
 from tclearn.formatting.parts import Output, Paragraph, Part, Table, Text, bad, bold, dim, good
 from tclearn.ledger.storage.folder_names import unescape
-from tclearn.simulation.engine.findings import Ending, Invariant, Status
+
+from ..run.ending_text import describe_fate
+from ..run.poisoning import name_or_count
 
 VALUE_WIDTH_MAX = 40
 """The most characters of a value that the table shows; ``--json`` has all."""
 LEGEND = (
     "+ best, - worst of three or more; costs are summed over all hospitals; G is the shared "
-    "validation set, and L a hospital's local one"
+    "validation set, and L a hospital's local one; 'nodes caught' were accused during the run"
 )
 DESIGN_LEGEND = (
     "Liars, crashes and absences count the fewest hospitals that can fork the ledger, halt it, or "
@@ -91,38 +94,29 @@ def design_table(comparison: Comparison, runs: slice = slice(None)) -> Table:
 
 
 def describe_failures(comparison: Comparison) -> str:
-    """Name the runs whose columns would mislead, and say why; empty if there are none."""
-    failures: tuple[tuple[str, str, Callable[[Value], bool], str], ...] = (
-        (
-            "verdicts",
-            Invariant.AGREEMENT,
-            lambda status: status == Status.VIOLATED,
-            "The ledger forked in {}, whose results are those of one branch.",
-        ),
-        (
-            "design",
-            "status",
-            lambda status: status != Ending.FINISHED,
-            "The time and traffic of {} are those of an unfinished run.",
-        ),
-        (
-            "design",
-            "models accepted",
-            lambda count: count == 0,
-            "No model was accepted in {}.",
-        ),
-    )
-    sentences = []
-    for section, row_name, has_failed, sentence in failures:
-        names = [
-            name
-            for row in comparison.sections.get(section, ())
-            for name, value in zip(name_runs(comparison.runs), row.values, strict=True)
-            if row.name == row_name and has_failed(value)
-        ]
-        if names:
-            sentences.append(sentence.format(join_names(names)))
-    return " ".join(sentences)
+    """Say how each run ended whose column would mislead; empty if there is none."""
+    runs_by_remark: dict[str, list[str]] = {}
+    named = zip(name_runs(comparison.runs), comparison.endings, strict=False)
+    forks_first = sorted(named, key=lambda pair: pair[1].fate is not LedgerFate.FORKED)
+    for name, ending in forks_first:
+        if remark := "; ".join(_remark_on_ending(ending)):
+            runs_by_remark.setdefault(remark, []).append(name)
+    return " ".join(f"In {join_names(runs)}, {remark}." for remark, runs in runs_by_remark.items())
+
+
+def _remark_on_ending(ending: RunEnding) -> Iterator[str]:
+    if ending.fate is LedgerFate.FORKED:
+        yield f"{describe_fate(ending)}, so the results are those of one branch"
+    elif ending.fate is LedgerFate.UNKNOWN or ending.left_behind:
+        yield describe_fate(ending)
+    elif ending.fate is not LedgerFate.COMPLETE:
+        yield f"{describe_fate(ending)}, so time and traffic are those of an unfinished run"
+    if ending.rounds is not None and not ending.rounds.accepted:
+        yield "no model was accepted"
+    if ending.rounds is not None and ending.rounds.withdrawn:
+        yield f"the coalition withdrew {plural(ending.rounds.withdrawn, 'accepted model')}"
+    if ending.convicted:
+        yield f"signed evidence convicts {name_or_count(ending.convicted, 'hospital')}"
 
 
 def _parts(comparison: Comparison, *, verbose: bool) -> Iterator[Part]:

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from tclearn.analysis.ending.tables import list_poisoners, read_tables
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import percent, plural, seconds, short_digest
@@ -12,7 +13,8 @@ from tclearn.formatting.parts import Facts, Output, Part, Table, good
 from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.inclusion import ProvenRecord
 from tclearn.ledger.audit.target import BLOBS_FOLDER
-from tclearn.ledger.format.block import Block, core_value
+from tclearn.ledger.errors import BlobError
+from tclearn.ledger.format.block import Block, RecordType, core_value
 from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -158,6 +160,9 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
         ("height", str(core.height)),
         ("type", core.type.value),
     ]
+    poisoned = read_tables(run).find_poisoned_blocks(RecordType.ACCEPTED)
+    if poisoners := list_poisoners(core, poisoned):
+        facts.append(("poisoned by", f"{', '.join(poisoners)} (stated by the run, not the ledger)"))
     if is_decided:
         facts += [
             ("verdicts", count_verdicts(seal.verdicts, absent)),
@@ -176,7 +181,7 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
     yield Facts(facts)
     if is_decided:
         yield ""
-        yield from tabulate_verdicts(seal.verdicts, absent)
+        yield from tabulate_verdicts(entry.block, absent)
 
 
 def _describe_proofs(entry: Entry) -> str:
@@ -257,6 +262,11 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
         ),
         ("withdrawn", "never" if withdrawn is None else f"at height {withdrawn}"),
     ]
+    if path.is_file() and not store.locked:  # a shared copy need not hold the models
+        try:
+            store.get(model_at.model.model.file)
+        except BlobError as error:
+            facts.append(("warning", f"the file does not give this model: {error}"))
     if withdrawn is not None:
         facts.append(("with updates of", ", ".join(model_at.affected)))
     facts.append(("next decided by", ", ".join(members)))

@@ -5,6 +5,7 @@ from dataclasses import asdict
 from itertools import chain
 from typing import Final
 
+from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.parts import (
@@ -87,13 +88,14 @@ def _summarise(result: RunResult, scenario: Scenario, advice: Sequence[Advice]) 
         table = tabulate_gain(facts.gain)
         yield from ("", Paragraph(table.title), table, "", Paragraph(dim(table.about)))
 
+    ending = read_ending(result)
     # An empty list keeps the place of a measurement that only some runs have.
     answers: dict[str, list[Text]] = {
-        "ledger": [*describe_ledger(result)],
+        "ledger": [*describe_ledger(result, ending)],
         **{label: [] for label in ("outages", "lost")},
-        "attack": [*describe_attack(result)],
+        "attack": [*describe_attack(result, ending)],
         **{label: [] for label in ("backdoor", "poison", "left out")},
-        "model": [*describe_model(facts)],
+        "model": [*describe_model(facts, ending)],
         **{label: [] for label in ("mean risk", "cut-off", "joining", "per site")},
         "privacy": [*describe_privacy(scenario, facts)],
     }

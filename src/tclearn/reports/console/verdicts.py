@@ -8,6 +8,8 @@ from tclearn.consensus.statements import NO_CANDIDATE
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import percent
 from tclearn.formatting.parts import Part, Table, Text, bad, good, unsure
+from tclearn.ledger.evidence.verdicts import find_contradiction
+from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, format_scores
 
@@ -40,16 +42,21 @@ def count_verdicts(verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | N
     return ", ".join(counts)
 
 
-def tabulate_verdicts(
-    verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | None
-) -> Iterator[Part]:
+def tabulate_verdicts(block: Block, absent: Sequence[NodeId] | None) -> Iterator[Part]:
     """Yield a table with a row for each member; `absent` is None if the members are unknown."""
-    cells = {each.node: _list_cells(each) for each in verdicts}
+    verdicts = sorted(block.seal.verdicts, key=lambda verdict: natural_sort_key(verdict.node))
+    false = {seal.node: why for seal in verdicts if (why := find_contradiction(seal, block.core))}
+    cells = {seal.node: _list_cells(seal, is_false=seal.node in false) for seal in verdicts}
     cells |= {node: (unsure("absent"), *"-----") for node in absent or ()}
     rows = [(node, *cells[node]) for node in sorted(cells, key=natural_sort_key)]
     yield Table(("verdict of", "accepts", "reason", "G", "G needed", "L", "L needed"), rows)
+
+    for node, why in false.items():
+        yield bad(f"! the verdict of {node} contradicts its own scores"), f": it {why}"
     yield _LEGEND
-    for verdict in sorted(verdicts, key=lambda each: natural_sort_key(each.node)):
+    if any(verdict.reason == "global-score" for verdict in verdicts):
+        yield "a model that fails on G is not scored on L"
+    for verdict in verdicts:
         if others := [each for each in verdict.scores if each[0] not in _IN_COLUMNS]:
             yield f"{verdict.node} also states {format_scores(others).removeprefix(', ')}"
     if absent is None:
@@ -58,12 +65,13 @@ def tabulate_verdicts(
         yield _ABSENT
 
 
-def _list_cells(verdict: VerdictSeal) -> Sequence[Text]:
+def _list_cells(verdict: VerdictSeal, *, is_false: bool) -> Sequence[Text]:
     scores = dict(verdict.scores)
     reason = verdict.reason
     if verdict.candidate == NO_CANDIDATE:
         reason += " (no candidate)"
-    cells: list[Text] = [good("yes") if verdict.accept else bad("no"), reason]
+    answer = good("yes") if verdict.accept else bad("no")
+    cells: list[Text] = [(answer, bad(" !")) if is_false else answer, reason]
     for name, threshold in THRESHOLDS.items():
         cells += _format_pair(scores.get(name), scores.get(threshold))
     return cells

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from tclearn.analysis.ending.tables import read_tables
 from tclearn.config.constraints.guide import may_add_guide
 from tclearn.config.constraints.selection import HOSPITALS_MIN
 from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poison, Silence
@@ -16,6 +17,7 @@ from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.schema.units import format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.formatting.shell import command_line
+from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.coalition.accounts import BLOCKED, LATE, SPLIT, Accounts, Cause, LossAccount
 from tclearn.simulation.engine.directory import SCENARIO_FILE
@@ -273,12 +275,21 @@ def _explain_rejections(run: RunResult, accounts: Accounts, loss: LossAccount) -
     if not byzantine.issuperset(loss.hospitals):  # no tolerance changes the verdict of a liar
         if averaged := [*_averaged_poison(run)]:
             return averaged
+        if loss.cause is Cause.REJECTED and _rejects_only_poison(run):
+            return [Advice(f"{seen}; every rejected model was poisoned", ())]
         if loss.detail in ("global-score", "local-score"):
             key = f"validation.epsilon_{loss.detail.removesuffix('-score')}"
             is_poisoned = any(isinstance(each, Poison) for each in find_acted_faults(run).values())
             poison = "candidates were poisoned, or " if is_poisoned else ""
             return [Advice(f"{seen}; {poison}{key} may be too tight", (f"{key}=auto",))]
     return [Advice(seen, ()), *_explain_by_faults(run)]
+
+
+def _rejects_only_poison(run: RunResult) -> bool:
+    """Whether a wider tolerance could only let poison in."""
+    tables = read_tables(run.path)
+    rejected = {row["height"] for row in tables.rounds if row.get("cause") == Cause.REJECTED}
+    return bool(rejected) and rejected <= tables.find_poisoned_blocks(RecordType.REJECTED).keys()
 
 
 def _averaged_poison(run: RunResult) -> Iterator[Advice]:

@@ -3,9 +3,10 @@
 from collections import Counter
 from collections.abc import Iterator
 
+from tclearn.analysis.ending.run_ending import LedgerFate, RoundCounts, RunEnding
 from tclearn.formatting.humanize import percent
 from tclearn.ledger.audit import AuditReport, Judgement
-from tclearn.ledger.audit.attribution import list_proven_faults
+from tclearn.ledger.audit.causes import is_intact, is_only_misconduct, list_convicted
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.summary_parts.backdoor import describe_control
 from tclearn.simulation.runs.summary_parts.gain import Gain
@@ -14,6 +15,8 @@ from tclearn.simulation.runs.summary_parts.performance import describe_interval,
 from ..chain.branches import ChainTree
 from ..page.parts import KeyNumber
 from .poisoning import name_or_count
+
+_FAILURES = frozenset({LedgerFate.FORKED, LedgerFate.HALTED, LedgerFate.BLOCKED})
 
 
 def name_test_score(facts: Summary, default_metric: str = "score") -> tuple[str, str]:
@@ -25,20 +28,23 @@ def name_test_score(facts: Summary, default_metric: str = "score") -> tuple[str,
     return name_metric(score.metric), interval
 
 
+def format_test_score(score: int, metric: str) -> str:
+    """Format a score in millionths; a negative R2 is stored as 0."""
+    return "at most 0 %" if score == 0 and metric == name_metric("r2") else percent(score)
+
+
 def list_model_numbers(facts: Summary) -> Iterator[KeyNumber]:
-    """Yield the final model's score, the gain by joining, a backdoor, and the accepted rounds."""
+    """Yield the final model's score, the gain by joining, and the success of a backdoor."""
     if facts.test_score and "coalition" in facts.test_score:
         metric, interval = name_test_score(facts)
         note = f"{interval}; one seed" if interval else "one seed"
-        value = percent(facts.test_score["coalition"])
+        value = format_test_score(facts.test_score["coalition"], metric)
         yield KeyNumber(f"Test {metric}", value, note, is_stated=True)
     if facts.gain is not None:
         yield from _list_gains(facts.gain)
     if facts.trigger_success is not None:
         note = describe_control(facts.trigger_control, facts.trigger_at_cut_off)
         yield KeyNumber("Backdoor success", percent(facts.trigger_success), note, is_stated=True)
-    if round_count := (facts.accepted or 0) + (facts.rejected or 0):
-        yield KeyNumber("Rounds accepted", f"{facts.accepted} of {round_count}")
 
 
 def _list_gains(gain: Gain) -> Iterator[KeyNumber]:
@@ -56,19 +62,39 @@ def _list_gains(gain: Gain) -> Iterator[KeyNumber]:
         yield KeyNumber("Sites shown to gain", value, note, is_stated=True)
 
 
-def list_ledger_numbers(tree: ChainTree | None, audit: AuditReport | None) -> Iterator[KeyNumber]:
-    """Yield the result of the audit, and the hospitals that it convicts."""
-    if audit is None:
-        yield KeyNumber("Ledger", "not audited", role="undecided")
-        return
-    state = audit.judgement.value.lower().replace("_", " ")
+def list_ledger_numbers(
+    tree: ChainTree | None, audit: AuditReport | None, ending: RunEnding | None = None
+) -> Iterator[KeyNumber]:
+    """Yield the state of the ledger, its rounds and the convicted; a shared copy has no ending."""
     if tree is not None and tree.forked and tree.split_heights:
         yield KeyNumber("Ledger", "forked", f"at height {tree.split_heights[0]}", "rejected")
-    elif audit.judgement is Judgement.INVALID:
-        yield KeyNumber("Ledger", state, role="rejected")
     else:
-        yield KeyNumber("Ledger", state)
-    faults = list_proven_faults(audit.findings, audit.recorded)
-    if names := list(dict.fromkeys(str(fault.node) for fault in faults)):
+        yield _judge_ledger(audit, ending)
+        if ending is not None and ending.rounds is not None:
+            yield _count_rounds(ending.rounds)
+    if audit is not None and (names := list_convicted(audit)):
         note = f"{name_or_count(names, 'hospital')}, by signed evidence"
         yield KeyNumber("Hospitals convicted", str(len(names)), note, "rejected")
+
+
+def _judge_ledger(audit: AuditReport | None, ending: RunEnding | None) -> KeyNumber:
+    if audit is None:
+        return KeyNumber("Ledger", "not audited", role="undecided")
+    # Damage overrules whatever the run says of itself.
+    if audit.judgement is Judgement.INVALID and not is_only_misconduct(audit):
+        return KeyNumber("Ledger", "invalid", role="rejected")
+    if ending is not None and ending.left_behind:
+        note = f"{name_or_count(ending.left_behind, 'hospital')} left behind"
+        return KeyNumber("Ledger", ending.fate.value, note, "undecided", is_stated=True)
+    if ending is not None and ending.fate in _FAILURES:
+        return KeyNumber("Ledger", ending.fate.value, role="rejected", is_stated=True)
+    if is_only_misconduct(audit):
+        return KeyNumber("Ledger", "intact" if is_intact(audit) else "incomplete")
+    return KeyNumber("Ledger", audit.judgement.value.lower().replace("_", " "))
+
+
+def _count_rounds(rounds: RoundCounts) -> KeyNumber:
+    losses = {"never decided": rounds.planned - rounds.decided, "withdrawn later": rounds.withdrawn}
+    note = "; ".join(f"{count} {words}" for words, count in losses.items() if count > 0)
+    value = f"{rounds.accepted} of {rounds.planned}"
+    return KeyNumber("Rounds accepted", value, note, "undecided" if note else None)

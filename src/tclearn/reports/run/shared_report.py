@@ -1,6 +1,7 @@
 """The report of a shared copy: only what its ledgers and their audit show."""
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from tclearn.formatting.humanize import plural
@@ -11,6 +12,7 @@ from tclearn.ledger.format.notice import MILLION
 from tclearn.simulation.runs.reading.chain import open_chain
 
 from ..audit.page import audit_section, judge_audit
+from ..audit.verdict import head_audit
 from ..chain.blocks import ReplicaBlocks, read_replica, remark_on_choice
 from ..chain.branches import read_tree
 from ..chain.fork import fork_sections
@@ -31,13 +33,14 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
     audit, reference = audit_run(copy), open_chain(copy)
     replica = read_replica(reference)
     tree = None if replica is None else read_tree(copy, replica, audit)
+    verdict = judge_audit(audit, head_audit(audit))
     return Page(
         kicker="tclearn · report of a shared copy",
         title=name,
         numbers=tuple(list_ledger_numbers(tree, audit)),
         story=remark_on_choice(reference),
         description="A shared copy has no scenario, trace or tables. This page shows its ledger.",
-        verdict=judge_audit(audit, f"Audit: {audit.judgement.value}"),
+        verdict=replace(verdict, label=f"Audit: {audit.judgement.value}"),
         facts=(),
         sections=(
             *fork_sections(copy, tree, audit),

@@ -2,30 +2,34 @@
 
 from collections.abc import Iterator
 
+from tclearn.analysis.ending.run_ending import LedgerFate, RunEnding
 from tclearn.config.faults import Crash, Partition
 from tclearn.formatting.humanize import plural, seconds
 from tclearn.simulation.runs.reading.results import RunResult
 
 from ..page.parts import mark_stated
 from .accounts_part import find_acted_faults
-from .poisoning import describe_attacks, name_or_count
+from .ending_text import describe_deeds, describe_fate, explain_waits
+from .poisoning import name_or_count
 
 
-def describe_main_event(run: RunResult) -> str:
-    """Describe the most serious violation or fault of a run; empty if it had none."""
-    event = next(_list_events(run), None)
-    return "" if event is None else f"{mark_stated(event)}."
+def summarise_run(run: RunResult, ending: RunEnding) -> str:
+    """Tell how a run ended, and which faults it met; empty if nothing happened.
+
+    The violated invariants stand in the page's verdict, and the convicted in its key numbers.
+    """
+    story = ". ".join(event.removesuffix(".") for event in _list_events(run, ending))
+    return f"{mark_stated(story)}." if story else ""
 
 
-def summarise_run(run: RunResult) -> str:
-    """Describe all violations and faults of a run; empty if it had none."""
-    return " ".join(f"{event}." for event in _list_events(run))
-
-
-def _list_events(run: RunResult) -> Iterator[str]:
-    yield from _describe_violations(run)
-    yield from _describe_recalls(run)
-    yield from describe_attacks(run)
+def _list_events(run: RunResult, ending: RunEnding) -> Iterator[str]:
+    if ending.fate is not LedgerFate.COMPLETE or ending.left_behind:
+        fate = describe_fate(ending)
+        yield fate[0].upper() + fate[1:]
+    yield from explain_waits(run, ending)
+    yield from describe_deeds(run, ending)
+    if ending.rounds is not None and ending.rounds.withdrawn:
+        yield f"The coalition withdrew {plural(ending.rounds.withdrawn, 'accepted model')}"
     yield from _describe_outages(run)
 
 
@@ -42,15 +46,3 @@ def _describe_outages(run: RunResult) -> Iterator[str]:
     crashed = dict.fromkeys(fault.hospital for fault in faults if isinstance(fault, Crash))
     if crashed:
         yield f"{name_or_count(list(crashed), 'hospital')} crashed"
-
-
-def _describe_violations(run: RunResult) -> Iterator[str]:
-    for name, each in run.facts.verdicts.items():
-        if each.verdict == "violated":
-            yield f"{name.capitalize()} was violated: {each.reason}"
-
-
-def _describe_recalls(run: RunResult) -> Iterator[str]:
-    if recalls := run.facts.drill.recalls if run.facts.drill else ():
-        models = plural(sum(each.withdrawn for each in recalls), "model")
-        yield f"The coalition withdrew {models} in {plural(len(recalls), 'rollback')}"

@@ -138,11 +138,11 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
         yield height, "the fork" if tree.forked else "the replicas differ"
     if not cores or cores[-1].type is not RecordType.END:
         yield len(cores) + 1, "no block was recorded"
+    for name, invariant in run.facts.verdicts.items():
+        if invariant.slot is not None:
+            yield invariant.slot, f"{name} violated"
     for fault in tree.faults:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
-    for name, verdict in run.facts.verdicts.items():
-        if (time_us := verdict.time_us) is not None:
-            yield _find_slot(blocks, time_us), f"{name} violated"
     for each in blocks:
         if len({verdict.accept for verdict in each.block.seal.verdicts}) > 1:
             yield each.block.core.slot, f"{block_look(each).words}, disputed"

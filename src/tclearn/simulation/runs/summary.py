@@ -7,6 +7,7 @@ Nothing proves a summary: `tclearn audit` has a reader of its own and compares i
 """
 
 import json
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
 from functools import cache
@@ -95,6 +96,15 @@ class InvariantResult:
     """One sentence; where violated, it names the event."""
     time_us: int | None = None
     """Simulated time of the violation."""
+
+    @property
+    def slot(self) -> int | None:
+        """The slot of the violation, which every release names in the reason; None if it has none.
+
+        The time does not tell it, because hospitals may be in different slots at once.
+        """
+        named = re.search(r"\b(?:height|slot) (\d{1,9})\b", self.reason)
+        return None if named is None or self.time_us is None else int(named[1])
 
     @property
     def as_expected(self) -> bool:

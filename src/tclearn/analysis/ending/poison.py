@@ -1,0 +1,94 @@
+"""What became of each poisoned update of a run."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from tclearn.config.faults.base import hospital_of
+from tclearn.ledger.format.block import RecordType
+
+from .chain_facts import ChainFacts
+from .tables import PoisonedBlocks, Row, RunTables
+
+
+class UpdateFate(StrEnum):
+    """What became of an update; each value completes "it was"."""
+
+    ACCEPTED = "accepted"
+    WITHDRAWN = "accepted but rolled back"
+    REJECTED = "rejected"
+    DROPPED = "dropped by the rules"
+    LEFT_OUT = "left out"
+    UNDECIDED = "still undecided"
+    POSTPONED = "postponed"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PoisonedUpdate:
+    """A poisoned update that a hospital has sent."""
+
+    hospital: str
+    slot: int
+    round_number: int | None
+    """Its round of learning; None if the ledger does not reach its slot."""
+    fate: UpdateFate
+    """What became of it. After a fork, that may differ by branch."""
+    is_clipped: bool
+    """Whether its author had to shorten it to the norm bound, in order to prove that bound."""
+    rejected_by: tuple[int, int] | None
+    """How many of how many members rejected its round's model; None if that is unknown."""
+
+
+@dataclass(frozen=True, slots=True)
+class PoisonOutcome:
+    """What became of a run's poison, as the run states it."""
+
+    updates: tuple[PoisonedUpdate, ...]
+    accepted_blocks: PoisonedBlocks
+    """The accepted models that hold some of it."""
+    weight_share: float
+    """Its share of the weights in accepted models; 0 if the rules report no weights."""
+
+
+def trace_poison(tables: RunTables, chain: ChainFacts) -> PoisonOutcome:
+    """Follow each poisoned update to the block that decided on it."""
+    return PoisonOutcome(
+        tuple(_trace_update(row, tables, chain) for row in tables.updates if row["poisoned"]),
+        tables.find_poisoned_blocks(RecordType.ACCEPTED),
+        _find_weight_share(tables),
+    )
+
+
+def _trace_update(update: Row, tables: RunTables, chain: ChainFacts) -> PoisonedUpdate:
+    decision = tables.find_decision(update["slot"])
+    rejected_by = None
+    if decision is not None and decision["height"] in chain.member_counts:
+        rejected_by = decision["reject_count"], chain.member_counts[decision["height"]]
+    return PoisonedUpdate(
+        hospital=hospital_of(update["hospital"]),
+        slot=update["slot"],
+        round_number=chain.rounds.get(update["slot"]),
+        fate=_find_fate(update, chain, is_decided=decision is not None),
+        is_clipped=update["over_bound"] and not update["forged"],
+        rejected_by=rejected_by,
+    )
+
+
+def _find_fate(update: Row, chain: ChainFacts, *, is_decided: bool) -> UpdateFate:
+    # In the slot of a review or a notice, the only defence that acts is the check of proofs.
+    if update["slot"] in chain.postponed and not update["refused_count"]:
+        return UpdateFate.POSTPONED
+    if update.get("weight") == 0:
+        return UpdateFate.DROPPED
+    if update["fate"] == "accepted":
+        return UpdateFate.WITHDRAWN if update["slot"] in chain.withdrawn else UpdateFate.ACCEPTED
+    if update["fate"] == "rejected":
+        return UpdateFate.REJECTED
+    return UpdateFate.LEFT_OUT if is_decided else UpdateFate.UNDECIDED
+
+
+def _find_weight_share(tables: RunTables) -> float:
+    # An empty cell is NaN, and earlier releases have no such column.
+    weighted = (row for row in tables.updates if row.get("weight", 0) > 0)
+    accepted = [row for row in weighted if row["fate"] == "accepted"]
+    poisoned = sum(row["weight"] for row in accepted if row["poisoned"])
+    return float(poisoned and poisoned / sum(row["weight"] for row in accepted))

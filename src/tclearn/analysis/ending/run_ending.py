@@ -1,0 +1,170 @@
+"""Decides how a run ended: the fate of its ledger, its rounds, its poison and its convictions."""
+
+from collections.abc import Set
+from dataclasses import dataclass
+from enum import StrEnum
+
+from tclearn.config.faults.base import hospital_of
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
+from tclearn.ledger.audit.causes import list_causes, list_convicted
+from tclearn.ledger.codes import Cause
+from tclearn.ledger.errors import LedgerError
+from tclearn.ledger.format.block import RecordType
+from tclearn.simulation.adversaries.fault_model import stopping_hospitals
+from tclearn.simulation.coalition.accounts import BLOCKED, LATE, SPLIT
+from tclearn.simulation.engine.findings import WHOLE, Ending, Invariant, Status
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary import Summary
+
+from .chain_facts import ChainFacts, read_chain_facts
+from .poison import PoisonOutcome, trace_poison
+from .tables import RunTables, read_tables
+
+
+class LedgerFate(StrEnum):
+    """What became of a ledger. The status of a run says only why its simulation stopped."""
+
+    COMPLETE = "complete"
+    """Honest hospitals recorded the end block, though others may be left behind."""
+    FORKED = "forked"
+    """Honest hospitals decided differently."""
+    HALTED = "halted"
+    """No further block is decided."""
+    BLOCKED = "blocked"
+    """Blocks are still decided, but no proposal passes any more."""
+    UNFINISHED = "unfinished"
+    """The simulated time ran out while hospitals were at work."""
+    INTERRUPTED = "interrupted"
+    """A signal or an error stopped the run, or it is still in progress."""
+    UNKNOWN = "unknown"
+    """No hospital is correct, so a fork is not ruled out."""
+
+
+@dataclass(frozen=True, slots=True)
+class RoundCounts:
+    """The rounds of learning of a run."""
+
+    planned: int
+    """The rounds that the scenario asks for."""
+    decided: int
+    """The rounds that ended, with or without a model."""
+    accepted: int
+    """The rounds whose model was accepted."""
+    withdrawn: int
+    """The accepted rounds that a rollback undid; they are not counted after a fork."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RunEnding:
+    """How a run ended. Views show this value, and derive none of it themselves."""
+
+    fate: LedgerFate
+    has_certified_fork: bool
+    """Whether replicas hold conflicting certified blocks, even if only liars hold one side."""
+    left_behind: tuple[str, ...]
+    """The honest, running hospitals that lack the end block of a complete ledger."""
+    rounds: RoundCounts | None
+    """The counts of the scored branch; None if the run has stated none."""
+    poison: PoisonOutcome
+    convicted: tuple[str, ...]
+    """The hospitals that an audit convicts by their own signatures."""
+
+
+def read_ending(run: RunResult, audit: AuditReport | None = None) -> RunEnding:
+    """Find out how a run ended.
+
+    Without `audit`, the run's own accusations are believed, and the ledger is audited only if it
+    could prove more. That suits a run which this process has just made.
+    """
+    tables = read_tables(run.path)
+    chain = read_chain_facts(run) if _needs_chain(run.facts, tables) else ChainFacts()
+
+    convicted = {*(run.facts.accused or ()), *chain.false_voters}
+    if audit is None:
+        audit = _audit_if_needed(run, tables, convicted)
+    if audit is not None:
+        convicted = set(list_convicted(audit))
+
+    left_behind = _find_left_behind(run, tables)
+    fate = _find_fate(run.facts, has_left_behind=bool(left_behind))
+    return RunEnding(
+        fate=fate,
+        has_certified_fork=audit is not None and Cause.FORK in list_causes(audit),
+        left_behind=left_behind if fate is LedgerFate.COMPLETE else (),
+        rounds=_count_rounds(run, tables, chain),
+        poison=trace_poison(tables, chain),
+        convicted=tuple(sorted(convicted, key=natural_sort_key)),
+    )
+
+
+def _needs_chain(facts: Summary, tables: RunTables) -> bool:
+    """Whether the ledger adds anything to the tables; opening it verifies a whole replica."""
+    if facts.has_fork:
+        return False  # the tables mix the branches, so no single chain fits them
+    has_poison = any(update["poisoned"] for update in tables.updates)
+    has_rollback = any(row["type"] == RecordType.ROLL_BACK for row in tables.rounds)
+    return has_poison or has_rollback or bool(_find_liars(facts))
+
+
+def _find_fate(facts: Summary, *, has_left_behind: bool) -> LedgerFate:
+    statuses = {name: invariant.verdict for name, invariant in facts.verdicts.items()}
+    termination = statuses.get(Invariant.TERMINATION)
+    if facts.has_fork:
+        return LedgerFate.FORKED
+    if facts.status not in WHOLE:
+        return LedgerFate.INTERRUPTED
+    if statuses.get(Invariant.AGREEMENT) != Status.HELD:
+        return LedgerFate.UNKNOWN
+    if termination == Status.HELD or has_left_behind:
+        return LedgerFate.COMPLETE
+    if facts.reason in (BLOCKED, SPLIT, LATE):
+        return LedgerFate.BLOCKED
+    # SCP never stops trying, so its halt is a stall, and leaves termination undecided.
+    if termination == Status.VIOLATED or facts.status == Ending.STALLED:
+        return LedgerFate.HALTED
+    return LedgerFate.UNFINISHED
+
+
+def _find_left_behind(run: RunResult, tables: RunTables) -> tuple[str, ...]:
+    """The honest, running hospitals without the end block, if another honest one has it."""
+    accounts = run.facts.accounts.hospitals if run.facts.accounts else {}
+    termination = run.facts.verdicts.get(Invariant.TERMINATION)
+    if termination is not None and termination.verdict == Status.HELD:
+        return tuple(name for name, account in accounts.items() if account.stranded)
+
+    heights = {name: account.height for name, account in accounts.items() if not account.byzantine}
+    end = next((row["height"] for row in tables.rounds if row["type"] == RecordType.END), None)
+    if end is None or end not in heights.values():
+        return ()
+    stopped = stopping_hospitals(run.scenario.faults)
+    return tuple(name for name, height in heights.items() if height < end and name not in stopped)
+
+
+def _count_rounds(run: RunResult, tables: RunTables, chain: ChainFacts) -> RoundCounts | None:
+    accepted, rejected = run.facts.accepted, run.facts.rejected
+    if accepted is None or rejected is None:
+        return None
+    models = {row["height"] for row in tables.rounds if row["type"] == RecordType.ACCEPTED}
+    withdrawn = len(models & chain.withdrawn)
+    return RoundCounts(run.scenario.rounds, accepted + rejected, accepted, withdrawn)
+
+
+def _find_liars(facts: Summary) -> set[str]:
+    """The Byzantine hospitals, and their twins."""
+    accounts = facts.accounts.hospitals if facts.accounts else {}
+    return {name for name, account in accounts.items() if account.byzantine}
+
+
+def _audit_if_needed(run: RunResult, tables: RunTables, convicted: Set[str]) -> AuditReport | None:
+    """Audit a run if its other replicas may convict a further hospital, or hold another branch."""
+    forgers = {hospital_of(update["hospital"]) for update in tables.updates if update["forged"]}
+    # A twin stays a suspect, because convictions name its hospital. It may hold another branch.
+    suspects = (_find_liars(run.facts) | forgers) - convicted
+    if not suspects and not run.facts.has_fork:
+        return None
+    level = Level.L3 if suspects & forgers else Level.L2  # only L3 verifies proofs
+    try:
+        return audit_run(run.path, AuditOptions(level))
+    except LedgerError:
+        return None

@@ -1,0 +1,76 @@
+"""The ending of a run in words, which the terminal and the page share."""
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.analysis.ending.run_ending import LedgerFate, RunEnding
+from tclearn.analysis.history.run_slots import explain_halt
+from tclearn.formatting.humanize import plural
+from tclearn.simulation.runs.reading.results import RunResult
+
+from .accounts_part import expand_acted_faults
+from .poisoning import describe_attacks, name_or_count
+
+_FATES: Final = {
+    LedgerFate.COMPLETE: "the ledger reached its end",
+    LedgerFate.FORKED: "the ledger forked",
+    LedgerFate.HALTED: "the ledger halted",
+    LedgerFate.BLOCKED: "no proposal passes any more",
+    LedgerFate.UNFINISHED: "the simulated time ran out",
+    LedgerFate.INTERRUPTED: "the run did not finish",
+    LedgerFate.UNKNOWN: "a fork is not ruled out",
+}
+_DEEDS: Final = {
+    "silence": "fell silent",
+    "twin": "ran a second node with the same key",
+    "equivocate": "sent contradictory messages",
+    "bias": "voted regardless of the model",
+    "collude": "colluded",
+    "ignore-consent": "trained on withdrawn records",
+}
+
+
+def describe_fate(ending: RunEnding) -> str:
+    """Say in a clause what became of the ledger."""
+    words, rounds = _FATES[ending.fate], ending.rounds
+    if ending.left_behind:
+        return f"a quorum finished and left {name_or_count(ending.left_behind, 'hospital')} behind"
+    if rounds is not None and ending.fate in (LedgerFate.HALTED, LedgerFate.UNFINISHED):
+        return f"{words} after {rounds.decided} of {plural(rounds.planned, 'round')}"
+    return words
+
+
+def explain_waits(run: RunResult, ending: RunEnding) -> tuple[str, ...]:
+    """Say why hospitals still waited when the run stopped, as far as its trace tells."""
+    if ending.fate in (LedgerFate.HALTED, LedgerFate.UNFINISHED) or ending.left_behind:
+        return explain_halt(run)
+    return ()
+
+
+def describe_deeds(run: RunResult, ending: RunEnding) -> Iterator[str]:
+    """Yield a clause for each kind of attack that took place."""
+    yield from describe_attacks(run.facts, ending)
+    for kind, names in _group_attackers(run).items():
+        if kind not in ("poison", "hide"):  # `describe_attacks` tells their outcome too
+            deed = _DEEDS.get(kind, f"cheated ({kind})")
+            yield f"{name_or_count(list(names), 'hospital')} {deed}"
+
+
+def describe_convictions(run: RunResult, ending: RunEnding) -> Iterator[str]:
+    """Yield a clause on the convicted hospitals, and one on the other attackers."""
+    if ending.convicted:
+        yield f"signed evidence convicts {name_or_count(ending.convicted, 'hospital')}"
+    attackers = dict.fromkeys(name for names in _group_attackers(run).values() for name in names)
+    if unproven := [name for name in attackers if name not in ending.convicted]:
+        yield f"not convicted: {name_or_count(unproven, 'hospital')}"
+
+
+def _group_attackers(run: RunResult) -> dict[str, dict[str, None]]:
+    """The hospitals whose attacks have acted, in order, by the kind of fault."""
+    by_kind = defaultdict[str, dict[str, None]](dict)
+    accounts = run.facts.accounts
+    for fault in expand_acted_faults(run) if accounts and accounts.faults else ():
+        if fault.lies or fault.kind in ("poison", *_DEEDS):
+            by_kind[fault.kind] |= dict.fromkeys(fault.subjects)
+    return by_kind

@@ -1,0 +1,185 @@
+"""The terminal, the page, `compare`, `principles` and `ledger show` tell one story of a run."""
+
+import re
+from dataclasses import replace
+from functools import cache
+
+import pytest
+
+from tclearn import compare, load_run
+from tclearn.analysis.ending.run_ending import LedgerFate, RoundCounts, read_ending
+from tclearn.analysis.run_measurements import measure
+from tclearn.formatting.terminal import plain
+from tclearn.ledger.audit import audit_run
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.reports.chain import votes
+from tclearn.reports.chain.picture import draw_chain
+from tclearn.reports.console.run import run_output
+from tclearn.reports.page.parts import collect_diagrams
+from tclearn.reports.run.advice import advise
+from tclearn.reports.run.principles import principles
+from tclearn.reports.run.report import run_page
+from tests.support.program import tclearn
+from tests.support.recorded import recorded
+
+pytestmark = pytest.mark.slow
+
+POISON = "kind: poison, hospital: 2, attack: sign-flip"
+RUNS = {
+    "halt": ["rounds=10", "faults=[{kind: silence, hospital: [3, 4], from_round: 3}]"],
+    "minority": [
+        "protocol.name=pbft",
+        "faults=[{kind: partition, groups: [[1, 2, 3], [4]], heal: never}]",
+    ],
+    "colluder": [f"faults=[{{kind: collude, hospitals: [2]}}, {{{POISON}, factor: 50}}]"],
+    "rejecter": ["faults=[{kind: bias, hospital: 4, verdict: reject}]"],
+    "fork": ["faults=[{kind: split}]"],
+    "weak": [f"faults=[{{{POISON}, factor: 0.001}}]"],
+    "rollback": [
+        "faults=[{kind: poison, hospital: 1, attack: sign-flip, factor: 50}]",
+        "validation.checks=[]",
+        "notices=[{kind: roll-back, hospital: 2, from_round: 2, reason: worse}]",
+    ],
+    "clipped": ["proof.norm_bound=2", f"faults=[{{{POISON}, factor: 1000}}]"],
+    "poisoners": [
+        "rounds=4",
+        "faults=[{kind: poison, hospital: [2, 3, 4], attack: sign-flip, factor: 50}]",
+    ],
+}
+
+
+@pytest.fixture(scope="module")
+def get_run(tmp_path_factory):
+    @cache
+    def get(name):
+        settings = "rounds=2", "training.baselines=none", *RUNS[name]
+        return load_run(recorded(tmp_path_factory.mktemp(name), *settings))
+
+    return get
+
+
+def read_terminal(run):
+    return " ".join(plain(run_output(run, "").parts).split())
+
+
+def read_numbers(page):
+    return {number.label: (number.value, number.note) for number in page.numbers}
+
+
+def read_votes(tree):
+    """The cells of the table of votes after the genesis, by the label of their row."""
+    rows = re.findall(r'(?s)scope="row"[^>]*>(.*?)</th>(.*?)</tr>', draw_chain(tree))
+    return {name: re.findall("<td[^>]*>(.*?)</td>", cells)[1:] for name, cells in rows}
+
+
+@pytest.mark.parametrize(
+    ("name", "fate", "left_behind", "convicted_count"),
+    [
+        ("halt", LedgerFate.HALTED, (), 0),
+        ("minority", LedgerFate.COMPLETE, ("hospital-4",), 0),
+        ("colluder", LedgerFate.COMPLETE, (), 1),
+        ("fork", LedgerFate.FORKED, (), 2),
+    ],
+)
+def test_the_ending_is_that_of_the_audit(get_run, name, fate, left_behind, convicted_count):
+    run = get_run(name)
+    ending = read_ending(run)
+    assert (ending.fate, ending.left_behind) == (fate, left_behind)
+    assert len(ending.convicted) == convicted_count
+    assert ending == read_ending(run, audit_run(run.path))
+
+
+def test_a_halt_counts_the_planned_rounds_and_names_the_missing(get_run):
+    run = get_run("halt")
+    page = run_page(run)
+    assert read_numbers(page)["Ledger"][0] == "halted"
+    assert read_numbers(page)["Rounds accepted"] == ("2 of 10", "8 never decided")
+    for text in read_terminal(run), page.story:
+        assert "halted after 2 of 10 rounds" in text
+        assert "3 of 4" in text
+
+
+def test_a_ledger_that_a_quorum_finished_is_not_called_halted(get_run):
+    run = get_run("minority")
+    comparison = " ".join(repr(compare(run, get_run("weak"))).split())
+    for text in read_terminal(run), run_page(run).story, comparison:
+        assert "left hospital-4 behind" in text
+        assert "halted" not in text
+
+
+def test_a_false_verdict_convicts_its_signer_and_leaves_the_ledger_intact(get_run):
+    run = get_run("colluder")
+    assert not run.facts.accused
+    assert "convicts hospital-2" in read_terminal(run)
+    assert "not convicted" not in read_terminal(run)
+
+    page = run_page(run)
+    assert read_numbers(page)["Ledger"][0] == "intact"
+    assert "INVALID" not in page.verdict.words
+    assert "INVALID" in page.verdict.label
+    checks = {check.asks: check for each in principles(measure(run), None) for check in each.checks}
+    assert checks["models and records are authentic"].met
+    assert "hospital-2" in checks["evidence convicts only Byzantine hospitals"].metric
+
+    shown = tclearn("ledger", "show", run.path, "2").stdout
+    assert re.findall(r"(hospital-\d) +yes !", shown) == ["hospital-2"]
+    assert "poisoned by" not in shown
+
+
+def test_the_votes_show_on_which_set_a_model_failed(get_run):
+    tree = run_page(get_run("colluder")).picture
+    assert read_votes(tree)["hospital-1"] == ["✓ ✓", "✕ \N{EN DASH}", "✓"]
+    assert read_votes(tree)["hospital-2"] == ["✓ ✓", "✓ \N{EN DASH}!", "✓"]
+    assert "!" not in str(read_votes(replace(tree, faults=())))
+    assert read_votes(run_page(get_run("rejecter")).picture)["hospital-4"][0] == "✓ ✕!"
+
+
+def test_many_voters_share_rows_and_the_liars_come_first(get_run, monkeypatch):
+    tree = run_page(get_run("colluder")).picture
+    monkeypatch.setattr(votes, "ROWS_MAX", 2)
+    assert list(read_votes(tree)) == ["hospital-2", "3 hospitals"]
+    monkeypatch.setattr(votes, "ROWS_MAX", 1)
+    assert "and 3 other hospitals" in draw_chain(tree)
+
+
+def test_accepted_poison_is_marked_and_stated_once_in_its_own_slot(get_run):
+    run = get_run("weak")
+    page = run_page(run)
+    assert re.findall(r'title="height (\d): accepted poison', draw_chain(page.picture)) == ["2"]
+    assert [each.slot for each in collect_diagrams(page) if "containment" in each.title] == [2]
+    texts = page.story, page.verdict.reason, *(section.words for section in page.sections)
+    assert " ".join(texts).count(run.facts.verdicts["containment"].reason) == 1
+    assert re.search("poisoned by +hospital-2", tclearn("ledger", "show", run.path, "2").stdout)
+
+
+def test_withdrawn_models_are_counted_and_the_line_returns_to_the_first_score(get_run):
+    run = get_run("rollback")
+    page = run_page(run)
+    assert read_ending(run).rounds == RoundCounts(planned=2, decided=2, accepted=2, withdrawn=2)
+    assert read_numbers(page)["Rounds accepted"] == ("2 of 2", "2 withdrawn later")
+    assert "2 withdrawn later" in read_terminal(run)
+    assert "initial model remains" in read_terminal(run)
+    points = re.findall(r">([\d.]+)</text>", draw_chain(page.picture))
+    assert len(points) == 3
+    assert points[-1] == f"{run.facts.global_score.final / 10_000:.1f}"
+
+
+def test_a_run_says_that_the_norm_bound_cut_the_poison(get_run):
+    assert "clip the poison" in read_terminal(get_run("clipped"))
+    assert "clip" not in read_terminal(get_run("weak"))
+
+
+def test_no_wider_tolerance_is_advised_if_only_poison_was_rejected(get_run):
+    advice = advise(get_run("poisoners"))
+    assert "every rejected model was poisoned" in advice[0].why
+    assert not [step for step in advice if "epsilon" in step.options]
+
+
+def test_a_swapped_model_file_is_named_with_a_warning(tmp_path):
+    run = load_run(recorded(tmp_path, "rounds=1", "faults=[]", "training.baselines=none"))
+    assert "warning " not in tclearn("ledger", "model-at", run.path, "1").stdout
+    store = BlobStore(run.path / "blobs")
+    initial, trained = (store.path(each.model.file) for each in run.reference.state.models)
+    trained.unlink()
+    trained.write_bytes(initial.read_bytes())
+    assert "warning " in tclearn("ledger", "model-at", run.path, "1").stdout
