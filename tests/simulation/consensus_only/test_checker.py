@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 import tclearn.simulation.engine.driver as driver
+from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.messages import Recall
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Ballot, Confirm, Prepare, Verdict, ViewCommit, Vote
@@ -48,6 +49,25 @@ def test_a_value_that_only_a_liar_justified_breaks_validity() -> None:
     watch.justified("liar", 1, A)
     watch.decided("h01", 1, A, 0)
     assert broken(watch) == [Property.VALIDITY]
+
+
+def test_the_view_of_a_decision_ignores_liars_other_values_and_later_commits() -> None:
+    watch, _ = checker()
+    for instance, view, value in (("h01", 1, A), ("liar", 7, A), ("h02", 2, B)):
+        watch.said(instance, ViewCommit(1, view, value), 0)
+    watch.decided("h01", 1, A, 0)
+    watch.said("h02", ViewCommit(1, 3, A), 1)
+    watch.decided("h02", 1, A, 1)
+    assert watch.views == {1: 2}
+
+
+@pytest.mark.parametrize("ballot_ms", [1000, 60, 15])
+def test_scp_takes_ballots_until_one_outlasts_a_message(ballot_ms: int) -> None:
+    latency = {"distribution": "constant", "value": "100 ms"}
+    network = NetworkSection.model_validate({"latency": latency})
+    waits = TrialTimeouts(ballot_us=1000 * ballot_ms)
+    outcome = run_trial(Trial(coalition(4), "scp", network, waits=waits))
+    assert outcome.views == {1: 100 // ballot_ms + 1}
 
 
 def test_a_slot_is_decided_once() -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TypeAlias
 
 from tclearn.config.faults import hospital_of
+from tclearn.consensus.proofs.certificate import attempt_of, decided_value
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.statements import Confirm, Externalized, Prepare, Statement, kind_of
 from tclearn.crypto.digest import Digest
@@ -77,6 +78,9 @@ class Checker:
         """The first fork of each slot that has one."""
         self.inconsistent: set[NodeId] = set()
         """Honest hospitals that signed contradictory statements."""
+        self.views: dict[int, int] = {}
+        """By slot, the view or ballot of its first decision, counted from 1. A slot is missing if
+        no honest instance had committed its value."""
         self._held: dict[str, list[_SlotRange]] = {}
         """By instance, the slots in which an adversary controlled it, in order."""
         self._waiting = set(required)
@@ -170,7 +174,21 @@ class Checker:
                 "honest hospital"
             )
             self.violate(Property.VALIDITY, reason, time_us)
+        if slot not in self._decided:
+            self._note_view(slot, value)
         self._check_agreement(instance, slot, value, time_us)
+
+    def _note_view(self, slot: int, value: Digest) -> None:
+        """Note the latest view in which an honest instance has committed the decided value."""
+        views = [
+            _view_of(statement)
+            for instance, statements in self.said_by.get(slot, {}).items()
+            if self.follows(instance, slot)
+            for statement in statements
+            if decided_value(statement) == value
+        ]
+        if views:
+            self.views[slot] = max(views)
 
     def _finish(self, instance: str) -> None:
         self._finished.add(instance)
@@ -247,6 +265,17 @@ class Checker:
     def violate(self, which: Property, reason: str, time_us: int) -> None:
         """Note a violation; the first one of a property counts."""
         self._violations.setdefault(which, InvariantFinding(Status.VIOLATED, reason, time_us))
+
+
+def _view_of(commit: Statement) -> int:
+    """The view or ballot of a deciding statement, counted from 1."""
+    match commit:
+        case Confirm():
+            return commit.commit_counter
+        case Externalized():
+            return commit.commit.counter
+        case _:
+            return attempt_of(commit) + 1
 
 
 def group_by_hospital(by_instance: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:

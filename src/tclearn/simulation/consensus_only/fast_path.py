@@ -352,6 +352,7 @@ class _Run:
             nobody,
             nobody,
             (),
+            views={_SLOT: 1},  # no timer has expired
         )
 
     def _handled_until(self, end: int, decided: _Decided) -> int | None:

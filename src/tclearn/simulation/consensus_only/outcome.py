@@ -70,6 +70,8 @@ class TrialOutcome:
     """What was observed of a user's protocol."""
     accounts: tuple[FaultAccount, ...] = field(default=(), compare=False)
     """Whether each declared fault has acted; empty if no hospital is correct, so nothing ran."""
+    views: Mapping[int, int] = field(default_factory=dict)
+    """By slot, the view or ballot of its first decision, counted from 1."""
 
     @property
     def wrongly_convicted(self) -> frozenset[NodeId]:

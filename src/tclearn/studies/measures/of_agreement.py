@@ -116,3 +116,15 @@ AGREEMENT: Final = {
     ),
     **define_status("chain", "every non-Byzantine hospital's ledger is one unbroken chain", "full"),
 }
+
+VIEWS: Final = {
+    "views": Measure(
+        "views or ballots per decision",
+        NUMBER,
+        "lower",
+        detail="It is 1 without a view change or a second ballot. SCP's nomination does not count.",
+        missing="no honest hospital committed and decided some slot",
+        missing_is_failure=True,
+        protocol=lambda run: run.views,
+    ),
+}

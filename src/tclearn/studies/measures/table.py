@@ -11,7 +11,7 @@ from typing import Final
 from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
 
 from .definition import NUMBER, Fidelity, Measure
-from .of_agreement import AGREEMENT
+from .of_agreement import AGREEMENT, VIEWS
 from .of_costs import COSTS
 from .of_defences import UPDATES, VOTES
 from .of_model import DURING_TRAINING, MODEL, SITES
@@ -33,6 +33,7 @@ TOPICS: Final[Mapping[str, Mapping[str, Measure]]] = {
     "Votes": VOTES,
     "Sites": SITES,
     "During training": DURING_TRAINING,
+    "Views and ballots": VIEWS,
 }
 """The measures under the headings of their reference page."""
 

@@ -30,6 +30,8 @@ class TrialReadings:
     """The mean time per slot until more than two thirds of the hospitals have decided."""
     last_us: int | None
     """The mean time per slot until all correct hospitals have decided."""
+    views: float | None
+    """The mean number of views or ballots per slot; None unless each slot has one."""
     statuses: Mapping[str, str]
     """The status of each property, by its name."""
     accepted_share: float | None
@@ -38,6 +40,8 @@ class TrialReadings:
     def __init__(self, trial: Trial, outcome: TrialOutcome) -> None:
         self.outcome = outcome
         self.first_us, self.two_thirds_us, self.last_us = _latencies(trial, outcome)
+        views = outcome.views.values()
+        self.views = sum(views) / trial.slots if len(views) == trial.slots else None
         self.accepted_share = _compute_accepted_share(trial, outcome)
         self.statuses = {
             **{name.value: each.status.value for name, each in outcome.findings.items()},
