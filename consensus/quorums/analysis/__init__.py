@@ -25,7 +25,7 @@ from .errors import SolverMissingError, UndecidedError
 from .fbas import Fbas, restrict_fbas
 from .graph import core, satisfiable
 from .grouped import GroupAnalysis, analyse_groups, can_split, minimal_splitting_groups
-from .intactness import intact, is_dispensable
+from .intactness import disjoint_quorums_despite, intact, is_dispensable
 from .intersection import disjoint_quorums
 from .minimum import Minimum
 from .quorums import all_quorums, minimal_quorums, minimum_quorum, top_tier
@@ -51,6 +51,7 @@ __all__ = [
     "common_form",
     "core",
     "disjoint_quorums",
+    "disjoint_quorums_despite",
     "flat",
     "intact",
     "is_dispensable",

@@ -39,7 +39,21 @@ def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = nev
     rest = trust.members & ~gone
     if closure(trust, rest) != rest:
         return False  # the other nodes are not a quorum
-    return disjoint_masks(delete(trust, gone, gone), deadline) is None
+    return disjoint_quorums_despite(fbas, fbas.names(gone), deadline) is None
+
+
+def disjoint_quorums_despite(
+    fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never
+) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
+    """Two disjoint quorums after the faulty nodes are deleted; None if there are none.
+
+    Raises:
+        QuorumSetError: A faulty node is not in the network.
+        UndecidedError: The deadline expired.
+    """
+    gone = fbas.mask(faulty)
+    pair = disjoint_masks(delete(fbas.trust, gone, gone), deadline)
+    return None if pair is None else (fbas.names(pair[0]), fbas.names(pair[1]))
 
 
 def _safe_quorums(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[int]:

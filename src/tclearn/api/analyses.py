@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from tclearn.analysis.auditing import plan_audit
 from tclearn.analysis.quorums.inputs import (
+    document_trust,
     load_trust_graph,
     parse_time_limit_us,
-    scenario_trust,
     share_time_limit,
 )
 from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
@@ -21,7 +21,6 @@ from tclearn.config.parsing.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport
-from tclearn.loading.scenario import scenario_from
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.unpacked import Unpacked, packed_path
 from tclearn.reports.audit.answers import list_answers
@@ -193,7 +192,7 @@ def analyse_quorums(
 ) -> PrintedQuorums:
     """Analyse the trust graph of a file or a scenario."""
     if not is_named(source):
-        graph = scenario_trust(scenario_from(read_python_source(source)))
+        graph = document_trust(read_python_source(source))
     else:
         graph = load_trust_graph(str(source))
     groups = None if merge_by is None else graph.groups(merge_by)

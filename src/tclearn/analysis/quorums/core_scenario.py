@@ -12,7 +12,7 @@ from typing import Any, Final
 from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import HOSPITALS_MAX
-from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 
 from .errors import TrustError
@@ -30,7 +30,8 @@ def core_scenario(report: QuorumAnalysis) -> str:
     """Write the core of a network as a scenario file.
 
     Raises:
-        TrustError: There is no core, or it has more nodes than a scenario has hospitals.
+        TrustError: There is no core, or it has more nodes than a scenario has hospitals, or a
+            quorum set names a node twice.
     """
     graph, core = report.graph, report.core
     if not 1 <= len(core) <= HOSPITALS_MAX:
@@ -99,6 +100,12 @@ def _convert_quorum_set(
     """A quorum set in the syntax of a scenario, without validators outside the core."""
     if quorum_set is None:
         raise TrustError("expected a quorum set of each node in the core, found none")
+    named = [node for node in nodes_of(quorum_set) if node in names]
+    if len(set(named)) < len(named):
+        raise TrustError(
+            "--scenario: a quorum set of a scenario names each hospital once, so overlapping "
+            "slices and repeated validators can be analysed, but not simulated"
+        )
     inner = [_convert_quorum_set(each, names) for each in quorum_set.inner_sets]
     satisfiable = [each for each in inner if each["threshold"] <= _count_entries(each)]
     validators = [names[each] for each in quorum_set.validators if each in names]

@@ -6,7 +6,8 @@ from difflib import get_close_matches
 from typing import Final
 
 from tclearn.config.errors import sanitise_input
-from tclearn.consensus.quorums.analysis import Fbas
+from tclearn.config.parsing.selectors import select_hospital
+from tclearn.consensus.quorums.analysis import Fbas, restrict_fbas
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.readers.text import fold_text, format_names, group_spellings, normalise_text
@@ -50,6 +51,10 @@ class TrustGraph:
     """What the reader of the file assumed, a sentence each."""
     declared_tags: tuple[str, ...] = ()
     """The tags of a scenario."""
+    hospitals: tuple[NodeId, ...] = ()
+    """All hospitals of a scenario, in the order that numbers them."""
+    crashing: tuple[NodeId, ...] = ()
+    """The nodes that a scenario lets crash or fall silent. They count as working."""
 
     @property
     def tags(self) -> tuple[str, ...]:
@@ -62,9 +67,10 @@ class TrustGraph:
         """The tag that names the operator of a node, however it is spelled."""
         return _match_attribute(ORGANISATION, self.tags)
 
-    def fbas(self) -> Fbas:
-        """The network, for the analysis."""
-        return Fbas({each.node: self.quorum_sets[each.node] for each in self.members})
+    def fbas(self, without: Collection[NodeId] = ()) -> Fbas:
+        """The network, for the analysis; the nodes in `without` have crashed."""
+        whole = Fbas({each.node: self.quorum_sets[each.node] for each in self.members})
+        return restrict_fbas(whole, whole.trust.members & ~whole.mask(without))
 
     def names(self) -> dict[NodeId, str]:
         """The display name of each node; a shared name is followed by the identity."""
@@ -92,6 +98,8 @@ class TrustGraph:
         named = frozenset(each.node for each in self.members if each.name == name)
         if matches := named | self._list_group(ORGANISATION, name) or self._find_group(name):
             return matches
+        if (selected := select_hospital(name, self.hospitals)) in self.quorum_sets:
+            return frozenset({NodeId(selected)})
         if "," in name or not name:  # tried last: "Blockdaemon, Inc." is one name
             return self.find([part for part in name.split(",") if part.strip()])
         near = get_close_matches(name, sorted(self._list_choices(with_tags="=" in name)), n=3)
@@ -164,9 +172,16 @@ class TrustGraph:
             for each in self.members
         }
 
-    def remarks(self, groups: Mapping[NodeId, str] | None = None) -> list[str]:
+    def remarks(
+        self, groups: Mapping[NodeId, str] | None = None, assumed_faulty: Collection[NodeId] = ()
+    ) -> list[str]:
         """Point out assumptions, and names that may be typing errors."""
         remarks = list(self.notes)
+        if ignored := [node for node in self.crashing if node not in assumed_faulty]:
+            remarks.append(
+                "This ignores that hospitals crash or fall silent in the scenario; to count them "
+                f"as failed, add --without {','.join(ignored)}"
+            )
         distinct = {id(each): each for each in self.quorum_sets.values() if each is not None}
         named = {node for each in distinct.values() for node in nodes_of(each)}
         if unknown := sorted(named - self.quorum_sets.keys()):

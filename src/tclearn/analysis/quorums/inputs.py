@@ -3,12 +3,16 @@
 import re
 import time
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError, sanitise_input
+from tclearn.config.faults import Crash, Silence
+from tclearn.config.parsing.document import Document
 from tclearn.config.parsing.site_names import hospital_name
+from tclearn.config.parsing.source import open_document
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.schema.notices import MembershipChange
@@ -20,13 +24,14 @@ from tclearn.consensus.quorums.analysis import (
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.readers.text import normalise_text
 from tclearn.formatting.humanize import abbreviate_names, plural
-from tclearn.loading.scenario import library, load
+from tclearn.loading.scenario import library, load, scenario_from
 
 from .errors import TrustError
 from .files import read_trust_file
 from .graph import TrustGraph, TrustNode, list_group_members
 from .report import QUESTION_COUNT, NewDeadline
 from .stellar_config import read_stellar_config
+from .yaml_files import holds_only_protocol, holds_only_trust, read_yaml_trust
 
 HOSPITALS_MAX: Final = 200
 """The most hospitals for which quorum sets are proposed."""
@@ -55,12 +60,26 @@ def load_trust_graph(source: str) -> TrustGraph:
     """Read the graph of a library scenario, a scenario file, or a file of nodes."""
     path = Path(source)
     if path.suffix.lower() in _YAML_SUFFIXES or any(each.name == source for each in library()):
-        return scenario_trust(load(source))
+        return document_trust(open_document(source))
     if path.suffix.lower() in (".cfg", ".toml"):
         return read_stellar_config(path)
     if path.suffix.lower() == ".json" or path.exists():
         return read_trust_file(path)
     return scenario_trust(load(source))  # its error lists the library
+
+
+def document_trust(document: Document) -> TrustGraph:
+    """The graph of a YAML document, which is a scenario or holds only quorum sets or slices."""
+    if holds_only_trust(document.tree):
+        return read_yaml_trust(document)
+    if not holds_only_protocol(document.tree):
+        return scenario_trust(scenario_from(document))
+
+    # The sets may be about the default hospitals; otherwise they name their own nodes.
+    try:
+        return scenario_trust(scenario_from(deepcopy(document)))
+    except ScenarioError:
+        return read_yaml_trust(document)
 
 
 def read_hospital_groups(
@@ -171,12 +190,15 @@ def scenario_trust(scenario: Scenario) -> TrustGraph:
         for value, names in values.items():
             for name in names:
                 attributes[name][tag] = value
+    crashing = {fault.hospital for fault in scenario.faults if isinstance(fault, Crash | Silence)}
     return TrustGraph(
         scenario.name,
         tuple(TrustNode(name, name, attributes[name]) for name in scenario.founders),
         dict(declared_quorum_sets(scenario.protocol, scenario.founders)),
         _note_changes(scenario),
         declared_tags=tuple(scenario.tags),
+        hospitals=scenario.hospitals,
+        crashing=tuple(name for name in scenario.founders if name in crashing),
     )
 
 

@@ -22,7 +22,6 @@ from tclearn.consensus.quorums.analysis import (
     minimum_blocking_set,
     minimum_quorum,
     minimum_splitting_set,
-    restrict_fbas,
     satisfiable,
 )
 from tclearn.crypto.keys.identity import NodeId
@@ -43,8 +42,11 @@ _SEARCHES: Final[Mapping[Question, Callable[[Fbas, Deadline], Minimum]]] = Mappi
 NewDeadline = Callable[[], Deadline]
 """Returns a deadline for one question, starting now."""
 
-QUESTION_COUNT = 10
+QUESTION_COUNT = 11
 """The most questions that `analyse` asks."""
+
+_LISTED_NODES_MAX: Final = 24
+"""The largest network whose splitting sets are also listed beyond its core."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +94,9 @@ class QuorumAnalysis:
     """The minimal sets of groups."""
     forking_groups: ForkingGroups = field(default_factory=ForkingGroups)
     """The groups of any tag that can split the satisfiable nodes alone."""
+    splitting_sets_whole: SetFamily | None = None
+    """The minimal splitting sets among all satisfiable nodes; None if these are all in the core,
+    or too many. It has no part in `complete`."""
 
     @property
     def has_quorum(self) -> bool:
@@ -141,7 +146,7 @@ def analyse(
         failed: Crashed nodes: they are in no quorum, and count towards no threshold.
         groups: The group of each node, to analyse groups as well.
     """
-    fbas = _without(graph.fbas(), failed)
+    fbas = graph.fbas(without=failed)
     satisfiable_fbas, core_fbas = satisfiable(fbas), core(fbas)
     intersection, disjoint = _check_intersection(core_fbas, deadline())
     analysis = QuorumAnalysis(
@@ -162,7 +167,11 @@ def analyse(
         merged=None if groups is None else analyse_groups(core_fbas, groups, deadline()),
     )
     forking_groups = _find_forking_groups(analysis, satisfiable_fbas, deadline())
-    return replace(analysis, forking_groups=forking_groups)
+    analysis = replace(analysis, forking_groups=forking_groups)
+    if len(analysis.core) < len(analysis.satisfiable) <= _LISTED_NODES_MAX:
+        family = minimal_splitting_sets(satisfiable_fbas, deadline())
+        analysis = replace(analysis, splitting_sets_whole=family)
+    return analysis
 
 
 def _find_forking_groups(analysis: QuorumAnalysis, fbas: Fbas, deadline: Deadline) -> ForkingGroups:
@@ -219,7 +228,7 @@ def ask(
     failed: frozenset[NodeId] = frozenset(),
 ) -> QuorumAnswer:
     """Ask one question about a trust graph; the arguments are those of `analyse`."""
-    fbas = _without(graph.fbas(), failed)
+    fbas = graph.fbas(without=failed)
     core_fbas = core(fbas)
     if question == "intersection":
         return QuorumAnswer(question, core_fbas.members, *_check_intersection(core_fbas, deadline))
@@ -237,10 +246,6 @@ def ask(
         splitting_core=in_core,
         satisfiable=whole.members,
     )
-
-
-def _without(fbas: Fbas, failed: frozenset[NodeId]) -> Fbas:
-    return restrict_fbas(fbas, fbas.trust.members & ~fbas.mask(failed))
 
 
 def _check_intersection(

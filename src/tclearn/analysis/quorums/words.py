@@ -4,10 +4,11 @@ from collections.abc import Iterable, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from tclearn.consensus.quorums.analysis import Minimum, SetFamily
+from tclearn.consensus.quorums.analysis import Minimum, Orbit, SetFamily
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, percent_of_one, plural
 
+from .faulty import Intactness
 from .report import QuorumAnalysis, QuorumAnswer
 
 SETS_MAX: Final = 5
@@ -23,7 +24,7 @@ Names = Mapping[NodeId, str]
 def describe_analysis(report: QuorumAnalysis) -> list[str]:
     """Describe an analysis, one paragraph per entry."""
     names = report.graph.names()
-    lines = [_describe_size(report), *report.graph.remarks(report.groups)]
+    lines = [_describe_size(report), *report.graph.remarks(report.groups, report.failed)]
     if report.failed:
         lines.append(f"Assumed failed: {_join_names(report.failed, names)}.")
     if not report.has_quorum:
@@ -41,6 +42,11 @@ def describe_analysis(report: QuorumAnalysis) -> list[str]:
     lines.append(
         _describe_family("Minimal splitting sets of the core", report.splitting_sets, names)
     )
+    if report.splitting_sets_whole is not None:
+        title = "Minimal splitting sets, counting forks outside the core"
+        lines.append(_describe_family(title, report.splitting_sets_whole, names))
+    elif report.satisfiable != report.core:
+        lines.append("Other sets may cause a fork outside the core; --faulty tests a given set.")
     if report.merged is not None:
         lines.extend(_describe_groups(report))
     if not report.complete:
@@ -74,6 +80,52 @@ def describe_answer(answer: QuorumAnswer, names: Names) -> str:
     return _describe_smallest(answer.smallest, len(answer.core), names, _HALT)
 
 
+def describe_intactness(answer: Intactness, names: Names) -> list[str]:
+    """Name the intact and the befouled nodes, and say what the faulty ones can do."""
+    befouled = f"the faulty {_join_names(answer.faulty, names)}"
+    if victims := answer.befouled - answer.faulty:
+        befouled += f", and the well-behaved {_join_names(victims, names)}"
+    lines = [
+        f"Intact ({len(answer.intact)}): {_join_names(answer.intact, names)}.",
+        f"Befouled ({len(answer.befouled)}): {befouled}.",
+    ]
+    if answer.failed:
+        lines.append(f"Assumed failed, without lying: {_join_names(answer.failed, names)}.")
+
+    if not answer.is_dset:
+        lines.append("The network has disjoint quorums, so even intact nodes may disagree.")
+    elif victims:
+        lines.append("The befouled nodes are the smallest DSet that holds the faulty ones.")
+    else:
+        lines.append("The faulty nodes are a DSet.")
+
+    if answer.disjoint is None:
+        lines.append("No lie can make two well-behaved nodes disagree.")
+    else:
+        first, second = (_join_names(side, names) for side in answer.disjoint)
+        lines.append(f"Lies can cause a fork, such as between {{{first}}} and {{{second}}}.")
+    if answer.blocked:
+        lines.append(
+            f"No quorum without faulty nodes contains {_join_names(answer.blocked, names)}."
+        )
+    else:
+        lines.append("Every well-behaved node has a quorum without faulty ones.")
+    return lines
+
+
+def intactness_json(answer: Intactness) -> dict[str, Any]:
+    """The intact and the befouled nodes as JSON values."""
+    return {
+        "faulty": sorted(answer.faulty),
+        "failed": sorted(answer.failed),
+        "intact": sorted(answer.intact),
+        "befouled": sorted(answer.befouled),
+        "blocked": sorted(answer.blocked),
+        "disjoint_quorums": None if answer.disjoint is None else list(map(sorted, answer.disjoint)),
+        "complete": True,
+    }
+
+
 def answer_json(answer: QuorumAnswer) -> dict[str, Any]:
     """The answer to one question as JSON values, under the names of the whole report."""
     common: dict[str, Any] = {"question": answer.question, "core": sorted(answer.core)}
@@ -95,7 +147,7 @@ def as_json(report: QuorumAnalysis) -> dict[str, Any]:
     document: dict[str, Any] = {
         "source": report.graph.source,
         "nodes": len(report.graph.members),
-        "remarks": report.graph.remarks(report.groups),
+        "remarks": report.graph.remarks(report.groups, report.failed),
         "failed": sorted(report.failed),
         "satisfiable": sorted(report.satisfiable),
         "core": sorted(report.core),
@@ -118,6 +170,8 @@ def as_json(report: QuorumAnalysis) -> dict[str, Any]:
         },
         "complete": report.complete,
     }
+    if report.splitting_sets_whole is not None:
+        document["minimal"]["splitting_whole"] = _family_json(report.splitting_sets_whole)
     if report.merged is not None:
         document["merged"] = {
             "quorums": _family_json(report.merged.quorums),
@@ -205,10 +259,27 @@ def _describe_family(title: str, family: SetFamily, names: Names) -> str:
     )
     count = f"{family.count:,}" if family.complete else f"at least {family.count:,}"
     lines = [f"{title}: {count}, of {sizes} each"]
+    if len(family.orbits) <= SETS_MAX < family.count:
+        lines.extend(f"  {_describe_orbit(orbit, names)}" for orbit in family.orbits)
+        return "\n".join(lines)
     lines.extend(f"  {_join_names(each, names)}" for each in islice(family, SETS_MAX))
     if family.count > SETS_MAX:
         lines.append(f"  … and {family.count - SETS_MAX:,} more")
     return "\n".join(lines)
+
+
+def _describe_orbit(orbit: Orbit, names: Names) -> str:
+    """Describe all sets of an orbit, as in "a, with any 2 of b, c, d"."""
+    fixed: list[NodeId] = []
+    parts = []
+    for choice in orbit.choices:
+        if choice.count == len(choice.nodes):
+            fixed += choice.nodes
+        else:
+            parts.append(f"any {choice.count} of {_join_names(choice.nodes, names)}")
+    if fixed:
+        parts.insert(0, _join_names(fixed, names))
+    return ", with ".join(parts)
 
 
 def _describe_groups(report: QuorumAnalysis) -> list[str]:

@@ -41,7 +41,7 @@ def quorums_of(
         typer.Argument(
             metavar="FILE|SCENARIO",
             help="JSON of stellarbeat, MobileCoin, stellar-core or python-fbas; a stellar-core.cfg;"
-            " or a scenario.",
+            " YAML with quorum_sets or slices; or a scenario.",
         ),
     ],
     merge_by: Annotated[
@@ -55,7 +55,13 @@ def quorums_of(
     without: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="NODES", help="Nodes or groups that have failed: A,B or country=belgium."
+            metavar="NODES", help="Nodes or groups that have crashed: A,B or country=belgium."
+        ),
+    ] = None,
+    faulty: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NODES", help="Name the intact and the befouled nodes if these are Byzantine."
         ),
     ] = None,
     only: Annotated[
@@ -81,20 +87,25 @@ def quorums_of(
     """Find the nodes that can halt a network by failing or fork it by lying.
 
     Exit status: 0 every two quorums share a node, 1 two are disjoint or there is none, 2 usage or
-    I/O, 3 time limit. With --only: 0 answered, 1 already halted or forked, 2 and 3 the same.
+    I/O, 3 time limit. With --only: 0 answered, 1 already halted or forked, 2 and 3 the same. With
+    --faulty, every answer has status 0.
     """
     from tclearn.analysis.quorums import inputs
     from tclearn.analysis.quorums.core_scenario import core_scenario
     from tclearn.analysis.quorums.errors import TrustError
+    from tclearn.analysis.quorums.faulty import analyse_faulty
     from tclearn.analysis.quorums.files import read_organisations
     from tclearn.analysis.quorums.report import analyse, ask
     from tclearn.osutil.files import check_new, check_page, write_new, write_page
-    from tclearn.reports.console.quorums import analysis_output, answer_output
+    from tclearn.reports.console.quorums import analysis_output, answer_output, intactness_output
     from tclearn.reports.quorum_graph import render_quorum_page
 
-    if only is not None and (merge_by or html or chance or scenario):
+    if only and faulty:
+        raise TrustError("--only and --faulty ask different questions; omit one of them")
+    if (only or faulty) and (merge_by or html or chance or scenario):
+        option = "--only" if only else "--faulty"
         raise TrustError(
-            "--only asks one question; omit --merge-by, --html, --chance and --scenario"
+            f"{option} asks one question; omit --merge-by, --html, --chance and --scenario"
         )
     probability = None if chance is None else inputs.parse_probability(chance)
     limit_us = inputs.parse_time_limit_us(limit)
@@ -108,7 +119,14 @@ def quorums_of(
     groups = None if merge_by is None else graph.groups(merge_by)
     failed = graph.find(without or ())
     if only is not None:
-        return answer_output(ask(graph, only, inputs.deadline(limit_us), failed), graph)
+        return answer_output(ask(graph, only, inputs.deadline(limit_us), failed), graph, failed)
+    if faulty:
+        liars = graph.find(faulty)
+        if not liars:
+            raise TrustError("--faulty: expected nodes or groups, such as A,B, found none")
+        return intactness_output(
+            analyse_faulty(graph, liars, inputs.deadline(limit_us), failed), graph
+        )
     report = analyse(graph, inputs.share_time_limit(limit_us), failed, groups)
     written = []
     if html is not None:

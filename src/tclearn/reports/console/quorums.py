@@ -1,19 +1,27 @@
 """Analyses of quorum sets, and proposed quorum sets, as text and JSON."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import asdict
 from typing import Final
 
+from tclearn.analysis.quorums.faulty import Intactness
 from tclearn.analysis.quorums.graph import TrustGraph
 from tclearn.analysis.quorums.inputs import HospitalGroups
 from tclearn.analysis.quorums.probabilities import failure_probabilities, probability_sentence
 from tclearn.analysis.quorums.report import QuorumAnalysis, QuorumAnswer
 from tclearn.analysis.quorums.suggest import QuorumDesign, Requirements, Suggestion
-from tclearn.analysis.quorums.words import answer_json, describe_analysis, describe_answer
+from tclearn.analysis.quorums.words import (
+    answer_json,
+    describe_analysis,
+    describe_answer,
+    describe_intactness,
+    intactness_json,
+)
 from tclearn.analysis.quorums.words import as_json as report_json
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.consensus.quorums.analysis import missing_solvers
 from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import abbreviate_names, plural, printable
 from tclearn.formatting.parts import Output
 
@@ -53,12 +61,24 @@ def analysis_output(
     return Output([*lines, *written], {**report_json(report), **more}, _status(report))
 
 
-def answer_output(answer: QuorumAnswer, graph: TrustGraph) -> Output:
+def answer_output(
+    answer: QuorumAnswer, graph: TrustGraph, failed: Collection[NodeId] = ()
+) -> Output:
     """Show the answer to a single question about quorum sets."""
     status = SPLIT if answer.bad else INTERSECTS if answer.settled else UNDECIDED
-    remarks = graph.remarks()
+    remarks = graph.remarks(assumed_faulty=failed)
     lines = [*describe_answer(answer, graph.names()).split("\n"), *remarks]
     return Output(lines, answer_json(answer) | {"remarks": remarks}, status)
+
+
+def intactness_output(answer: Intactness | None, graph: TrustGraph) -> Output:
+    """Show the nodes that stay intact beside some faulty ones."""
+    if answer is None:
+        sentence = "The intact nodes were not found within the time limit."
+        return Output([sentence], {"complete": False}, UNDECIDED)
+    remarks = graph.remarks(assumed_faulty=answer.failed | answer.faulty)
+    lines = [*describe_intactness(answer, graph.names()), *remarks]
+    return Output(lines, intactness_json(answer) | {"remarks": remarks})
 
 
 def suggestion_output(
