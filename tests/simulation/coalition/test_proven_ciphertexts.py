@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.analysis.leakage.readers import find_readers
 from tclearn.crypto.homomorphic import bfv
 from tclearn.crypto.homomorphic.negacyclic import reduce
 from tclearn.loading.scenario import load
@@ -23,7 +24,7 @@ from tclearn.simulation.engine.payload import Post
 from tclearn.simulation.runs.measurements.network_warnings import foresee_short_timeouts
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.summary import RUNNING, Summary
-from tclearn.simulation.runs.summary_text import secrecy_limit
+from tclearn.simulation.runs.summary_parts.cheats import Cheats
 from tests.support.engine import run
 from tests.support.program import tclearn, unwrapped
 
@@ -153,13 +154,16 @@ def test_a_notice_after_a_decryption_gets_no_second_sum_of_the_round(tmp_path, m
 def test_a_run_states_its_colluders_or_the_openers_to_write(settings, colluders, openers):
     scenario = load("joint-key", ["faults=[]", *settings.split()])
     assert (count_colluders_max(scenario), find_safe_openers(scenario)) == (colluders, openers)
-    sentence = secrecy_limit(scenario)
+    cheats = Cheats(
+        honest_updates=3, decrypted_updates=0, round_lost=False, colluders_max=colluders
+    )
+    sentence = find_readers(scenario, Summary(status="finished", cheats=cheats)).limit
     assert (f"at most {colluders} of" in sentence) == (colluders > 0)
     assert (f"openers: {openers}" in sentence) == (not colluders)
 
 
 def test_an_unfinished_run_keeps_the_warning_of_earlier_releases():
-    sentence = secrecy_limit(load("joint-key", []), Summary(status=RUNNING))
+    sentence = find_readers(load("joint-key", []), Summary(status=RUNNING)).limit
     assert "not from a malicious member" in sentence
 
 

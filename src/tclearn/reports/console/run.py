@@ -6,6 +6,7 @@ from itertools import chain
 from typing import Final
 
 from tclearn.analysis.ending.run_ending import read_ending
+from tclearn.analysis.leakage.readers import find_readers
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.parts import (
@@ -32,7 +33,7 @@ from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.summary_parts.gain import tabulate_gain
 from tclearn.simulation.runs.summary_parts.part import Detail
 from tclearn.simulation.runs.summary_parts.records import years_table
-from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows, secrecy_limit
+from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 from ..run.advice import Advice, advise
 from .run_answers import describe_attack, describe_ledger, describe_model, describe_privacy
@@ -154,7 +155,7 @@ def _list_details(result: RunResult, scenario: Scenario, repeat: str) -> Iterato
         *(row for row in measurement_rows(facts) if isinstance(row, Detail)),
         *(("violations", f"{count} by {node}") for node, count in (facts.accused or {}).items()),
         *(("note", note) for note in facts.notes or ()),
-        ("encryption", secrecy_limit(scenario) or "no homomorphic encryption"),
+        ("encryption", find_readers(scenario, facts).limit or "no homomorphic encryption"),
         ("chain head", facts.chain_head or ""),
         ("trace", facts.trace_digest or ""),
         ("run", f"{quote_word(str(result.path))}: {SENSITIVE}"),

@@ -4,12 +4,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from tclearn.analysis.ending.run_ending import LedgerFate, RunEnding
+from tclearn.analysis.leakage.readers import find_readers
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.parts import Span, Text, bad, good, unsure
-from tclearn.simulation.engine.findings import Ending, Invariant, Status
+from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary, tally_models
-from tclearn.simulation.runs.summary_text import SENSITIVE, secrecy_limit
+from tclearn.simulation.runs.summary_text import SENSITIVE
 
 from ..run.ending_text import describe_convictions, describe_deeds, describe_fate, explain_waits
 from ..run.failed_fork import describe_failed_fork, find_failed_fork
@@ -98,14 +99,6 @@ def describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
 
 def describe_privacy(scenario: Scenario, facts: Summary) -> Iterator[str]:
     """Say who can read a hospital's update, and that the user's data are in the run's folder."""
-    confidentiality = facts.verdicts.get(Invariant.CONFIDENTIALITY)
-    if limit := secrecy_limit(scenario, brief=True):
-        yield limit
-    elif not scenario.hides_updates:
-        yield "updates are not hidden from other hospitals (no secure aggregation)"
-    elif confidentiality is not None and confidentiality.verdict == Status.VIOLATED:
-        yield "updates are masked, but malicious hospitals could read an honest one"
-    else:
-        yield "updates are masked, but their sums still reveal much"
+    yield find_readers(scenario, facts).summary
     if scenario.data.files:
         yield f"the run's folder is {SENSITIVE}"
