@@ -17,6 +17,7 @@ pytestmark = pytest.mark.slow
 
 REDUCED: dict[str, tuple[str, ...]] = {
     "two-thirds": ("sweep.hospitals=[4, 7]", "replications=12"),
+    "failure-curves": ("sweep.hospitals=[7]", "replications=1"),
     "majority-is-not-two-thirds": (
         "sweep.hospitals=[5, 7]",
         "replications=12",

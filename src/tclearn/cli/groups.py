@@ -110,6 +110,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
 STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
     "Fault thresholds": (
         "two-thirds",
+        "failure-curves",
         "majority-is-not-two-thirds",
         "voting-coalitions",
         "hierarchical-trust",
