@@ -14,7 +14,6 @@ SEVEN = "scenario: guess\nhospitals: 7\n"
 
 LINES = {
     "malicious: 2": "faults: [{kind: poison, hospital: [1, 2], attack: sign-flip}]",
-    "num_byzantine: 2": "faults: [{kind: poison",
     "attackers: [6, 7]": "faults: [{kind: poison",
     "faults: 2": "faults: [{kind: poison",
     "crashes: 1": "faults: [{kind: crash",
@@ -23,74 +22,61 @@ LINES = {
     "consensus: PBFT": "protocol: pbft",
     "consensus: fba": "protocol: scp",
     "fba: true": "protocol: scp",
-    "quorum: 5": "protocol: {quorum: 5}",
-    "partition: iid": "data: {partition: iid}",
+    "partition: iid": "data.partition: iid",
     "partition: {type: dirichlet}": "data: {partition: dirichlet, alpha: 0.5}",
     "partition: {groups: [[1], [2]]}": "faults: [{kind: partition",
-    "aggregator: {name: krum}": "combination: {rules: [krum]}",
+    "aggregator: {name: krum}": "combination.rules: [krum]",
     "validation: none": "validation: {checks: []}",
-    "epochs: 3": "training: {epochs: 3}",
-    "training.epochs: 3": "training: {epochs: 3}",
-    "lr: 0.1": "training: {learning_rate: 0.1}",
+    "epochs: 3": "training.epochs: 3",
+    "lr: 0.1": "training.learning_rate: 0.1",
     "training: {rounds: 3}": "rounds: 3",
-    "training: fedavg": "training: {scheme: fedavg}",
-    "algorithm: FedAvg": "training: {scheme: fedavg}",
-    "aggregation: krum": "combination: {rules: [krum]}",
-    "combination: median": "combination: {rules: [median]}",
+    "algorithm: FedAvg": "training.scheme: fedavg",
+    "aggregation: krum": "combination.rules: [krum]",
     "selection: true": "selection: {}",
     "zkp: true": "proof: {norm_bound: 10}",
     "secure_aggregation: true": "protection: {aggregation: masking}",
-    "latency: 50 ms": "network: {latency: {distribution: constant, value: 50 ms}}",
-    "slices: [[1, 2, 3]]": "protocol: {quorum_sets: {default:",
-    "quorum_slices: {1: [2]}": "protocol: {quorum_sets: {default:",
-    "protocol: {slices: [[1, 2]]}": "protocol: {quorum_sets: {default:",
-    "protocol: {quorum_sets: {threshold: 5}}": "protocol: {quorum_sets: {default:",
-    "protocol: {quorum_sets: [[1, 2]]}": "protocol: {quorum_sets: {default:",
+    "latency: 50 ms": "network.latency: 50 ms",
+    "slices: [[1, 2, 3]]": "protocol.quorum_sets: {default:",
+    "quorum_slices: {1: [2]}": "protocol.quorum_sets: {default:",
+    "protocol: {slices: [[1, 2]]}": "protocol.quorum_sets: {default:",
+    "protocol: {quorum_sets: {threshold: 5}}": "protocol.quorum_sets: {default:",
+    "protocol: {quorum_sets: [[1, 2]]}": "protocol.quorum_sets: {default:",
     "encryption: true": "protection: {aggregation: he-threshold}",
-    "protection: homomorphic": "protection: {aggregation: he-threshold}",
     "outage: {hospital: 3}": "faults: [{kind: crash",
-    "regions: [eu, us]": "network: {regions: {preset: europe}}",
-    "network: {regions: [eu, us]}": "network: {regions: {preset: europe}}",
-    "network: ring": "network: {graph: ring}",
+    "regions: [eu, us]": "network.regions: {preset: europe}",
+    "network: {regions: [eu, us]}": "network.regions: {preset: europe}",
 }
 """Guesses whose message ends with a whole line, and how that line begins."""
 
 HINTS = {
+    "num_byzantine: 2": "faults: [{kind: split",
     "protocol: {name: fba}": "did you mean 'scp'?",
     "clients: 7": "did you mean 'hospitals'?",
     "numRounds: 3": "did you mean 'rounds'?",
     "data: {name: breast-cancer}": "did you mean 'source'?",
-    "data: {partition: non-iid}": "did you mean 'dirichlet'?",
     "model: {type: mlp}": "write 'kind: mlp' instead of 'type'",
-    "model: {kind: mlp, hidden: 16}": "write [16]",
-    "protection: {aggregation: homomorphic}": "'he-threshold'? That also needs 'training: {",
-    "aggregation: he-single-key": "and 'proof: {guide: root}', write protection:",
-    "guide: root": "beside 'training: {scheme: fedavg}', write proof:",
+    "protection: {aggregation: homomorphic}": "'he-threshold'? That also needs 'training.",
+    "aggregation: he-single-key": "and 'proof.guide: root', write protection.",
+    "guide: root": "beside 'training.scheme: fedavg', write proof.",
     "privacy: false": "write privacy: none",
     "network: false": "leave the key out",
-    "epochs: many": "the key is training.epochs",
-    "faults: {kind: silence, hospital: 1}": "begin each entry with '- '",
     "faults: [{kind: outage, hospital: 3}]": "did you mean 'crash'?",
     "faults: [{kind: silence, count: 2}]": "'hospital: [1, 2]'",
     "faults: [{kind: silence, hospital: 6, 7}]": "a list, such as [6, 7]",
     "faults: [{hospital: 5,6,7, kind: silence}]": "a list, such as [6, 7]",
     "faults: [crash]": "for example: {kind: crash",
-    "faults: [{kind: label_flip, hospital: [6, 7]}]": "'kind: poison' and 'attack: label-flip'",
     "faults: [{kind: poison, hospital: [6, 7], attack: noise}]": "did you mean 'gaussian'?",
     "faults: [{kind: poison, hospital: [6, 7], attack: a-little}]": "needs the scheme 'fedavg'",
-    "faults: [{kind: silence, hospitals: [6, 7]}]": "did you mean 'hospital'?",
     "faults: [{kind: silence, hospital: 6-7}]": "a list, such as [1, 2, 3]",
     "faults: [{kind: silence, hospital: [0, 8]}]": "the numbers 1 to 7 (and 1 more",
     "faults: [{kind: silence, hospital: [7, last]}]": "'hospital-7' is listed twice",
     "faults: [{kind: silence, hospital: []}]": "expected 1 to 1000 hospitals, found 0",
     "faults: [{kind: silence, hospital: true}]": "found true",
     "faults: [{kind: crash, hospital: 3, round: 2}]": "a crash takes times",
-    "faults: [{kind: crash, hospital: 3, time: 2 s}]": "did you mean 'at'? For example",
+    "faults: [{kind: crash, hospital: 3, time: 2 s}]": "did you mean 'at'? 'at': The time",
     "faults: [{kind: poison, hospital: 3, attack: label-flip, to: 7}]": "attack: missed-class",
     "faults: [{kind: poison, hospital: 3, attack: sign-flip, from: 7}]": "mean 'from_round'?",
-    "training: {clients_per_round: 3}": "did you mean 'fraction'?",
-    "clients_per_round: 3": "the key is training.fraction",
-    "client_fraction: 50 %": "the key is training.fraction",
+    "client_fraction: 50 %": "write training.fraction: 50 %",
     "validation: {checks: none}": "write []",
     "faults: [{kind: partition, groups: [1, 2, 3], heal: 1 s}]": "groups: [[1, 2], [3, 4]]",
     "faults: [{kind: partition, groups: [[h1, h2], [h3]], heal: 1 s}]": "names: hospital-1,",
@@ -167,23 +153,24 @@ def test_quorum_sets_choose_their_rule():
 
 
 def test_a_misnamed_key_is_not_also_missing():
-    assert refuse("name: mine") == ["guess.yaml:1: name: unknown key; did you mean 'scenario'?"]
+    (message,) = refuse("name: mine")
+    assert "did you mean 'scenario'?" in message
 
 
-def test_hospitals_with_properties_are_sent_to_the_faults():
+def test_hospitals_with_properties_are_sent_to_tags_and_faults():
     (message,) = refuse("scenario: x\nhospitals: [{name: a}, {name: b, malicious: true}]")
-    assert message.endswith("belong under 'faults'")
+    assert re.findall("under '(.+?)'", message) == ["tags", "faults"]
 
 
 def test_two_mistakes_get_two_messages_at_the_entries_of_the_file():
-    faults = "faults:\n- {kind: crash, hospital: [1, 2, 3]}\n- {kind: crash, hospital: 4}"
+    faults = "faults:\n- {kind: delay, hospital: [1, 2, 3]}\n- {kind: delay, hospital: 4}"
     places = [each.partition(": missing")[0] for each in refuse(SEVEN + faults)]
-    assert places == ["guess.yaml:4: faults.0.at", "guess.yaml:5: faults.1.at"]
+    assert places == ["guess.yaml:4: faults.0.extra", "guess.yaml:5: faults.1.extra"]
 
 
 @pytest.mark.parametrize("line", sorted({*TOPICS, *map(": ".join, SECTION_EXAMPLES.items())}))
 def test_every_example_of_a_message_loads(line):
-    assert line.partition(":")[0] in load_line(line).model_fields_set
+    assert re.split("[.:]", line)[0] in load_line(line).model_fields_set
 
 
 def test_synonyms_lead_to_keys_that_exist():

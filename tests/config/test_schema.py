@@ -9,6 +9,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
 from tclearn.config.networks.network import Constant, Lognormal
 from tclearn.config.parsing.error_messages import describe_errors
+from tclearn.config.parsing.vocabulary import WEIGHTS_ADVICE
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import grammar, json_schema, parse
@@ -143,7 +144,13 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"hospitals": True}, "hospitals: expected a count or a list of names, found true"),
     ({"hospitals": "five"}, "hospitals: expected a count or a list of names, found 'five'"),
     ({"hospitals": []}, "hospitals: expected at least 1 entry, found 0"),
-    ({"hospitals": ["a", 2]}, "hospitals.1: expected text, found 2"),
+    (
+        {"hospitals": ["a", 2]},
+        (
+            "hospitals.1: expected text, found 2; give a count or names. "
+            "A study's 'sweep' can list several counts"
+        ),
+    ),
     (
         {"model": {"kind": "mlp", "hidden": [4096] * 8}},
         (
@@ -165,7 +172,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"protocol": "majority"},
         (
             "protocol: expected a mapping of keys to values, found 'majority'"
-            "; write protocol: {name: majority}"
+            "; write protocol.name: majority"
         ),
     ),
     (
@@ -177,10 +184,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         ),
     ),
     (
-        {"protocol": {"name": "raft"}},
+        {"protocol": {"name": "gossip"}},
         (
             "protocol.name: expected one of scp, majority, pbft, authority, or a Python file with "
-            "a protocol of your own, found 'raft'"
+            "a protocol of your own, found 'gossip'"
         ),
     ),
     ({"protocol": {"rul": "majority"}}, "protocol.rul: unknown key; did you mean 'rule'?"),
@@ -244,13 +251,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         poison(attack="sign-flop"),
-        (
-            "faults.0.attack: expected one of a-little, backdoor, bit-flip, few-weights, gaussian, "
-            "inner-product, just-kept, label-flip, mimic, min-max, missed-class, nan, one-layer, "
-            "opposite-noise, scaling, scanner, "
-            "sign-flip, stale-model, within, wrong-preprocessing, zeros, "
-            "or a Python file of your own, found 'sign-flop'; did you mean 'sign-flip'?"
-        ),
+        ("faults.0.attack: unknown attack 'sign-flop'; did you mean 'sign-flip'?"),
     ),
     (
         poison(factor=3),
@@ -262,18 +263,13 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     (poison(attack="scaling", factr=3), "faults.0.factr: unknown key; did you mean 'factor'?"),
     (
         {"faults": [{"kind": "poisn"}]},
-        (
-            "faults.0.kind: expected one of bias, collude, crash, delay, equivocate, firewall, "
-            "frame, hide, ignore-consent, long-randomness, miscount, "
-            "mutate, partition, poison, sabotage, silence, slices, split, twin, "
-            "or a Python file of your own, found 'poisn'; did you mean 'poison'?"
-        ),
+        ("faults.0.kind: unknown kind 'poisn'; did you mean 'poison'?"),
     ),
     (
-        {"faults": [{"kind": "crash", "hospital": "hospital-1"}]},
+        {"faults": [{"kind": "delay", "hospital": "hospital-1"}]},
         (
-            "faults.0.at: missing; the time of the crash"
-            "; for example: {kind: crash, hospital: 3, at: 1 s, recover: 3 s}"
+            "faults.0.extra: missing; the additional delay of each message; several delays add up"
+            "; for example: {kind: delay, hospital: 3, extra: 200 ms}"
         ),
     ),
     (
@@ -371,7 +367,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         ),
         (
             "protocol.quorum_sets.default.inner_sets.0.validators.1: "
-            "'hospital-1' is listed twice in this quorum set"
+            f"'hospital-1' is listed twice in this quorum set; {WEIGHTS_ADVICE}"
         ),
     ),
     (
@@ -439,10 +435,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         latency("gama", mean="1 s", deviation="1 s"),
-        (
-            "network.latency.distribution: expected one of constant, empirical, gamma, lognormal, "
-            "normal, uniform, found 'gama'; did you mean 'gamma'?"
-        ),
+        ("network.latency.distribution: unknown distribution 'gama'; did you mean 'gamma'?"),
     ),
     (
         edges(["a", "b", {"loss": "1 %", "lost": "1 %"}], ["b", "c"]),

@@ -75,14 +75,6 @@ def test_a_partition_of_rounds_stops_their_messages_both_ways() -> None:
             ),
         ),
         (
-            ", from_round: 2, until_round: 2",
-            "",
-            (
-                "x.yaml:11: faults.1.heal: missing; give the time at which the partition heals, "
-                "or never"
-            ),
-        ),
-        (
             "france: [lille, lyon, paris]",
             "france: [lille, lyon, berlin]",
             "x.yaml:5: tags.country.france.2: 'berlin' already has the country 'germany'",

@@ -5,13 +5,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from tclearn.config.parsing.document import read_document
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.osutil.engines.engine import Engine
 from tclearn.studies.bounds.formula import AtLeast
 from tclearn.studies.definition.family import Cell
-from tclearn.studies.definition.plan import StudyPlan, plan
-from tclearn.studies.definition.source import parse
+from tclearn.studies.definition.plan import StudyPlan, plan_document
 from tclearn.studies.estimation.summary import summarise
 from tclearn.studies.execution import replication
 from tclearn.studies.execution.cell import BatchResult
@@ -99,7 +99,7 @@ def convict(monkeypatch, culprits_of):
 
 
 def planned(text: str = SMALL, *overrides: str) -> StudyPlan:
-    return plan(parse(text, "x.yaml", overrides=overrides))
+    return plan_document(read_document(text, "x.yaml", "study"), overrides)
 
 
 def run(study: StudyPlan, engine: Engine, path: Path) -> dict[str, Any]:

@@ -95,8 +95,7 @@ def run_study_from_source(
     roles: Mapping[str, str | None],
 ) -> "StudyResults":
     """Run a study, given in any form; resume it if `out` is not empty."""
-    from tclearn.studies.definition.plan import plan
-    from tclearn.studies.definition.source import study_from
+    from tclearn.studies.definition.plan import plan_document
     from tclearn.studies.running import (
         STUDIES_FOLDER,
         StudyInterruptedError,
@@ -113,7 +112,7 @@ def run_study_from_source(
         overrides = to_cli_settings(settings, place)
         if data is None:
             _warn_of_unused_roles(roles)
-            planned = plan(study_from(document, with_seed(overrides, seed)))
+            planned = plan_document(document, with_seed(overrides, seed))
         else:
             from .study_frame import plan_on_frame
 

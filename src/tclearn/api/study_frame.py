@@ -37,7 +37,7 @@ def plan_on_frame(
     file = study_from(document, early, replaces_data=True)
     _check_uses_frame(file)
     tree: dict[str, Any] = deepcopy(dict(file.scenario))
-    scenario = Document(document.file, tree, folder=file.folder, notes=document.notes)
+    scenario = Document(document.file, tree, folder=file.folder, notes=file.document.notes)
     complete_document(scenario, use_frame(scenario, frame, place, roles, late))
     study_plan = plan(replace(file, scenario=tree))
 

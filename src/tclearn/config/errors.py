@@ -3,13 +3,9 @@
 Every exception keeps the default ``__init__``, so that simpy can raise it again by its arguments.
 """
 
-from collections.abc import Iterable
-from difflib import get_close_matches
 from typing import Final
 
 from tclearn.errors import Error
-
-from .parsing.vocabulary import VALUE_SYNONYMS
 
 SHOWN_MAX: Final = 80
 """The most characters of user input that a message quotes."""
@@ -19,20 +15,6 @@ def sanitise_input(text: str) -> str:
     """Prepare user input for a message: one line, printable, of limited length."""
     escaped = text if text.isprintable() else repr(text)[1:-1]
     return escaped if len(escaped) <= SHOWN_MAX else escaped[: SHOWN_MAX - 1] + "…"
-
-
-def standard_value(typed: str) -> str:
-    """Return tclearn's word for a value in another spelling, or for a synonym such as `FBA`."""
-    word = typed.lower().replace("_", "-").replace(" ", "-")
-    return next((name for name, words in VALUE_SYNONYMS.items() if word in words.split()), word)
-
-
-def suggestion(typed: str, names: Iterable[str]) -> str:
-    """Return the end of a message that proposes the closest known name; empty if none is close."""
-    known = list(names)
-    word = standard_value(typed)
-    near = [word] if word in known else get_close_matches(typed, known, n=1)
-    return f"; did you mean '{near[0]}'?" if near else ""
 
 
 class ScenarioError(Error):

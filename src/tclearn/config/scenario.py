@@ -37,6 +37,8 @@ from .faults import Fault, Twin, twin_of
 from .faults.base import FaultContext, problems_in_faults
 from .networks.network import NetworkSection
 from .networks.network_checks import problems_in_network
+from .parsing.hints import explain
+from .parsing.vocabulary import WEIGHTS_ADVICE
 from .schema.data_section import PLANNING, DataSection
 from .schema.fields import (
     NAME_PATTERN,
@@ -96,10 +98,12 @@ def expand_hospital_count(value: object) -> object:
     if value == BY_SITE:
         value = 5  # the data have an error of their own, which is reported
     entries = value if isinstance(value, (list, tuple)) else [value]
-    if any(isinstance(each, dict) for each in entries):
+    if mappings := [entry for entry in entries if isinstance(entry, dict)]:
+        has_weights = any(explain("", key) == WEIGHTS_ADVICE for key in mappings[0])
         raise refusal(
             "expected a count such as 7, or names such as [ghent, leuven], found a mapping; "
-            "attacks and crashes belong under 'faults'"
+            "properties belong under 'tags', as in tags: {country: {belgium: [ghent, leuven]}}, "
+            f"and attacks and crashes under 'faults'{f'; {WEIGHTS_ADVICE}' if has_weights else ''}"
         )
     if isinstance(value, (list, tuple)):
         return value

@@ -1,6 +1,7 @@
 """From a scenario file to a checked ``Scenario`` and back."""
 
 import re
+import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from functools import cache
@@ -9,10 +10,10 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from tclearn.config.constraints.checks import PROFILE_SUFFIX, problems_in_data, suggest_known
+from tclearn.config.constraints.checks import PROFILE_SUFFIX, problems_in_data
 from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.constraints.task_checks import problems_in_targets
-from tclearn.config.errors import MisfitError, ScenarioError, sanitise_input
+from tclearn.config.errors import DroppedSettingWarning, MisfitError, ScenarioError, sanitise_input
 from tclearn.config.faults import EQUIVOCATION_TARGETS, LIARS, Equivocate, PluginLie
 from tclearn.config.library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
 from tclearn.config.networks.network_files import FILE_SUFFIXES, check_files
@@ -24,16 +25,20 @@ from tclearn.config.parsing.document import (
     anchor_paths,
     at,
     canonical,
+    join_errors,
     matches,
     override,
     read_document,
     report,
     without_none,
 )
+from tclearn.config.parsing.hints import suggest_known
 from tclearn.config.parsing.input_files import is_file, is_folder
+from tclearn.config.parsing.recovery import Recovery, recover
 from tclearn.config.parsing.selectors import resolve_selectors
 from tclearn.config.parsing.site_names import hospital_name, name_hospitals_by_site
 from tclearn.config.parsing.source import open_document
+from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
 from tclearn.config.schema.data_section import DataSection
@@ -42,7 +47,6 @@ from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.schema.learning_sections import CLASSIFICATION
 from tclearn.config.schema.notices import ANSWER_SUFFIXES
 from tclearn.config.schema.removal import drop_removed
-from tclearn.config.schema.short_forms import expand_short_forms
 from tclearn.config.schema.timeouts import list_held_defaults
 from tclearn.config.schema.withdrawals import LIST_SUFFIXES
 from tclearn.config.user_code.permission import code_is_allowed
@@ -159,10 +163,11 @@ def check(document: Document) -> Scenario:
     if document.tree.get("hospitals") == BY_SITE:
         _name_hospitals(document)
     _rename_listed_sites(document)
+    written = document.copy()
     try:
         scenario = prune_and_check(document, grammar())
-    except ValidationError as error:
-        raise ScenarioError(report(document, error, grammar())) from None
+    except (ValidationError, MisfitError):
+        raise ScenarioError(join_errors(document.file, recover_scenario(written).lines)) from None
     for path, file in iter_files(scenario):
         names_folder = is_data(path) and site_of(path) in scenario.data.folders
         if not (is_folder if names_folder else is_file)(file):
@@ -175,6 +180,13 @@ def check(document: Document) -> Scenario:
         path, sentence = fault
         raise ScenarioError(f"{document.where(path)}: {sentence}")
     return keep_token_ids(scenario)
+
+
+def recover_scenario(document: Document) -> Recovery[Scenario]:
+    """Collect the mistakes in the values of a document, and make a scenario of the rest."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DroppedSettingWarning)  # no draft is run
+        return recover(document, lambda draft: prune_and_check(draft, grammar()), grammar())
 
 
 def _name_hospitals(document: Document) -> None:
@@ -352,8 +364,10 @@ def parse_document(text: str, name: str, folder: Path, overrides: Sequence[str] 
 
 def complete_document(document: Document, overrides: Sequence[str]) -> Document:
     """Apply overrides to a document and make its paths absolute, without checking it."""
-    expand_short_forms(document.tree)
-    override(document, overrides, grammar(), "protocol.rule=majority")
+    spell_out(document, grammar())
+    if overrides:
+        override(document, overrides, grammar(), "protocol.rule=majority")
+        spell_out(document, grammar())
     drop_proofs(document)
     anchor_paths(document, FILES, document.folder)
     return document

@@ -33,7 +33,7 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
         ("question: {kind: mean, of: accuracy}", "'test_score'"),
         ("question: {kind: accuracy}", "of: test_score"),
         ("question: accuracy", "of: test_score"),
-        ("question: {kind: fork}", "of: agreement"),
+        ("question: {kind: fork}", "of: fork"),
         ("question: {kind: mean, of: test_score}\nfidelity: protocol", "fidelity: learning"),
         (RATE + "faulty: {share: 30 %}", "chance: 30 %"),
         (RATE + "faulty.share: 30 %", "chance: 30 %"),

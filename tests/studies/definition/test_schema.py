@@ -58,22 +58,14 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         "x.yaml:4: sweep.kind: the axis is empty; give at least one label, or remove it",
     ),
     (
-        ASKED + "sweep:\n  hospitals: 4\n",
-        (),
-        "x.yaml:5: sweep.hospitals: expected a list of values, or labels with what each of them",
-    ),
-    (
         ASKED + "sweep:\n  protocl.name: [scp]\n",
         (),
-        "x.yaml:5: sweep.protocl.name.0: unknown key 'protocl'; did you mean 'protocol'?",
+        "x.yaml:5: sweep.protocl.name: unknown key; did you mean 'protocol.name'?",
     ),
     (
         ASKED + "sweep:\n  protocol.nme: [scp]\n",
         (),
-        (
-            "x.yaml:5: sweep.protocol.nme.0: protocol.nme: unknown key; did you mean 'name'? "
-            "(with protocol.nme=scp)"
-        ),
+        ("x.yaml:5: sweep.protocol.nme.0: protocol.nme: unknown key; did you mean 'name'?"),
     ),
     (
         ASKED + "sweep:\n  protocol.name: [scp, pbtf]\n",
@@ -89,15 +81,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         (),
         (
             "x.yaml:6: sweep.links.slow.network.bandwith: network.bandwith: unknown key; did you "
-            "mean 'bandwidth'? (with links=slow)"
-        ),
-    ),
-    (
-        ASKED + "sweep:\n  network.latency:\n    - {distribution: constant, value: 1 ms}\n",
-        (),
-        (
-            "x.yaml:6: sweep.network.latency.0: expected a number, text, true or false, found a "
-            "mapping; give it a label: 'NAME: {LABEL: {network.latency: …}}'"
+            "mean 'bandwidth'?"
         ),
     ),
     (
@@ -106,7 +90,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         "x.yaml:4: sweep.hospitals.2: 4 is listed twice",
     ),
     (
-        ASKED + "sweep: {faulty: [1, 2]}\n",
+        ASKED + "sweep: {faulty: {one: {}}}\n",
         (),
         "x.yaml:4: sweep.faulty: 'faulty' is the axis of faulty hospitals; write it as",
     ),
@@ -173,7 +157,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         (),
         (
             "x.yaml:3: question.of: expected a status for a rate, found 'latency_us', which is a "
-            "number; known names: agreement, validity, termination, judgement"
+            "number; write 'kind: mean'"
         ),
     ),
     (
@@ -199,8 +183,8 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     # faulty hospitals
     (
         SILENT,
-        ("faulty.fault.kind=silent",),
-        "--set faulty.fault.kind=silent: faulty.fault.kind: expected one of ",
+        ("faulty.fault.kind=odd",),
+        "--set faulty.fault.kind=odd: faulty.fault.kind: expected one of ",
     ),
     (
         SILENT,

@@ -111,10 +111,9 @@ def _load_valid(name: str, overrides: Sequence[str], *, study: bool) -> tuple[st
             scenarios.scenario_from(document, overrides)
         )
     from tclearn.studies.definition.effective import resolve_plan
-    from tclearn.studies.definition.plan import plan
-    from tclearn.studies.definition.source import study_from
+    from tclearn.studies.definition.plan import plan_document
 
-    return document.text, resolve_plan(plan(study_from(document, overrides)))
+    return document.text, resolve_plan(plan_document(document, overrides))
 
 
 @command(commands, "examples", json=False)

@@ -84,14 +84,14 @@ def study(
 
         text = replication_yaml(Path(source), *show)
         return Output([Verbatim(text)], {"scenario": text})
-    from tclearn.studies.definition.plan import plan
-    from tclearn.studies.definition.source import load
+    from tclearn.config.parsing.source import open_document
+    from tclearn.studies.definition.plan import plan_document
     from tclearn.studies.presentation.short_output import short_parts
     from tclearn.studies.running import StudyInterruptedError, run_study, study_command
 
     from ..study_progress import StudyProgress
 
-    planned = plan(load(source, with_seed(overrides, seed)))
+    planned = plan_document(open_document(source, "study"), with_seed(overrides, seed))
     for note in planned.notes:
         write_stderr(note)
     repeat = study_command(

@@ -5,7 +5,6 @@ Each function returns its errors as a YAML path and one sentence.
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from difflib import get_close_matches
 from typing import Final, TypeAlias
 
 from tclearn.consensus.quorums.sets import NESTING_MAX
@@ -17,7 +16,9 @@ from tclearn.fl.readers.suffixes import (
 )
 
 from ..errors import sanitise_input
+from ..parsing.hints import explain, suggest_known
 from ..parsing.site_names import hospital_name
+from ..parsing.vocabulary import WEIGHTS_ADVICE
 from ..schema.data_section import DATA_SETS, PLANNING, DataSection
 from ..schema.fields import NAME_PATTERN, describe_value
 from ..schema.learning_sections import CombinationSection, ValidationSection
@@ -43,15 +44,6 @@ DEPTH_MAX: Final = NESTING_MAX + 1
 
 PROFILE_SUFFIX: Final = ".yaml"
 """The suffix of a cost profile."""
-
-
-def suggest_known(name: str, names: Collection[str]) -> str:
-    """Suggest a known name for an unknown one, or list a few that are known."""
-    near = get_close_matches(name, names, n=1)
-    if near:
-        return f"did you mean '{near[0]}'?"
-    shown = sorted(names)[:8]
-    return f"known names: {', '.join(shown)}{', …' if len(names) > len(shown) else ''}"
 
 
 def problems_in_names(
@@ -159,7 +151,7 @@ def problems_in_tags(
     for tag, values in tags.items():
         seen: dict[str, str] = {}
         for value, names in values.items():
-            for word in (tag, value):
+            for word in (tag, value.lower()):  # a value may be a code, such as BE
                 if not re.match(NAME_PATTERN, word):
                     expected = "expected lower-case letters, digits and hyphens"
                     yield ("tags", tag, value), f"{expected}, found '{sanitise_input(word)}'"
@@ -240,7 +232,7 @@ def _breaks_in_quorum_set(
         here = (*path, "validators", index)
         yield from unknown_hospital(here, validator, hospitals)
         if validator in seen:
-            yield here, f"'{validator}' is listed twice in this quorum set"
+            yield here, f"'{validator}' is listed twice in this quorum set; {WEIGHTS_ADVICE}"
         seen.add(validator)
     for index, inner in enumerate(quorum_set.inner_sets):
         here = (*path, "inner_sets", index)
@@ -259,7 +251,7 @@ def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Itera
     elif re.search(r",|^[0-9]+(-|\.\.)[0-9]+$", name):
         advice = "several hospitals are a list, such as [1, 2, 3]"
     else:
-        advice = suggest_known(name, hospitals)
+        advice = explain("hospital", name) or suggest_known(name, hospitals)
     yield path, f"unknown hospital '{sanitise_input(name)}'; {advice}"
 
 

@@ -5,7 +5,8 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from ..errors import sanitise_input, suggestion
+from ..errors import sanitise_input
+from ..parsing.hints import suggestion
 from ..schema.data_section import DataSection
 from ..schema.fields import AUTO
 from ..schema.learning_sections import (

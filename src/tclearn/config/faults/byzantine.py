@@ -21,8 +21,9 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..constraints.checks import Problem, suggest_known, unknown_hospital
-from ..errors import sanitise_input, suggestion
+from ..constraints.checks import Problem, unknown_hospital
+from ..errors import sanitise_input
+from ..parsing.hints import suggest_known, suggestion
 from ..schema.fields import (
     FaultyHospital,
     FractionPpm,

@@ -48,7 +48,7 @@ class Partition(BaseFault):
     """The time at which the partition begins."""
 
     heal_us: HealUs = Field(default=yaml_default("never"), alias="heal")
-    """The time at which it heals; required unless rounds are given."""
+    """The time at which it heals."""
 
     from_round: Round | None = None
     """The first partitioned round, instead of times."""
@@ -77,8 +77,6 @@ class Partition(BaseFault):
         if self.from_round is None:
             if self.until_round is not None:
                 yield ("from_round",), "missing; give the round in which the partition starts"
-            elif "heal_us" not in self.model_fields_set:
-                yield ("heal",), "missing; give the time at which the partition heals, or never"
         elif timed:
             key = "start" if self.heal_us is None else "heal"
             yield (key,), "a partition lasts for a time or for rounds, not both; remove one"
@@ -161,7 +159,7 @@ class Crash(BaseFault):
     hospital: FaultyHospital
     """The faulty hospital, or several that each have this fault."""
 
-    at_us: DurationUs = Field(alias="at")
+    at_us: DurationUs = Field(default=yaml_default("0 s"), alias="at")
     """The time of the crash."""
 
     recover_us: HealUs = Field(default=yaml_default("never"), alias="recover")

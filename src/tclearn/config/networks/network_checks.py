@@ -5,8 +5,9 @@ Each function returns its errors as a YAML path and one sentence.
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ..constraints.checks import Path, Problem, suggest_known, unknown_hospital
+from ..constraints.checks import Path, Problem, unknown_hospital
 from ..errors import sanitise_input
+from ..parsing.hints import suggest_known
 from .network import (
     DELAYS_SUFFIXES,
     Constant,

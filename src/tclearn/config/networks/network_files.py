@@ -20,7 +20,8 @@ from tclearn.fl.readers.text import fold_text, split_words
 from tclearn.formatting.humanize import abbreviate_names
 
 from ..constraints.checks import Path as YamlPath
-from ..errors import ScenarioError, sanitise_input, suggestion
+from ..errors import ScenarioError, sanitise_input
+from ..parsing.hints import suggestion
 from ..parsing.input_files import read_bytes, read_file
 from ..parsing.site_names import hospital_name
 from ..schema import units

@@ -18,7 +18,12 @@ from ..errors import DroppedSettingWarning, sanitise_input
 from ..parsing.document import Document, at, remap_entries
 from ..parsing.error_messages import describe_errors
 from ..parsing.grammar import Grammar
-from ..parsing.selectors import read_hospitals, repeat_shared_faults, resolve_selectors
+from ..parsing.selectors import (
+    imply_hospitals,
+    read_hospitals,
+    repeat_shared_faults,
+    resolve_selectors,
+)
 from ..parsing.yaml_loader import Tree
 from ..scenario import Scenario
 
@@ -39,11 +44,12 @@ def prune_and_check(document: Document, grammar: Grammar) -> Scenario:
     """Check a document, after resolving selectors and dropping what overrides have cut off.
 
     Raises:
-        ScenarioError: A selector names a tag that no hospital has.
+        MisfitError: A selector names a tag that no hospital has.
         ValidationError: The scenario has another error.
     """
     if isinstance(single := document.tree.get("withdraw"), dict):
         document.tree["withdraw"] = [single]
+    imply_hospitals(document)
     whole = _as_in_file(document)
     _name_hospitals(document)
     if _is_smaller(document):
@@ -115,10 +121,11 @@ def _beyond(
     document: Document, whole: Document, error: ValidationError, grammar: Grammar
 ) -> _Wrong:
     """The errors caused by an overridden size; empty if there are other errors too."""
+    if not _changed(document):
+        return {}
     wrong = _group_by_entry(error, grammar)
     if (
-        not _changed(document)
-        or any(section not in _SECTIONS for section, *_ in wrong)
+        any(section not in _SECTIONS for section, *_ in wrong)
         or any(
             document.set_on_command_line((*entry, *path))
             for entry, paths in wrong.items()

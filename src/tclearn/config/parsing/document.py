@@ -5,10 +5,10 @@ value, and a suggestion if a name is close.
 """
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 from warnings import warn
@@ -19,13 +19,14 @@ from tclearn.fl.readers.suffixes import DATA_SUFFIXES, FOLDER_SUFFIX
 from tclearn.fl.readers.text import normalise_text
 
 from ..constraints.checks import Path as YamlPath
+from ..constraints.checks import Problem
 from ..errors import DroppedSettingWarning, MisfitError, ScenarioError, sanitise_input
 from ..overrides.kind_changes import KIND_KEYS, find_stale_keys, find_unfit_keys
 from ..schema.data_section import DATA_SETS, find_source_keys
 from ..schema.fields import describe_value
 from ..schema.removal import NONE
 from ..schema.sections import QUORUM
-from ..schema.short_forms import expand_for_changes, expand_path, fit_steps
+from ..schema.short_forms import expand_for_changes, expand_path, fit_steps, is_fault
 from ..schema.withdrawals import without_ids
 from ..user_code.plugin_refs import file_part
 from .error_messages import describe_errors
@@ -93,6 +94,28 @@ class Document:
 
     sites: dict[str, str] = field(default_factory=dict)
     """The hospital of each site, by the spelling in the data."""
+
+    def copy(self) -> "Document":
+        """Return a document that can be changed without changing this one."""
+        return replace(
+            self,
+            tree=deepcopy(self.tree),
+            lines=dict(self.lines),
+            overrides=dict(self.overrides),
+            origins=dict(self.origins),
+            assignments=list(self.assignments),
+            notes=list(self.notes),
+            sites=dict(self.sites),
+        )
+
+    def copy_places(self, written: YamlPath, home: YamlPath, value: object) -> None:
+        """Record that the value at `home`, with all its parts, was written at another path."""
+        for (step,) in matches(value, ("*",)):
+            self.copy_places((*written, step), (*home, step), at(value, (step,)))
+        if written in self.lines:
+            self.lines[home] = self.lines[written]
+        if written in self.overrides:
+            self.overrides[home] = self.overrides[written]
 
     @contextmanager
     def locating(self) -> Iterator[None]:
@@ -248,6 +271,8 @@ class _Setter:
                 kept = find_source_keys(old, value)
             if kept and isinstance(value, dict):
                 value = kept | value
+            if step in ("hospital", "hospitals") and is_fault(dotted(path)):
+                container.pop("hospitals" if step == "hospital" else "hospital", None)
             if step == "source":
                 self._drop_kept_keys(container, path)
             if (*path[-1:], step) == ("protocol", "quorum"):
@@ -477,17 +502,25 @@ def find(tree: Any, path: YamlPath) -> Any:
 
 def report(document: Document, error: ValidationError, grammar: Grammar) -> str:
     """Format the errors of a document, one for each mistake, in the order of their lines."""
-    problems = sorted(describe_errors(error, grammar), key=lambda item: document.line(item[0]))
+    return join_errors(document.file, report_problems(document, describe_errors(error, grammar)))
+
+
+def report_problems(document: Document, problems: Iterable[Problem]) -> list[str]:
+    """Return a message for each mistake, in the order of their lines."""
     mistakes: dict[tuple[str, str], dict[str, None]] = {}
-    for path, sentence in problems:
+    for path, sentence in sorted(problems, key=lambda problem: document.line(problem[0])):
         mistake = _identify_mistake(document.as_written(path), sentence)
         mistakes.setdefault(mistake, {})[f"{document.where(path)}: {sentence}"] = None
-    lines = [
+    return [
         f"{first} (and {len(others)} more in this list)" if others else first
         for first, *others in mistakes.values()
     ]
+
+
+def join_errors(file: str, lines: Sequence[str]) -> str:
+    """Join the first messages on a file, and count the others."""
     if len(lines) > ERRORS_MAX:
-        lines[ERRORS_MAX:] = [f"{document.file}: {len(lines) - ERRORS_MAX} more"]
+        lines = [*lines[:ERRORS_MAX], f"{file}: {len(lines) - ERRORS_MAX} more"]
     return "\n".join(lines)
 
 

@@ -6,16 +6,17 @@ and the found value, and what to write instead.
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
 from ..constraints.checks import Path, Problem
-from ..errors import suggestion
 from ..schema.fields import describe_value
-from .grammar import Grammar, follow
+from .grammar import Grammar, find_meaning, follow, list_words
 from .guesses import (
+    Advice,
+    Repair,
     advise_on_key,
     advise_on_list,
     advise_on_section,
@@ -23,6 +24,8 @@ from .guesses import (
     advise_on_word,
     show_example,
 )
+from .vocabulary import LATENCY_EXAMPLE
+from .yaml_loader import dotted
 
 _NO_MAPPING: Final = frozenset({"dict_type", "mapping_type", "model_type", "model_attributes_type"})
 """pydantic's errors for another value in the place of a section."""
@@ -31,39 +34,83 @@ _ADVISED_MAX: Final = 100
 """The most unknown keys for which the grammar is searched."""
 
 
-def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Problem]:
+class Mistake(NamedTuple):
+    """One error of a file."""
+
+    path: Path
+    sentence: str
+    repair: Repair | None = None
+    """How the file would follow the hint in the sentence, if that leaves no choice."""
+    is_relation: bool = True
+    """Whether the error depends on other values than its own."""
+
+
+def describe_errors(error: ValidationError, grammar: Grammar) -> list[Problem]:
     """Return the YAML path and the sentence of each error."""
+    return [(mistake.path, mistake.sentence) for mistake in list_mistakes(error, grammar)]
+
+
+def list_mistakes(error: ValidationError, grammar: Grammar) -> Iterator[Mistake]:
+    """Describe each error, with its hint."""
     errors = error.errors(include_url=False)
     unknown = [each for each in errors if each["type"] == "extra_forbidden"][:_ADVISED_MAX]
     advice = {each["loc"]: advise_on_key(each["loc"], each["input"], grammar) for each in unknown}
-    misnamed = {(*loc[:-1], each.meant) for loc, each in advice.items()}
+    misnamed = {(*loc[:-1], key) for loc, hint in advice.items() for key in hint.meant}
     for details in errors:
-        kind, loc = details["type"], details["loc"]
+        kind, loc, actual = details["type"], details["loc"], details["input"]
         path, schemas = follow(loc, grammar)
-        if kind == "too_short" and len(details["input"]) >= details["ctx"]["min_length"]:
+        if kind == "too_short" and len(actual) >= details["ctx"]["min_length"]:
             continue  # pydantic does not count invalid entries, which get their own message
         if kind == "missing" and loc in misnamed:
             continue  # the message on the unknown key names this one
+
         if kind == "extra_forbidden":
-            yield path, "unknown key" + (advice[loc].text if loc in advice else "")
-        elif kind == "missing":
-            yield path, _describe_missing(schemas) + show_example(loc)
+            problem, hint = "unknown key", advice.get(loc, Advice(""))
         elif kind in ("union_tag_invalid", "union_tag_not_found"):
-            yield _describe_wrong_tag(path, details, schemas, grammar)
-        elif kind in _NO_MAPPING and _is_latency(schemas):
-            example = "{distribution: constant, value: 200 ms}"
-            actual = describe_value(details["input"])
-            yield path, f"expected a distribution, such as {example}, found {actual}"
-        elif kind in _NO_MAPPING:
-            yield path, _PHRASES[kind](details) + advise_on_section(path, details["input"], grammar)
-        elif kind == "tuple_type":
-            yield path, _PHRASES[kind](details) + advise_on_list(loc, details["input"])
+            key = details["ctx"]["discriminator"].strip("'")
+            path = (*path, key)
+            problem, hint = _describe_wrong_tag(key, actual, schemas)
         elif kind == "literal_error":
-            yield path, _PHRASES[kind](details) + advise_on_word(path, details["input"])
-        elif kind == "string_type":
-            yield path, _PHRASES[kind](details) + show_example(loc)
+            words = re.findall(r"'([^']*)'", details["ctx"]["expected"])
+            problem, hint = _not_one_of(words, actual), advise_on_word(path, actual, words, grammar)
         else:
-            yield path, _PHRASES.get(kind, _use_pydantic_message)(details)
+            problem, hint = _describe_form(path, details, schemas, grammar), Advice("")
+
+        # Without a name, no relation would be checked.
+        lacks_name = kind == "missing" and len(path) == 1
+        repair = Repair(values={str(path[0]): "unnamed"}) if lacks_name else hint.repair
+        yield Mistake(path, problem + hint.text, repair, is_relation=actual is None)
+
+
+def _describe_form(
+    path: Path, details: ErrorDetails, schemas: list[Grammar], grammar: Grammar
+) -> str:
+    """Describe a value that is missing, of another type or out of range."""
+    kind, loc, actual = details["type"], details["loc"], details["input"]
+    if kind == "missing":
+        words = list_words(schemas)
+        choices = f": {_one_of(words)}" if len(words) > 1 else ""
+        return _describe_missing(schemas) + choices + show_example(loc)
+    if kind in _NO_MAPPING and _is_latency(schemas):
+        expected = f"expected a duration such as 50 ms, or {LATENCY_EXAMPLE}"
+        return f"{expected}, found {describe_value(actual)}"
+
+    problem = _PHRASES.get(kind, _use_pydantic_message)(details)
+    if path == ("protocol", "quorum") and kind == "int_type":
+        return f"{problem}; give a size such as 5, or a share such as 2/3, which a quorum exceeds"
+    if path[0] == "hospitals" and kind == "string_type":
+        return f"{problem}; give a count or names. A study's 'sweep' can list several counts"
+    if (
+        path[0] in ("faulty", "question", "verdicts")
+        and isinstance(actual, list)
+        and kind in ("sentence", "string_type")
+    ):
+        return f"{problem}; several values are an axis, as in sweep: {{{dotted(path)}: […]}}"
+    if kind in _NO_MAPPING:
+        return problem + advise_on_section(path, actual, grammar)
+    if kind == "tuple_type":
+        return problem + advise_on_list(loc, actual)
+    return problem + show_example(loc) if kind == "string_type" else problem
 
 
 def _is_latency(schemas: list[Grammar]) -> bool:
@@ -71,8 +118,7 @@ def _is_latency(schemas: list[Grammar]) -> bool:
 
 
 def _describe_missing(schemas: list[Grammar]) -> str:
-    description = next((schema["description"] for schema in schemas if "description" in schema), "")
-    description = description.replace("\n", " ")  # each line of an error is one problem
+    description = find_meaning(schemas)
     return (
         f"missing; {description[:1].lower()}{description[1:].rstrip('.')}"
         if description
@@ -80,24 +126,21 @@ def _describe_missing(schemas: list[Grammar]) -> str:
     )
 
 
-def _describe_wrong_tag(
-    path: Path, details: ErrorDetails, schemas: list[Grammar], grammar: Grammar
-) -> Problem:
+def _describe_wrong_tag(key: str, actual: object, schemas: list[Grammar]) -> tuple[str, Advice]:
     """Describe an error in the key that selects the kind of a section."""
-    key = details["ctx"]["discriminator"].strip("'")
     tags = [
         tag
         for schema in schemas
         if schema.get("discriminator", {}).get("propertyName") == key
         for tag in schema["discriminator"]["mapping"]
     ]
-    actual = details["input"]
-    if isinstance(actual, dict) and (advice := advise_on_tag(path, key, actual, tags, grammar)):
-        problem = f"unknown {key} {describe_value(actual[key])}" if key in actual else "missing"
-        return (*path, key), problem + advice
-    if not isinstance(actual, dict) or key not in actual:
-        return (*path, key), f"missing; expected {_one_of(tags)}"
-    return (*path, key), _not_one_of(tags, actual[key])
+    mapping = actual if isinstance(actual, dict) else {}
+    advice = advise_on_tag(key, mapping, schemas)
+    if key not in mapping:
+        return "missing" if advice.repair else f"missing; expected {_one_of(tags)}", advice
+    if advice.text:
+        return f"unknown {key} {describe_value(mapping[key])}", advice
+    return _not_one_of(tags, mapping[key]), advice
 
 
 def _one_of(choices: list[str]) -> str:
@@ -108,13 +151,7 @@ def _one_of(choices: list[str]) -> str:
 
 
 def _not_one_of(choices: list[str], actual: object) -> str:
-    advice = suggestion(actual, choices) if isinstance(actual, str) else ""
-    return f"expected {_one_of(choices)}, found {describe_value(actual)}{advice}"
-
-
-def _describe_literal(details: ErrorDetails) -> str:
-    choices = re.findall(r"'([^']*)'", details["ctx"]["expected"])
-    return _not_one_of(choices, details["input"])
+    return f"expected {_one_of(choices)}, found {describe_value(actual)}"
 
 
 def _describe_expected(what: str) -> Callable[[ErrorDetails], str]:
@@ -150,7 +187,7 @@ def _use_pydantic_message(details: ErrorDetails) -> str:
 
 _PHRASES: Final[Mapping[str, Callable[[ErrorDetails], str]]] = {
     "sentence": lambda details: str(details["ctx"]["sentence"]),
-    "literal_error": _describe_literal,
+    "bool_type": _describe_expected("true or false"),
     "int_type": _describe_expected("a whole number"),
     "float_type": _describe_expected("a number"),
     "finite_number": _describe_expected("a finite number"),

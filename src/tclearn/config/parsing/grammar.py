@@ -31,9 +31,25 @@ def list_keys(schemas: list[Grammar]) -> list[str]:
 
 def list_choices(path: Path, grammar: Grammar) -> list[str]:
     """Return the fixed words that the field at a YAML path accepts."""
-    schemas = list_schemas(path, grammar)
+    return list_words(list_schemas(path, grammar))
+
+
+def list_words(schemas: list[Grammar]) -> list[str]:
+    """Return the fixed words that any of some alternative schemas accepts."""
     words = (word for each in schemas for word in each.get("enum", [each.get("const")]))
     return [word for word in words if isinstance(word, str)]
+
+
+def descend(schemas: list[Grammar], step: str | int, grammar: Grammar) -> list[Grammar]:
+    """Return the alternative schemas of a key or an entry, given those of what holds it."""
+    fields = (field for schema in schemas for field in _below(schema, step))
+    return [alternative for field in fields for alternative in _alternatives(field, grammar)]
+
+
+def find_meaning(schemas: list[Grammar]) -> str:
+    """Return the description of a field in one line; empty if it has none."""
+    description = next((schema["description"] for schema in schemas if "description" in schema), "")
+    return description.replace("\n", " ")
 
 
 def list_paths(grammar: Grammar) -> list[Path]:

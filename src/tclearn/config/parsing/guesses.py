@@ -4,35 +4,52 @@ Most advice follows from the grammar: a key may belong to another section, and a
 key. `vocabulary` adds the words of other tools. Advice is the end of a message, from its semicolon.
 """
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
-from difflib import get_close_matches
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from ..constraints.checks import Path
-from ..errors import sanitise_input, standard_value
+from ..errors import sanitise_input
 from ..schema.removal import is_removable
-from .grammar import Grammar, follow, list_choices, list_keys, list_paths, list_schemas
+from .grammar import (
+    Grammar,
+    descend,
+    find_meaning,
+    follow,
+    list_choices,
+    list_keys,
+    list_paths,
+    list_schemas,
+    list_words,
+)
+from .hints import (
+    explain,
+    find_fitting,
+    find_slips,
+    find_synonyms,
+    fold_name,
+    offer,
+    standard_key,
+    suggest_known,
+    suggestion,
+)
 from .trial import find_prerequisites
 from .vocabulary import (
     ATTACK_EXAMPLES,
     COMPANIONS,
     COUNT_WORDS,
-    FALSE_FRIENDS,
     FAULT_EXAMPLES,
-    FAULTY_ADVICE,
+    FAULT_WORDS,
     KEY_SYNONYMS,
+    LATENCY_EXAMPLE,
     NESTED_EXAMPLES,
     OFF_LINES,
-    QUESTION_EXAMPLES,
     QUORUM_SET_EXAMPLE,
     SECTION_EXAMPLES,
+    STUDY_EXAMPLES,
     TOPICS,
 )
 from .yaml_loader import dotted
-
-_TYPO_SIMILARITY: Final = 0.8
-"""From this similarity on, a key counts as misspelled before any other meaning is tried."""
 
 _VAGUE: Final = frozenset({"all", "any", "auto", "never", "none", "random"})
 """Values that do not tell which key was meant."""
@@ -40,104 +57,192 @@ _VAGUE: Final = frozenset({"all", "any", "auto", "never", "none", "random"})
 _EXAMPLE: Final = "write a line such as"
 
 
-class KeyAdvice(NamedTuple):
-    """What to do about an unknown key."""
+class Repair(NamedTuple):
+    """The change by which a file follows a hint. By default it only removes the refused key."""
+
+    home: Path = ()
+    """The keys that lead from the same mapping to the right place of the value."""
+    is_elsewhere: bool = False
+    """Whether `home` begins at the top of the file instead."""
+    values: Mapping[str, object] = MappingProxyType({})
+    """What the mapping gets instead of the key."""
+    old_key: str = ""
+    """The key to remove, if the mistake names another one."""
+
+
+class Advice(NamedTuple):
+    """What to do about a refused key or value."""
 
     text: str
     """The end of the message."""
-    meant: str | None = None
-    """The key of the same mapping that it stands for, if any."""
+    repair: Repair | None = None
+    """None if only the author can tell what was meant."""
+    meant: Sequence[str] = ()
+    """The keys of the same mapping that the text names, and that need no message as missing."""
 
 
-def advise_on_key(loc: Path, value: object, grammar: Grammar) -> KeyAdvice:
+def advise_on_key(loc: Path, value: object, grammar: Grammar) -> Advice:
     """Advise on the unknown key at one of pydantic's locations."""
     section, schemas = follow(loc[:-1], grammar)
     allowed = list_keys(schemas)
-    key = _standard_key(str(loc[-1]))
-    meanings = [key, *(name for name, words in KEY_SYNONYMS.items() if key in words.split())]
-    meant = next((each for each in meanings if each in allowed), None)
-    # The location of a fault's key ends with its kind or attack, and then the key.
-    if section[:1] == ("faults",) and loc[-2] in FALSE_FRIENDS:
-        words, explanation = FALSE_FRIENDS[str(loc[-2])]
-        if key in words.split():
-            return KeyAdvice(f"; {explanation}", meant)
-    if meant:
-        return KeyAdvice(f"; did you mean '{meant}'?{show_example(loc, ' For')}", meant)
-    if key in COUNT_WORDS and "hospital" in allowed:  # `hospital: 2` would be the second one
-        return KeyAdvice("; name the hospitals instead, such as 'hospital: [1, 2]'", "hospital")
-    if key in COUNT_WORDS and not {"chance", "sweep"}.isdisjoint(allowed):
-        return KeyAdvice(f"; {FAULTY_ADVICE}")
+    typed = str(loc[-1])
+    key = standard_key(typed)
+
+    # The location of a fault's key also has its kind and its attack.
+    for place in loc[:-1] or ("study" if _is_study(grammar) else "scenario",):
+        if explanation := explain(str(place), typed):
+            return Advice(f"; {explanation}")
+    counts = key in COUNT_WORDS or (key == "hospitals" and isinstance(value, int))
+    if counts and "hospital" in allowed:  # `hospital: 2` would be the second one
+        text = "; name the hospitals instead, such as 'hospital: [1, 2]'"
+        return Advice(text, meant=["hospital"])
+    if counts and loc[-2:-1] == ("split",):
+        return Advice("; the number of liars is 'faulty'", Repair(("faulty",)))
+
+    synonyms = find_synonyms(typed, allowed)
+    fitting = find_fitting(typed, allowed)
+    # A study's own sections share many words with a scenario, but few keys.
+    is_near = fitting if section and _is_study(grammar) else synonyms or find_slips(typed, allowed)
     in_list = any(isinstance(step, int) for step in section)
-    of_other_kind = not set(meanings).isdisjoint(list_keys(list_schemas(section, grammar)))
-    is_typo = get_close_matches(key, allowed, cutoff=_TYPO_SIMILARITY)
-    may_be_misplaced = not (in_list or of_other_kind or is_typo)
-    if may_be_misplaced and (advice := next(_advise_elsewhere(meanings, value, grammar), None)):
-        return KeyAdvice(f"; {'at the top level, ' if section else ''}{advice}")
-    if near := get_close_matches(key, allowed, n=1):
-        return KeyAdvice(f"; did you mean '{near[0]}'?", near[0])
-    return KeyAdvice(f"; known names: {', '.join(allowed)}")
+    of_other_kind = key in list_keys(list_schemas(section, grammar))
+    may_be_misplaced = not (in_list or of_other_kind or is_near)
+    if may_be_misplaced and (advice := next(_advise_elsewhere(typed, value, grammar), None)):
+        return advice._replace(text=f"; {'at the top level, ' if section else ''}{advice.text}")
+
+    meanings = {name: find_meaning(descend(schemas, name, grammar)) for name in allowed}
+    text = f"; {suggest_known(typed, allowed, meanings)}"
+    if len(fitting) > 1:
+        return Advice(text, meant=fitting)
+    example = show_example(loc, " For") if synonyms else ""
+    return Advice(text + example, Repair(tuple(fitting)), fitting)
+
+
+def advise_on_axis(typed: str, value: object, roots: Sequence[str], grammar: Grammar) -> Advice:
+    """Advise on a dotted key of an axis that begins with none of the `roots`."""
+    root, *rest = typed.split(".")
+    if explanation := explain("study", root):
+        return Advice(f"; {explanation}")
+    if find_synonyms(root, ["replications"]):
+        return Advice("; write a line such as 'replications: 20' beside 'sweep'")
+
+    paths = [path for path in list_paths(grammar) if _as_typed(path)[0] in roots]
+    homes = _find_homes(root, paths) or [path for path, _ in _find_by_value(value, paths, grammar)]
+    if homes == [("faulty",)] and not rest:
+        homes = [("faulty", "count" if isinstance(value, int) else "fault")]
+    if root in list_keys(list_schemas(("scenario", "faults", 0), grammar)) and not homes:
+        return Advice(f"; for a fault, write 'faulty.fault.{root}' or 'faults.0.{root}'")
+    if not homes:
+        return Advice(f"; {suggest_known(root, roots)}")
+    meanings = {
+        dotted((*_as_typed(path), *rest)): find_meaning(list_schemas((*path, *rest), grammar))
+        for path in homes
+    }
+    repair = Repair((*_as_typed(homes[0]), *rest)) if len(homes) == 1 else None
+    return Advice(f"; {offer(meanings)}", repair)
 
 
 def advise_on_section(path: Path, value: object, grammar: Grammar) -> str:
     """Advise on a value that stands in the place of a section; empty if there is no advice."""
     if path[:1] == ("faults",):
-        example = FAULT_EXAMPLES.get(standard_value(str(value)), FAULT_EXAMPLES["poison"])
-        return f"; for example: {example}"
-    if advice := advise_on_word(path, value):
-        return advice
-    if _means_off(value) and dotted(path) in OFF_LINES:
-        return f"; write {OFF_LINES[dotted(path)]}"
+        return f"; for example: {FAULT_EXAMPLES['poison']}"
+    if path == ("faulty", "fault") and isinstance(value, list):
+        return "; give one fault; 'accepts: true' lets poisoners also vote for their models"
+    if _is_study(grammar) and path[0] in STUDY_EXAMPLES:
+        return f"; {_EXAMPLE} {path[0]}: {STUDY_EXAMPLES[str(path[0])]}"
+    if explanation := explain(str(path[-1]), str(value)):
+        return f"; {explanation}"
     if _means_off(value):
-        return "; leave the key out to get its default"
+        return _advise_on_off(path) or "; leave the key out to get its default"
     below = [each for each in list_paths(grammar) if each[:-1] == path]
     if advice := next(_advise_by_value(value, below, grammar), ""):
         return f"; {advice}"
     for section, example in NESTED_EXAMPLES.items():
         if path[:2] == section and len(path) <= 3:
-            return f"; write a line such as {_write_line(section, example)}"
-    if len(path) == 1 and path[0] in SECTION_EXAMPLES:
-        return f"; {_advise_line(_write_line(path, SECTION_EXAMPLES[str(path[0])]), _EXAMPLE)}"
+            return f"; {_EXAMPLE} {_write_line(section, example)}"
+    if path[0] in SECTION_EXAMPLES and (len(path) == 1 or path[0] == "tags"):
+        return f"; {_advise_line(_write_line(path[:1], SECTION_EXAMPLES[str(path[0])]), _EXAMPLE)}"
     return f"; its keys are {', '.join(str(each[-1]) for each in below)}" if below else ""
 
 
 def advise_on_list(loc: Path, value: object) -> str:
     """Advise on a value that stands in the place of a list, at one of pydantic's locations."""
+    if loc == ("expect",):
+        return f"; {_EXAMPLE} expect: {STUDY_EXAMPLES['expect']}"
     if isinstance(value, dict):
         return show_example(loc) or "; begin each entry with '- ', or put them between [ and ]"
+    if _means_off(value):
+        return "; write []"
     if loc == ("faults",):
-        return f"; write a line such as faults: {SECTION_EXAMPLES['faults']}"
-    entry = "" if _means_off(value) else _write_value(value)
-    return show_example(loc) or f"; write [{entry}]"
+        return f"; {_EXAMPLE} faults: {SECTION_EXAMPLES['faults']}"
+    if loc[-1] == "hospitals":  # a number was probably their count
+        return "; name the hospitals, such as [1, 2, 3]"
+    return show_example(loc) or f"; write [{_write_value(value)}]"
 
 
 def _means_off(value: object) -> bool:
     return value is False or value in ("no", "none", "off")
 
 
-def advise_on_word(path: Path, value: object) -> str:
-    """Name what a refused word stands for, or the lines it needs; may be empty."""
-    if _means_off(value) and is_removable(dotted(path)):
+def _advise_on_off(path: Path) -> str:
+    if is_removable(dotted(path)):
         return f"; write {_write_line(path, 'none')}"
-    if path[:1] == ("question",) and str(value) in QUESTION_EXAMPLES:
-        return f"; write question: {QUESTION_EXAMPLES[str(value)]}"
-    needs = _name_prerequisites(_write_line(path, standard_value(str(value))))
-    return f" That also needs {needs}" if needs else ""
+    return f"; write {OFF_LINES[dotted(path)]}" if dotted(path) in OFF_LINES else ""
 
 
-def advise_on_tag(
-    path: Path, key: str, mapping: Mapping[str, object], tags: Sequence[str], grammar: Grammar
-) -> str:
-    """Advise on a mapping whose `key`, such as `kind`, is none of the `tags`; may be empty."""
-    attacks = list_choices((*path, "attack"), grammar) if key == "kind" else []
-    candidates = [key] if key in mapping else [*KEY_SYNONYMS.get(key, "").split(), "attack"]
-    for written in (each for each in candidates if each in mapping):
-        word = standard_value(str(mapping[written]))
-        instead = "" if written == key else f" instead of '{written}'"
-        if word in attacks:
-            return f"; write 'kind: poison' and 'attack: {word}'{instead * (written != 'attack')}"
-        if word in tags and instead:
-            return f"; write '{key}: {word}'{instead}"
-    return ""
+def advise_on_word(path: Path, value: object, words: Sequence[str], grammar: Grammar) -> Advice:
+    """Advise on a value that is none of the fixed `words` of its key; the text may be empty."""
+    typed = _write_value(value)
+    if _means_off(value) and (line := _advise_on_off(path)):
+        return Advice(line)
+    if explanation := explain(str(path[-1]), typed):
+        return Advice(f"; {explanation}")
+    fitting = find_fitting(typed, words)
+    if len(fitting) == 1:
+        needs = _name_prerequisites(_write_line(path, fitting[0]))
+        if needs:
+            return Advice(f"{suggestion(typed, words)} That also needs {needs}")
+        return Advice(suggestion(typed, words), Repair(values={str(path[-1]): fitting[0]}))
+    if path in (("question", "kind"), ("faulty", "count")) or path[-1] == "thresholds":
+        return Advice(advise_on_section(path, value, grammar))
+    siblings = [(*path[:-1], key) for key in list_keys(list_schemas(path[:-1], grammar))]
+    line = next(_advise_by_value(value, siblings, grammar), "")
+    return Advice(f"; {line}" if line else suggestion(typed, words))
+
+
+def advise_on_tag(key: str, mapping: Mapping[str, object], schemas: list[Grammar]) -> Advice:
+    """Advise on a mapping whose `key`, such as `kind`, selects no schema; the text may be empty."""
+    written = next((name for name in (key, *KEY_SYNONYMS[key].split()) if name in mapping), None)
+    if written is None:
+        return Advice(f"; for example: {LATENCY_EXAMPLE}" if key == "distribution" else "")
+    typed = _write_value(mapping[written])
+    if explanation := explain(key, typed):
+        return Advice(f"; {explanation}")
+
+    tags = _describe_tags(key, schemas)
+    attacks = _describe_tags("attack", schemas) if key == "kind" else {}
+    meanings = tags | attacks
+    options: list[Mapping[str, str]] = [
+        keys for words, keys in FAULT_WORDS.items() if attacks and fold_name(typed) in words.split()
+    ]
+    options = options or [
+        {key: word} if word in tags else {key: "poison", "attack": word}
+        for word in find_fitting(typed, meanings)
+    ]
+    if len(options) != 1:
+        return Advice(suggestion(typed, meanings, meanings))
+
+    repair = Repair(values=options[0], old_key=written)
+    if written == key and len(repair.values) == 1:
+        return Advice(suggestion(typed, meanings, meanings), repair)
+    lines = " and ".join(f"'{name}: {word}'" for name, word in repair.values.items())
+    instead = "" if written == key else f" instead of '{written}'"
+    return Advice(f"; write {lines}{instead}", repair)
+
+
+def _describe_tags(key: str, schemas: list[Grammar]) -> dict[str, str]:
+    """The meaning of each value of a key that selects one of the schemas."""
+    fields = [schema["properties"][key] for schema in schemas if key in list_keys([schema])]
+    return {word: find_meaning([field]) for field in fields for word in list_words([field])}
 
 
 def show_example(loc: Path, opening: str = "; for") -> str:
@@ -163,28 +268,49 @@ def _name_prerequisites(line: str) -> str:
     return " and ".join(f"'{needed}'" for needed in find_prerequisites(line) or ())
 
 
-def _standard_key(typed: str) -> str:
-    """Spell a key as the grammar would: `numRounds` is `rounds`, `training.epochs` is `epochs`."""
-    words = re.sub(r"(?<=[a-z])(?=[A-Z])|[- ]", "_", typed.rpartition(".")[2]).lower()
-    return re.sub(r"^(n|num|number_of)_", "", words)
+def _is_study(grammar: Grammar) -> bool:
+    return "study" in grammar["properties"]
 
 
-def _advise_elsewhere(meanings: Sequence[str], value: object, grammar: Grammar) -> Iterator[str]:
+def _as_typed(path: Path) -> Path:
+    """A study takes the keys of its scenario without that prefix."""
+    return path[1:] if path[0] == "scenario" and path[1:] else path
+
+
+def _advise_elsewhere(typed: str, value: object, grammar: Grammar) -> Iterator[Advice]:
     """Yield what to write for a key of another place or tool, the likeliest first."""
-    paths = list_paths(grammar)
-    yield from _advise_by_value(_find_kind(value), paths, grammar)
-    if "faults" in grammar["properties"]:  # the topics are those of a scenario, not of a study
-        words = {form for word in meanings[0].split("_") for form in (word, word.removesuffix("s"))}
-        for line, topic in TOPICS.items():
-            if not words.isdisjoint(topic.split()):
-                yield _advise_line(line, _EXAMPLE)
-    for meaning in meanings:
-        homes = [path for path in paths if path[-1] == meaning]
-        nearest = [path for path in homes if len(path) == len(homes[0])]
-        if nearest:
-            yield _advise_tried(
-                {path: _move_value(path, value, grammar) for path in nearest}, grammar
-            )
+    paths = [path for path in list_paths(grammar) if path[0] != "appendix"]
+    for text in _advise_by_value(_find_kind(value), paths, grammar):
+        yield Advice(text, Repair())
+
+    key = standard_key(typed.rpartition(".")[2])
+    words = {form for word in key.split("_") for form in (word, word.removesuffix("s"))}
+    for line, topic in TOPICS.items():
+        if not words.isdisjoint(topic.split()):
+            yield Advice(_advise_line(line, _EXAMPLE), Repair())
+
+    homes = _find_homes(key, paths)
+    if len(homes) > 1:
+        meanings = {
+            dotted(_as_typed(path)): find_meaning(list_schemas(path, grammar)) for path in homes
+        }
+        yield Advice(offer(meanings), Repair())
+    elif homes:
+        line = _write_line(homes[0], _write_value(value))
+        # Needs that the hint names must not come again as mistakes of the draft.
+        repair = Repair() if find_prerequisites(line) else Repair(homes[0], is_elsewhere=True)
+        yield Advice(_advise_tried(homes[0], line, grammar), repair)
+
+
+def _find_homes(key: str, paths: Sequence[Path]) -> list[Path]:
+    """The least nested paths that end with a key, or with a name that it may mean."""
+    homes = [path for path in paths if find_synonyms(key, [str(path[-1])])]
+    homes = homes or [
+        path for path in paths if len(_as_typed(path)) == 1 and find_slips(key, [str(path[-1])])
+    ]
+    depth = min((len(_as_typed(path)) for path in homes), default=0)
+    nearest = [path for path in homes if len(_as_typed(path)) == depth]
+    return [path for path in nearest if path[-1] == key] or nearest
 
 
 def _find_kind(value: object) -> object:
@@ -195,44 +321,41 @@ def _find_kind(value: object) -> object:
     return next((value[key] for key in keys if key in value), value)
 
 
-def _advise_tried(lines: Mapping[Path, str], grammar: Grammar) -> str:
-    """Advise those lines that a scenario accepts; if there are none, name only their keys."""
-    is_study = "faults" not in grammar["properties"]
-    accepted = [
-        line
-        for path, line in lines.items()
-        if (is_study and path[0] != "scenario") or find_prerequisites(line) is not None
-    ]
-    if not accepted:
-        return f"the key is {' or '.join(map(dotted, lines))}"
-    return ", or ".join(map(_advise_line, accepted))
+def _advise_tried(path: Path, line: str, grammar: Grammar) -> str:
+    """Advise a line if a scenario accepts it, and otherwise name only its key."""
+    is_of_study = _is_study(grammar) and path[0] != "scenario"
+    if is_of_study or find_prerequisites(line) is not None:
+        return _advise_line(line)
+    return f"the key is {dotted(_as_typed(path))}"
+
+
+def _find_by_value(
+    value: object, paths: Sequence[Path], grammar: Grammar
+) -> list[tuple[Path, str]]:
+    """The paths that have a value among their fixed words, each with the text to write there."""
+    if not isinstance(value, str) or value in _VAGUE or _means_off(value):
+        return []
+    places: dict[str, list[tuple[Path, str]]] = {}
+    for path in paths:
+        for word in list_choices(path, grammar):
+            places.setdefault(word, []).append((path, word))
+        for word in list_choices((*path, 0), grammar):
+            places.setdefault(word, []).append((path, f"[{word}]"))
+    return [places[word][0] for word in find_synonyms(value, places)]
 
 
 def _advise_by_value(value: object, paths: Sequence[Path], grammar: Grammar) -> Iterator[str]:
     """Yield advice for each of the paths that has the value among its fixed words."""
-    if not isinstance(value, str) or value in _VAGUE:
-        return
-    for word in (value, standard_value(value)):
-        for path in paths:
-            if word in list_choices(path, grammar):
-                text = ", ".join(filter(None, (word, COMPANIONS.get(f"{path[-1]}: {word}"))))
-                yield _advise_tried({path: _write_line(path, text)}, grammar)
-            elif word in list_choices((*path, 0), grammar):
-                yield _advise_tried({path: _write_line(path, f"[{word}]")}, grammar)
-
-
-def _move_value(path: Path, value: object, grammar: Grammar) -> str:
-    """Write the line that gives a misplaced value to the key at `path`."""
-    text = _write_value(value)
-    if "distribution" in list_keys(list_schemas(path, grammar)) and isinstance(value, str):
-        text = f"{{distribution: constant, value: {text}}}"
-    return _write_line(path, text)
+    for path, text in _find_by_value(value, paths, grammar):
+        line = _write_line(path, text)
+        if companion := COMPANIONS.get(f"{path[-1]}: {text}"):
+            line = _write_line(path[:-1], f"{{{path[-1]}: {text}, {companion}}}")
+        yield _advise_tried(path, line, grammar)
 
 
 def _write_line(path: Path, text: str) -> str:
-    for key in reversed(path[1:]):
-        text = f"{{{key}: {text}}}"
-    return f"{path[0]}: {text}"
+    """Write a dotted key, which suits a file that has its section already, an axis and `--set`."""
+    return f"{dotted(_as_typed(path))}: {text}"
 
 
 def _write_value(value: object) -> str:

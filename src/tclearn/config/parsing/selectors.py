@@ -11,11 +11,13 @@ from typing import Any, Final
 
 from pydantic_core import PydanticCustomError
 
-from ..constraints.checks import DEPTH_MAX, suggest_known
+from ..constraints.checks import DEFAULT, DEPTH_MAX
 from ..constraints.checks import Path as YamlPath
-from ..errors import ScenarioError, sanitise_input
+from ..errors import MisfitError, sanitise_input
 from ..scenario import FAULTS_MAX, expand_hospital_count
-from .document import Document, at, matches, remap_entries
+from ..schema.fields import NAME_PATTERN
+from .document import Document, at, find, matches, remap_entries
+from .hints import suggest_known
 from .site_names import hospital_name
 from .yaml_loader import Tree
 
@@ -68,11 +70,24 @@ _KEYED: Final = ("network.regions.places", "network.uplinks", "review.conflicts"
 """The mappings whose keys are hospitals or tags."""
 
 
+def imply_hospitals(document: Document) -> None:
+    """Without `hospitals`, take the owners of the quorum sets, if they have names of their own."""
+    owners = find(document.tree, ("protocol", "quorum_sets"))
+    if "hospitals" in document.tree or not isinstance(owners, dict) or not owners:
+        return
+    names = [owner.lower() for owner in owners]
+    if DEFAULT in names or not all(re.match(NAME_PATTERN, name) for name in names):
+        return
+    numbered = read_hospitals(None)
+    if not any(select_hospital(name, numbered) in numbered for name in names):
+        document.tree["hospitals"] = names
+
+
 def resolve_selectors(document: Document) -> None:
     """Replace every selector with names. The fault of a tag is repeated for each of its hospitals.
 
     Raises:
-        ScenarioError: No hospital has such a tag, or two keys of a mapping name one hospital.
+        MisfitError: No hospital has such a tag, or two keys of a mapping name one hospital.
     """
     hospitals = read_hospitals(document.tree.get("hospitals"))
     # A hospital that an override has removed keeps its name from the file, for the warning.
@@ -121,7 +136,7 @@ def repeat_shared_faults(document: Document) -> None:
     """Replace each fault that has a list as its `hospital` by one fault for each of them.
 
     Raises:
-        ScenarioError: Such a list is empty, or names a hospital twice.
+        MisfitError: Such a list is empty, or names a hospital twice.
     """
 
     def listed(names: Any, path: YamlPath) -> Sequence[Tree] | None:
@@ -129,10 +144,10 @@ def repeat_shared_faults(document: Document) -> None:
             return None
         if not 1 <= len(names) <= FAULTS_MAX:
             problem = f"expected 1 to {FAULTS_MAX} hospitals, found {len(names)}"
-            raise ScenarioError(f"{document.where(path)}: {problem}")
+            raise MisfitError(path, problem)
         for index, name in enumerate(names):
             if name in names[:index]:
-                raise _listed_twice(document, path, name)
+                raise _listed_twice(path, name)
         return names
 
     _repeat_faults(document, listed)
@@ -159,13 +174,13 @@ def _rename_keys(document: Document, path: YamlPath, name: Callable[[str], str])
     renamed: dict[str, Tree] = {}
     for key, value in at(document.tree, path).items():
         if name(key) in renamed:
-            raise _listed_twice(document, (*path, key), name(key))
+            raise _listed_twice((*path, key), name(key))
         renamed[name(key)] = value
     at(document.tree, path[:-1])[path[-1]] = renamed
 
 
-def _listed_twice(document: Document, path: YamlPath, name: object) -> ScenarioError:
-    return ScenarioError(f"{document.where(path)}: '{sanitise_input(str(name))}' is listed twice")
+def _listed_twice(path: YamlPath, name: object) -> MisfitError:
+    return MisfitError(path, f"'{sanitise_input(str(name))}' is listed twice")
 
 
 def _resolve_tags(document: Document) -> None:
@@ -177,7 +192,7 @@ def _resolve_tags(document: Document) -> None:
         if value not in by_tag:
             advice = suggest_known(value, by_tag) if by_tag else "the scenario has no 'tags'"
             problem = f"no hospital has the tag '{sanitise_input(value)}'"
-            raise ScenarioError(f"{document.where(path)}: {problem}; {advice}")
+            raise MisfitError(path, f"{problem}; {advice}")
         return by_tag[value]
 
     for path, entries in _find(document, _LISTS):
@@ -204,8 +219,7 @@ def _repeat_entries(
         for name in (str(name) for name in names if name not in written):
             if entries.setdefault(name, deepcopy(value)) != value:
                 problem = f"'{sanitise_input(name)}' has another of these tags too"
-                where = document.where((*path, key))
-                raise ScenarioError(f"{where}: {problem}; give it an entry of its own")
+                raise MisfitError((*path, key), f"{problem}; give it an entry of its own")
     at(document.tree, path[:-1])[path[-1]] = entries
 
 

@@ -6,18 +6,16 @@ from pydantic import ValidationError
 
 from ..errors import ScenarioError
 from ..scenario import Scenario
-from ..schema.short_forms import expand_short_forms
+from ..schema.short_forms import expand_latency, expand_path, insert
 from .yaml_loader import read_yaml
 
 _HOSPITAL_COUNT: Final = 10
-_PREREQUISITES: Final = ("training: {scheme: fedavg}", "proof: {guide: root}")
+_PREREQUISITES: Final = ("training.scheme: fedavg", "proof.guide: root")
 """The lines that others may need; each needs those before it."""
 
 
 def find_prerequisites(line: str) -> tuple[str, ...] | None:
     """Return the other lines that a line of a scenario needs; None if it is refused even then."""
-    if line.startswith("scenario: {"):  # as a study writes it
-        line = line.removeprefix("scenario: {").removesuffix("}")
     for count in range(len(_PREREQUISITES) + 1):
         if _is_accepted(*_PREREQUISITES[:count], line):
             return _PREREQUISITES[:count]
@@ -26,8 +24,13 @@ def find_prerequisites(line: str) -> tuple[str, ...] | None:
 
 def _is_accepted(*lines: str) -> bool:
     try:
-        tree: Any = read_yaml("\n".join(lines), str, {})
-        expand_short_forms(tree)
+        written: Any = read_yaml("\n".join(lines), str, {})
+        tree: dict[str, Any] = {}
+        for key, value in written.items():
+            insert(tree, tuple(expand_path(key, value).split(".")), value)
+        network = tree.get("network")
+        if isinstance(network, dict) and "latency" in network:
+            network["latency"] = expand_latency(network["latency"])
         Scenario.model_validate({"scenario": "plain", "hospitals": _HOSPITAL_COUNT, **tree})
     except (ScenarioError, ValidationError):
         return False

@@ -4,14 +4,16 @@ An entry lists its words in lower case, separated by spaces. Keys have underscor
 hyphens.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "scenario": "name id title experiment",
-    "hospitals": "hospital clients nodes sites participants parties peers members",
-    "hospital": "hospitals client clients node nodes site sites target targets who attackers",
-    "rounds": "iterations communication_rounds global_rounds",
+    "hospitals": "hospital clients nodes sites participants parties peers members n replicas "
+    "validators processes generals servers",
+    "hospital": "hospitals client clients node nodes site sites target targets who attackers "
+    "replica replicas",
+    "rounds": "iterations communication_rounds global_rounds slots blocks decisions",
     "seed": "random_seed random_state",
     "data": "dataset data_set",
     "source": "name dataset file path csv",
@@ -27,22 +29,61 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "epochs": "local_epochs",
     "batch_size": "batch",
     "graph": "topology",
-    "latency": "delay",
-    "loss": "packet_loss drop_rate",
-    "quorum": "threshold",
-    "validators": "hospitals members nodes peers",
+    "latency": "delay message_delay link_delay",
+    "loss": "packet_loss drop_rate drop message_loss loss_rate drop_probability",
+    "quorum": "threshold q quorum_size quorum_threshold supermajority",
+    "validators": "hospitals members nodes peers of",
     "rules": "rule method",
     "norm_bound": "bound max_norm clip",
-    "factor": "scale strength",
-    "groups": "hospital hospitals nodes sides between",
+    "factor": "scale strength multiplier boost",
+    "groups": "hospital hospitals nodes sides between partitions parts",
     "start": "at from begin time",
     "heal": "end until to stop duration",
-    "at": "start time when round at_round from_round",
-    "recover": "end until restart duration until_round",
+    "at": "start time when round at_round from_round from after",
+    "recover": "end until restart duration until_round heal recovery recover_at restart_at",
     "from_round": "round rounds at_round start_round start from",
     "until_round": "end_round to_round end until",
-    "replications": "seeds runs repeats repetitions trials",
-    "of": "measure metric",
+    "replications": "seeds runs repeats repetitions trials samples",
+    "of": "measure metric metrics property invariant",
+    "study": "name id title experiment",
+    "base": "extends scenario_file",
+    "sweep": "grid axes vary parameters matrix",
+    "question": "questions metric metrics measure measures ask",
+    "expect": "expected expectations assert",
+    "faulty": "byzantine adversary adversaries attackers malicious traitors",
+    "count": "f t n number counts",
+    "chance": "p probability",
+    "fault": "faults behaviour behavior strategy",
+    "placement": "hospital hospitals nodes who which where",
+    "by": "tag group",
+    "population": "pool",
+    "good": "accept_good accept honest clean valid true_accept",
+    "poisoned": "accept_bad accept_poisoned bad poison invalid false_accept",
+    "asked": "enabled",
+    "quantile": "p q percentile",
+    "against": "baseline versus reference",
+    "time_limit": "duration deadline max_time horizon",
+    "gst": "stabilisation_time stabilization_time global_stabilization_time",
+    "retransmit": "retry retries resend retransmission",
+    "duplication": "duplicate duplicates",
+    "links": "link edges",
+    "extra": "delay by latency amount duration",
+    "deviation": "std sd stddev sigma jitter",
+    "sigma": "std sd stddev deviation",
+    "low": "min from",
+    "high": "max to",
+    "value": "mean delay",
+    "distribution": "kind type dist",
+    "senders": "from sender hospital",
+    "receivers": "to receiver",
+    "verdict": "vote votes always",
+    "threshold": "k quorum",
+    "inner_sets": "inner inner_quorum_sets sets groups children",
+    "declared_faulty": "f byzantine faulty trim",
+    "tags": "groups organisations organizations orgs countries",
+    "leave_out": "drop exclude",
+    "false_scores": "lie forge forges",
+    "is": "status outcome",
 }
 """The other words for each key."""
 
@@ -55,13 +96,16 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "logistic": "linear logreg logistic-regression",
     "mlp": "nn neural-network dense",
     "poison": "malicious attack attacker adversary data-poisoning model-poisoning",
-    "equivocate": "byzantine",
-    "crash": "offline down dropout failure outage",
-    "partition": "network-partition netsplit",
-    "split": "fork",
+    "equivocate": "byzantine equivocation equivocating double-vote double-sign two-faced lie liar "
+    "traitor",
+    "crash": "offline down dropout failure outage fail-stop crash-stop crash-recovery stop kill "
+    "fail",
+    "partition": "network-partition netsplit isolate eclipse",
+    "split": "fork split-brain byzantine equivocation equivocating double-vote double-sign "
+    "two-faced lie liar traitor",
     "delay": "slow straggler",
     "label-flip": "label-flipping flip-labels",
-    "sign-flip": "sign-flipping",
+    "sign-flip": "sign-flipping negate reverse",
     "gaussian": "noise random",
     "a-little": "alie a-little-is-enough",
     "inner-product": "ipm",
@@ -71,6 +115,45 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "test_score": "accuracy acc test-accuracy score",
     "test_auroc": "auc auroc roc-auc",
     "final_loss": "loss",
+    "silence": "silent mute omission send-omission withhold abstain unresponsive byzantine",
+    "firewall": "omission receive-omission cut block one-way censor",
+    "twin": "clone",
+    "collude": "collusion cartel",
+    "mutate": "corrupt garbage arbitrary fuzz",
+    "scaling": "scale boost amplify model-replacement",
+    "zeros": "free-rider free-ride lazy",
+    "constant": "fixed deterministic",
+    "normal": "gaussian",
+    "path": "line chain",
+    "ring": "cycle",
+    "majority": "half simple-majority",
+    "two-thirds": "supermajority",
+    "authority": "central dictator poa",
+    "leaders": "leader primary primaries proposer",
+    "targeted": "worst worst-case adversarial",
+    "random": "uniform",
+    "rate": "probability chance frequency fraction share",
+    "mean": "average avg expectation count fedavg",
+    "quantile": "median percentile max",
+    "threshold": "resilience tolerance minimum breakdown",
+    "difference": "compare comparison",
+    "trust-root": "fltrust",
+    "masking": "secure secagg",
+    "held": "true yes ok holds hold",
+    "violated": "false no broken fails failed",
+    "agreement": "safety",
+    "termination": "liveness progress availability decided decision success",
+    "fork": "disagreement",
+    "halt": "stall deadlock",
+    "latency_us": "time delay decision-time time-to-decide finality duration",
+    "messages": "message-count message-complexity msgs",
+    "bytes": "traffic bandwidth communication",
+    "views": "view-changes leader-changes ballots rounds",
+    "culprits": "convicted convictions equivocators",
+    "accepted_rate": "acceptance adoption accept-rate acceptance-rate",
+    "judgement": "poison",
+    "containment": "poison",
+    "trigger_rate": "asr attack-success-rate backdoor backdoor-success",
 }
 """The other words for each value."""
 
@@ -88,23 +171,192 @@ ATTACK_EXAMPLES: Final[Mapping[str, str]] = {
 }
 """A whole fault for each attack that has required keys of its own."""
 
-FALSE_FRIENDS: Final[Mapping[str, tuple[str, str]]] = {
-    "label-flip": (
+FAULT_WORDS: Final[Mapping[str, Mapping[str, str]]] = {
+    "reject reject-all always-reject veto vote-no": {"kind": "bias", "verdict": "reject"},
+    "accept accept-all always-accept approve rubber-stamp": {"kind": "bias", "verdict": "accept"},
+}
+"""The words for a fault that takes more keys than its kind."""
+
+WEIGHTS_ADVICE: Final = (
+    "each hospital has one vote. To analyse weighted votes, give 'tclearn quorums' a JSON file of "
+    'nodes such as [{"publicKey": "a", "quorumSet": {"threshold": 3, "validators": ["a", "a", "b", '
+    '"c"]}}, …], which names a validator once for each vote. To simulate them, give each owner one '
+    "hospital for each vote, and group these by a tag, which a study's 'faulty.by' counts"
+)
+"""What can be done instead of weighted votes."""
+
+LATENCY_EXAMPLE: Final = "{distribution: lognormal, mean: 40 ms, deviation: 10 ms}"
+"""A latency that varies."""
+
+_FAULTY_EXAMPLE: Final = "{count: [1, 2], fault: {kind: silence}}"
+
+EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
+    ("", "weight weights weighted stake stakes voting_power vote_weights", WEIGHTS_ADVICE),
+    ("scenario protocol", "votes", WEIGHTS_ADVICE),
+    (
+        "scenario study protocol network",
+        (
+            "timeout timeouts timer view_timeout view_change_timeout ballot_timeout leader_timeout "
+            "initial_timeout base_timeout backoff"
+        ),
+        (
+            "the timer of a view or ballot is 'protocol.round_timeout', which doubles in PBFT, and "
+            "'time_limit' ends the run. Before they agree, hospitals wait up to "
+            "'protocol.proposal_timeout' for a candidate; a study omits that with "
+            "'verdicts.asked: false'"
+        ),
+    ),
+    (
+        "protocol",
+        "f t max_faulty fault_tolerance tolerance",
+        "the tolerated faults follow from the size of a quorum, so give n - f as 'protocol.quorum'",
+    ),
+    (
+        "protocol",
+        "raft paxos multi_paxos zab",
+        "'pbft' with 'quorum: 1/2' has a leader and the same majority quorums",
+    ),
+    (
+        "protocol",
+        "tendermint hotstuff hot_stuff ibft casper",
+        "'pbft' has the same quorums and thresholds, but other messages",
+    ),
+    (
+        "scenario protocol hospital",
+        "leader leaders primary proposer",
+        (
+            "hospitals lead in turn, in the order of their names, so name the first one; a study "
+            "makes the leaders faulty with 'faulty.placement: leaders'"
+        ),
+    ),
+    (
+        "scenario study network graph",
+        "synchrony synchronous asynchronous async partial_synchrony partially_synchronous",
+        (
+            "delays follow 'network.latency', such as 50 ms. For partial synchrony, add "
+            "'network.gst: 10 s' and 'network.before_gst: {latency: 5 s}'"
+        ),
+    ),
+    (
+        "kind",
+        "loss lossy lossy_link slow_link link drop message_loss packet_loss",
+        (
+            "links belong to the network, so remove this fault. 'network.loss: 30 %' applies to "
+            "all links, and 'network.links: [[1, 2, {loss: 30 %}]]' to one"
+        ),
+    ),
+    (
+        "kind",
+        "tamper tampering alter rewrite edit_block",
+        (
+            "no fault alters a stored ledger, so remove this one. After the run, change a byte "
+            "of a file under ledger/ in its folder, and call 'tclearn audit'"
+        ),
+    ),
+    (
+        "kind",
+        "sybil",
+        "members are fixed, so add the false identities to 'hospitals', and give them a fault",
+    ),
+    (
+        "kind",
+        "false_score false_scores fake_scores false_verdict",
+        (
+            "'kind: bias' gives false verdicts, and 'kind: collude' with 'false_scores: true' "
+            "signs scores that fit them"
+        ),
+    ),
+    (
+        "collude",
+        "attack factor",
+        (
+            "'collude' only votes; for colluders who also poison, write 'kind: poison' with "
+            "'accepts: true'"
+        ),
+    ),
+    (
+        "poison",
+        "collude colludes colluding collusion vote votes",
+        "attackers vote for poisoned models with 'accepts: true'",
+    ),
+    (
+        "label-flip",
         "from to source target source_class target_class source_label target_label",
         (
             "'label-flip' shifts all classes, and its rounds are 'from_round' and 'until_round'; "
             f"to relabel one class, write {ATTACK_EXAMPLES['missed-class']}"
         ),
     ),
-    "crash": (
+    (
+        "crash",
         "round rounds at_round from_round until_round start_round end_round to_round",
         (
             f"a crash takes times, as in {FAULT_EXAMPLES['crash']}; "
-            "for an outage in rounds, use a 'partition'"
+            "for an outage in rounds, use a 'silence' or a 'partition'"
         ),
     ),
-}
-"""By kind of fault or attack: the keys for which the nearest name would mislead, and the advice."""
+    (
+        "silence",
+        "at start time end heal recover duration",
+        (
+            "a silence lasts from 'from_round' to 'until_round', by default the whole run; for "
+            f"times, use a crash, as in {FAULT_EXAMPLES['crash']}"
+        ),
+    ),
+    (
+        "verdicts",
+        "false_reject false_rejection false_positive false_negative reject_good error error_rate",
+        (
+            "give the probabilities of acceptance: 'good' for a clean model, which is 1 minus "
+            "that of a false rejection, and 'poisoned' for a poisoned one"
+        ),
+    ),
+    (
+        "study faulty",
+        "fraction share percent ratio rate",
+        (
+            "write numbers of hospitals as faulty: {count: [1, 2]}, or the probability that "
+            "each is faulty as faulty: {chance: 30 %}"
+        ),
+    ),
+    ("faulty", "kind type attack", f"the fault has a key of its own: faulty: {_FAULTY_EXAMPLE}"),
+    (
+        "scenario",
+        "sweep question replications verdicts fidelity",
+        (
+            "only a study has it; begin the file with 'study:' instead of 'scenario:', and run it "
+            "with 'tclearn study'"
+        ),
+    ),
+    (
+        "scenario",
+        "f byzantine faulty dishonest adversary adversaries",
+        (
+            "name the hospitals and what they do, as in 'faults: [{kind: split, hospitals: [1, "
+            "2]}]'. 'split' attacks agreement, 'silence' termination, and 'poison' the model"
+        ),
+    ),
+    (
+        "scenario study protocol faulty",
+        "committee committee_size sample sample_size",
+        (
+            "the committee is 'hospitals'. A study draws it from a population with "
+            "'faulty: {chance: 30 %, population: 100}', where 'chance' is the faulty share"
+        ),
+    ),
+    ("distribution", "exponential", "write 'gamma', with a 'deviation' equal to its 'mean'"),
+    ("network", "jitter", f"it belongs to the latency, as in 'network.latency: {LATENCY_EXAMPLE}'"),
+    ("expect", "fork forks", "a fork is expected by 'expect.agreement: violated'"),
+    (
+        "expect",
+        "halt halts stall",
+        "a halt leaves termination violated or undecided; 'expect.termination: any' allows both",
+    ),
+)
+"""The words for which the nearest name would mislead: where they stand, and the advice.
+
+A place is a key, a kind of fault or file, or an attack. An entry without places applies everywhere.
+"""
 
 OFF_LINES: Final[Mapping[str, str]] = {"validation": "validation: {checks: []}"}
 """The line that turns off a section which `none` does not remove."""
@@ -133,26 +385,24 @@ COMPANIONS: Final[Mapping[str, str]] = {
 }
 """The other key that a value needs in its section."""
 
-QUESTION_EXAMPLES: Final[Mapping[str, str]] = {
-    "accuracy": "{kind: mean, of: test_score}",
-    "fork": "{kind: threshold, of: agreement, adversaries: portfolio}",
-    "halt": "{kind: threshold, of: termination}",
-}
-"""The question of a study that a single word stands for."""
-
 COUNT_WORDS: Final = frozenset({"count", "number", "n", "fraction", "share", "percent"})
 """Keys by which people say how many hospitals have a fault, instead of naming them."""
 
-FAULTY_ADVICE: Final = (
-    "write numbers of hospitals as faulty: {count: [1, 2]}, or the probability that each is faulty "
-    "as faulty: {chance: 30 %}"
-)
-"""What a study writes instead of one of these keys."""
+STUDY_EXAMPLES: Final[Mapping[str, str]] = {
+    "expect": "[{thresholds: theory}], [{rates: theory}] or [{at_least: 90 %}], or remove it",
+    "faulty": _FAULTY_EXAMPLE,
+    "question": "{kind: rate, of: halt}, {kind: threshold, of: fork} or "
+    "{kind: mean, of: test_score}",
+    "sweep": "{hospitals: [4, 7], protocol: [pbft, scp]}",
+    "verdicts": "{good: 90 %, poisoned: 5 %} or {asked: false}",
+}
+"""Valid values of each section of a study."""
 
 SECTION_EXAMPLES: Final[Mapping[str, str]] = {
     "admission": "{}",
     "combination": "{rules: [median]}",
     "data": "breast-cancer",
+    "expect": "{agreement: violated, termination: any}",
     "faults": f"[{FAULT_EXAMPLES['poison']}]",
     "model": "logistic",
     "privacy": "{level: record, epsilon: 8}",
@@ -160,19 +410,21 @@ SECTION_EXAMPLES: Final[Mapping[str, str]] = {
     "protection": "{aggregation: masking}",
     "protocol": "scp",
     "selection": "{}",
+    "tags": "{country: {belgium: [1, 2], france: [3, 4]}}",
 }
 """A short valid value of each common section."""
 
 TOPICS: Final[Mapping[str, str]] = {
-    f"faults: [{FAULT_EXAMPLES['poison']}]": "malicious byzantine faulty dishonest attack attacker "
-    "adversary adversaries poison poisoning poisoner",
-    f"faults: [{FAULT_EXAMPLES['crash']}]": "crash crashes failure dropout offline outage",
+    f"faults: [{FAULT_EXAMPLES['poison']}]": "malicious attack attacker poison poisoning poisoner",
+    "faults: [{kind: split, hospitals: [1, 2]}]": "equivocator equivocation liar traitor",
+    "faults: [{kind: silence, hospital: [1, 2]}]": "silent silence",
+    f"faults: [{FAULT_EXAMPLES['crash']}]": "crash crashed crashes failure dropout offline outage",
     f"faults: [{FAULT_EXAMPLES['partition']}]": "partition",
     f"faults: [{FAULT_EXAMPLES['delay']}]": "straggler",
     "validation: {score: accuracy}": "accuracy",
     "protocol: scp": "consensus fba scp",
-    f"protocol: {{quorum_sets: {_QUORUM_SETS}}}": "slice",
-    f"network: {{regions: {_REGIONS}}}": "region location",
+    f"protocol.quorum_sets: {_QUORUM_SETS}": "slice",
+    f"network.regions: {_REGIONS}": "region location",
     "selection: {}": "defence defense",
     "protection: {aggregation: masking}": "secure secagg masking",
     "protection: {aggregation: he-threshold}": "encryption encrypt encrypted homomorphic fhe",

@@ -10,7 +10,8 @@ from typing import Annotated, Any, Final, Literal, TypeAlias, get_args
 
 from pydantic import AfterValidator, ConfigDict, Field, WithJsonSchema, model_validator
 
-from ..errors import sanitise_input, suggestion
+from ..errors import sanitise_input
+from ..parsing.hints import suggestion
 from ..user_code.plugin_refs import or_plugin
 from .fields import (
     FractionPpm,

@@ -6,7 +6,7 @@ an override changes a part of it, so that it cannot overrule the override afterw
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -16,8 +16,20 @@ from pydantic_core import CoreSchema
 
 from ..user_code.plugin_refs import is_plugin, parse_reference
 
-MAIN_KEYS: Final[Mapping[str, str]] = {"data": "source", "model": "kind", "protocol": "name"}
-"""The sections that have a short form, each with the key that it sets."""
+MAIN_KEYS: Final[Mapping[str, str]] = {
+    "combination": "rules",
+    "data": "source",
+    "model": "kind",
+    "network": "graph",
+    "network.regions": "preset",
+    "protection": "aggregation",
+    "protocol": "name",
+    "training": "scheme",
+}
+"""The sections for which a word may stand, each with the key that it sets."""
+
+_OF_PROTOCOL: Final = ("quorum", "quorum_sets")
+"""The keys that may be written without their section."""
 
 SHARE_PATTERN: Final = r"^[1-9][0-9]{0,3}/[1-9][0-9]{0,3}$"
 """The pattern of a share of all hospitals, such as 3/4."""
@@ -32,21 +44,45 @@ _ONE_OR_MORE: Final = re.compile(
 """The lists for which their only entry may stand."""
 
 
-def expand_short_forms(scenario: object) -> None:
-    """Write out the short forms among the keys and values of a scenario, in place."""
-    if not isinstance(scenario, dict):
-        return
-    for section, key in MAIN_KEYS.items():
-        if isinstance(scenario.get(section), str):
-            scenario[section] = {key: scenario[section]}
-
-
 def expand_path(path: str, value: object) -> str:
-    """Return the dotted path that a value sets, in a scenario or under a study's `scenario`."""
-    if path.removeprefix("scenario.") == "quorum":
-        return path.replace("quorum", "protocol.quorum")
-    key = MAIN_KEYS.get(path.removeprefix("scenario."))
-    return f"{path}.{key}" if key and isinstance(value, str) else path
+    """Return the dotted path that a key sets, whether a file, an axis or an override has it."""
+    key = path.removeprefix("scenario.")
+    if key.partition(".")[0] in _OF_PROTOCOL:
+        return f"{path.removesuffix(key)}protocol.{key}"
+    # A folder of data may have any name.
+    is_word = isinstance(value, str) and (key == "data" or value not in ("no", "none", "off"))
+    return f"{path}.{MAIN_KEYS[key]}" if key in MAIN_KEYS and is_word else path
+
+
+def find_root(path: str) -> str:
+    """Return the top-level key below which a dotted key sets its value."""
+    return expand_path(path, None).partition(".")[0]
+
+
+def insert(section: Any, steps: Sequence[str | int], value: Any) -> bool:
+    """Add a value below a section, beside what is there; false if its place is taken."""
+    if not isinstance(section, dict):
+        return False
+    first, *rest = steps
+    if rest:
+        return insert(section.setdefault(first, {}), rest, value)
+    if first not in section:
+        section[first] = value
+        return True
+    if not isinstance(value, dict):
+        return False
+    return all(insert(section[first], (key,), entry) for key, entry in value.items())
+
+
+def is_fault(path: str) -> bool:
+    """Whether a dotted path of a scenario or study leads to one fault."""
+    return _FAULT.fullmatch(path.removeprefix("scenario.")) is not None
+
+
+def expand_latency(latency: Any) -> Any:
+    """Write out a duration, which stands for a constant delay."""
+    is_duration = isinstance(latency, str) and latency[:1].isdigit()
+    return {"distribution": "constant", "value": latency} if is_duration else latency
 
 
 def expand_model(model: Any) -> Any:
@@ -85,7 +121,7 @@ def expand_section(path: str, section: Any) -> Any:
         case "protocol":
             return expand_quorum(section)
         case other:
-            return expand_fault(section) if _FAULT.fullmatch(other) else section
+            return expand_fault(section) if is_fault(other) else section
 
 
 def expand_for_changes(path: str, section: dict[str, Any], changes: Mapping[str, Any]) -> Any:

@@ -220,6 +220,8 @@ def _split(text: str) -> tuple[Decimal | None, str]:
 
 def _parse(text: str, kind: _Kind) -> int:
     number, typed = _split(text)
+    if number == 0 and not typed:
+        return 0  # the same in every unit
     if number is None or not typed:
         raise ScenarioError(_malformed(text, kind))
     rate = _BIT_RATE.fullmatch(typed)

@@ -6,7 +6,8 @@ from typing import Annotated, Any, Final, NamedTuple
 
 from pydantic import AfterValidator, WithJsonSchema
 
-from ..errors import sanitise_input, suggestion
+from ..errors import sanitise_input
+from ..parsing.hints import explain, suggestion
 from ..schema.fields import PATH_MAX, refusal
 
 SUFFIX: Final = ".py"
@@ -66,7 +67,8 @@ def or_plugin(built_in: Iterable[str], what: str) -> Any:
             return value
         if is_plugin(value):
             return reference_validator(value)
-        advice = suggestion(value, names)
+        explanation = explain(what.split()[-1], value)
+        advice = f"; {explanation}" if explanation else suggestion(value, names)
         expected = f"expected one of {', '.join(names)}, or a Python file with {what} of your own"
         raise refusal(f"{expected}, found '{sanitise_input(value)}'{advice}")
 

@@ -87,11 +87,16 @@ def _list_points(
             origin: YamlPath = ("sweep", axis, label)
             yield Point(
                 label,
-                tuple(Setting(path, value, (*origin, path)) for path, value in settings.items()),
+                tuple(
+                    Setting(path.removeprefix("scenario."), value, (*origin, path))
+                    for path, value in settings.items()
+                ),
             )
     else:
         for index, (value, label) in enumerate(zip(points, written, strict=True)):
-            yield Point(label, (Setting(axis, value, ("sweep", axis, index)),))
+            yield Point(
+                label, (Setting(axis.removeprefix("scenario."), value, ("sweep", axis, index)),)
+            )
 
 
 def list_settings(axes: Sequence[Axis]) -> list[Setting]:
@@ -173,7 +178,7 @@ def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterato
     yield from _breaks_in_number(path, len(points), "label")
     for label, settings in points.items():
         if not isinstance(settings, Mapping):
-            wanted = "expected paths and values such as 'protocol.name: scp'"
+            wanted = "expected a list of values, or labels such as 'federated: {protocol: scp}'"
             yield (*path, label), f"{wanted}, found {describe_value(settings)}"
         if not label or len(label) > LINE_MAX or not label.isprintable():
             yield (*path, label), f"expected a label of 1 to {LINE_MAX} printable characters"

@@ -5,8 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem, suggest_known
-from tclearn.config.errors import sanitise_input
+from tclearn.config.constraints.checks import Problem
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.schema.units import PPM
 
@@ -15,6 +14,7 @@ from ..measures import FAILURES, MEASURES, Quantity, measures_of
 from .axes import FAULTY_AXIS, matches
 from .claims import Bound, Expectation, Relation, ThresholdClaim, parse_bound
 from .family import Cell
+from .metric_hints import describe_unknown, describe_unmeasured
 from .selections import Axes, Grid, find_unknown
 from .source import StudyFile
 
@@ -184,5 +184,7 @@ def _find_measure_problems(
 ) -> Iterator[Problem]:
     measures = measures_of(file.study.fidelity)
     if measure is not None and (name := FAILURES.get(measure, measure)) not in measures:
-        problem = "unknown metric" if name not in MEASURES else "no metric of this fidelity"
-        yield path, f"{problem}: '{sanitise_input(measure)}'; {suggest_known(measure, measures)}"
+        if name in MEASURES:
+            yield path, describe_unmeasured(name, file)
+        else:
+            yield path, describe_unknown(name, file.study.fidelity)

@@ -1,28 +1,34 @@
 """Builds a checked family of cells from one value of each axis."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from copy import deepcopy
 from dataclasses import replace
 from itertools import compress
 from pathlib import Path as FilePath
-from typing import Any, Final, TypeAlias, TypeGuard
+from typing import Any, TypeAlias, TypeGuard
 
 from pydantic import ValidationError
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
 from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem, suggest_known, unknown_hospital
+from tclearn.config.constraints.checks import Problem, unknown_hospital
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
-from tclearn.config.parsing.document import Document, anchor_paths, put, report
+from tclearn.config.parsing.document import Document, anchor_paths, find, put
 from tclearn.config.parsing.error_messages import describe_errors
+from tclearn.config.parsing.guesses import advise_on_axis
+from tclearn.config.parsing.hints import suggest_known
+from tclearn.config.parsing.recovery import recover
 from tclearn.config.parsing.selectors import select_hospital
+from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.parsing.yaml_loader import dotted
-from tclearn.config.scenario import Scenario
+from tclearn.config.scenario import BY_SITE, Scenario
 from tclearn.config.schema.fields import Section
+from tclearn.config.schema.short_forms import find_root
 from tclearn.config.user_code.plugins import read_sources
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import percent_of_one
-from tclearn.loading.scenario import FILES, check, read_plugin_sources
+from tclearn.loading.scenario import FILES, check, read_plugin_sources, recover_scenario
 from tclearn.loading.scenario import grammar as scenario_grammar
 
 from ..errors import StudyError
@@ -35,12 +41,15 @@ from ..faults.placement import Placement
 from ..faults.placement import place as place_faulty
 from ..faults.random_faults import RandomFaultModel
 from ..faults.sizes import draws_sizes
-from .axes import FAULTY_AXIS, Point, Setting, matches, name_cell
+from ..measures import FAILURES, MEASURES, SAFETY
+from .axes import FAULTY_AXIS, Point, Setting, matches
 from .claims import Label
 from .family import Family, Question, fewest
+from .fault_form import FILLED, FILLED_ADVICE, check_form
 from .questions import build_question
 from .schema import (
     OWN_KEYS,
+    SCENARIO_KEYS,
     CountRange,
     FaultySection,
     QuestionSection,
@@ -52,9 +61,6 @@ from .source import StudyFile, grammar
 
 DataCheck: TypeAlias = Callable[[Scenario], None]
 """Raises if the data of a scenario cannot be read, or are too few."""
-
-_FILLED: Final = {"hospital": "hospital", "hospitals": "hospitals", "faulty": "faulty"}
-"""Keys of a fault that the study fills in."""
 
 
 class _Own(Section):
@@ -71,9 +77,14 @@ class AxisCombination:
     def __init__(
         self, file: StudyFile, points: Sequence[Point], data_check: DataCheck | None
     ) -> None:
+        self.points = points
+        self.mistakes: list[str] = []
+        """The messages on what is wrong with the combination, once `family` has checked it."""
+        self._left_out = set(file.left_out)
+        """The paths, in the study file, of the refused values that further checks lack."""
         self._file = file
         self._data_check = data_check
-        self._labels = {
+        self.labels = {
             axis.name: point.label for axis, point in zip(file.axes, points, strict=True)
         }
         below, above = file.document, ("scenario",)
@@ -91,7 +102,8 @@ class AxisCombination:
             dict(below.overrides),
         )
         for setting in (each for point in points for each in point.settings):
-            self._set(setting)
+            with self._noting():
+                self._set(setting)
         anchor_paths(self._scenario, FILES, file.folder)
 
     @property
@@ -99,34 +111,126 @@ class AxisCombination:
         """The values of the scenario, and those of the study's own keys."""
         return self._scenario, self._own
 
-    def family(self, number: int) -> Family:
-        """Check the combined settings, and return their family of cells.
+    def family(self, number: int) -> Family | None:
+        """Check the combined settings, and return their family of cells; None after `mistakes`."""
+        # Each part is checked alone first, so that no mistake hides one in another part.
+        scenario = self._read_scenario()
+        own = self._read_own(scenario.hospitals if scenario else ())
+        if own is None:
+            return None
+        question = self._read_question(own.question)
+        own = self._read_fault(own)
+        if scenario is None or self._lacks("sweep", "fidelity", "faulty"):
+            return None
 
-        Raises:
-            ScenarioError: The scenario, the question or the faults are invalid.
-        """
+        with self._noting():
+            self._check_learns(scenario)
+        if question is None:
+            if own.faulty is None or own.faulty.count == "theory" or own.question.adversaries:
+                return None
+            # Any question shows whether the faulty hospitals fit the scenario.
+            of = "termination" if self._file.study.fidelity == "protocol" else "containment"
+            question = build_question(QuestionSection(of=of), self._file)
+        family = None
+        with self._noting():
+            family = self._build_family(number, scenario, own, question)
+        return None if self.mistakes else family
+
+    @contextmanager
+    def _noting(self) -> Iterator[None]:
+        """Add the lines of a refusal to `mistakes`, and go on."""
         try:
+            yield
+        except (ScenarioError, FlError) as error:
+            self.mistakes += str(error).splitlines()
+
+    def _note(self, problems: Iterable[Problem]) -> None:
+        self.mistakes += [str(self._own_fault(*problem)) for problem in problems]
+
+    def _lacks(self, *sections: str) -> bool:
+        """Whether a refused value was left out of one of these sections of the study."""
+        return any(path[0] in sections for path in self._left_out)
+
+    def _read_scenario(self) -> Scenario | None:
+        """Return the scenario, or else the one that the hints on it lead to, if there is one."""
+        written = self._scenario.copy()
+        with self._noting():
             scenario = check(self._scenario)
             self._check_data(scenario)
-        except (ScenarioError, FlError) as error:
-            raise self._fault(str(error)) from None
-        own = self._read_own(scenario)
-        self._check_learns(scenario)
+            return None if self._lacks("scenario", "base") else scenario
+        if written.tree.get("hospitals") == BY_SITE:
+            return None  # only its data name the hospitals
+        recovery = recover_scenario(written)
+        if not recovery.problems or recovery.casts_doubt_on("faults"):
+            return None
+        lacks_tags = any(path[0] == "tags" for path in recovery.left_out)
+        if lacks_tags and find(self._own.tree, ("faulty", "by")):
+            return None
+        with suppress(ScenarioError, FlError):  # the files that it names may be missing
+            self._scenario = recovery.draft
+            return check(recovery.draft)
+        return None
+
+    def _read_own(self, hospitals: Sequence[str]) -> _Own | None:
+        """Check the study's own keys, in which a placement may give hospitals by number."""
+        faulty = self._own.tree.get("faulty")
+        if isinstance(faulty, dict) and isinstance(listed := faulty.get("placement"), list):
+            faulty["placement"] = [select_hospital(each, hospitals) for each in listed]
+        recovery = recover(self._own, lambda draft: _Own.model_validate(draft.tree), grammar())
+        self.mistakes += recovery.lines
+        self._left_out |= recovery.left_out
+        return recovery.checked
+
+    def _read_question(self, section: QuestionSection) -> Question | None:
         try:
-            question = build_question(own.question, self._file)
+            return build_question(section, self._file)
         except MisfitError as misfit:
-            raise self._own_fault(*misfit.args) from None
+            path, sentence = misfit.args
+            is_unknown = section.of not in (None, *MEASURES, *FAILURES)
+            reads_axes = sentence.startswith("missing") or "against" in path or "worst_over" in path
+            may_follow = self._lacks("question", "fidelity") or (
+                reads_axes and self._lacks("sweep")
+            )
+            if is_unknown or not may_follow:
+                self._note([(path, sentence)])
+        return None
+
+    def _read_fault(self, own: _Own) -> _Own:
+        """Check the study's fault alone, and follow the hints on it."""
+        faulty = own.faulty
+        if faulty is None or not faulty.fault or ROLES in faulty.fault:
+            return own
+        if own.question.adversaries or faulty.count == (0,):
+            return own  # no hospital gets the fault
+        problems, fault = check_form(faulty.fault)
+        self._note(problems)
+        if fault is None:
+            self._left_out.add(("faulty", "fault"))
+        return own.model_copy(update={"faulty": faulty.model_copy(update={"fault": fault})})
+
+    def _build_family(
+        self, number: int, scenario: Scenario, own: _Own, question: Question
+    ) -> Family:
+        """Check that valid parts fit together."""
         faulty = own.faulty or (FaultySection() if question.adversaries else None)
+        asked = self._file.study.question
+        if faulty is None and asked.kind == "threshold" and not asked.adversaries:
+            kind = SPLIT if question.of in SAFETY else "silence"
+            fault = kind if question.margin_ppm is None else "poison, attack: sign-flip"
+            problem = "missing; a threshold is a number of faulty hospitals: give their fault"
+            raise self._own_fault(
+                ("faulty",), f"{problem}, such as 'faulty.fault: {{kind: {fault}}}'"
+            )
         task = self._task(scenario, own, question)
         for path, sentence in _breaks_in_faulty(task, question):
             raise self._own_fault(path, sentence)
         family = Family(
             number,
-            self._labels,
+            self.labels,
             task,
             None,
             question,
-            _replications(self._file.study, self._labels),
+            _replications(self._file.study, self.labels),
             names_placement=faulty is not None and faulty.placement is not None,
             has_random_poisoners=self._has_random_poisoners(task, question),
         )
@@ -136,7 +240,9 @@ class AxisCombination:
             self._check_chance(faulty, family)
             return family
         if faulty.population is not None:
-            needs = "requires 'chance'; give one, or remove it"
+            needs = (
+                "requires 'chance', its faulty share, instead of 'count'; give one, or remove it"
+            )
             raise self._own_fault(("faulty", "population"), needs)
         family = replace(family, counts=self._counts(faulty, family))
         self._check_faults(family)
@@ -149,16 +255,6 @@ class AxisCombination:
             self._check_decides(family)
         return family
 
-    def _read_own(self, scenario: Scenario) -> _Own:
-        """Check the study's own keys, in which a placement may give hospitals by number."""
-        faulty = self._own.tree.get("faulty")
-        if isinstance(faulty, dict) and isinstance(listed := faulty.get("placement"), list):
-            faulty["placement"] = [select_hospital(each, scenario.hospitals) for each in listed]
-        try:
-            return _Own.model_validate(self._own.tree)
-        except ValidationError as error:
-            raise self._fault(report(self._own, error, grammar())) from None
-
     def _check_learns(self, scenario: Scenario) -> None:
         """Refuse a scenario with features that the fidelity `learning` does not simulate."""
         if self._file.study.fidelity != "learning":
@@ -169,7 +265,7 @@ class AxisCombination:
             return
         more = unsupported_reason(scenario)
         if more is not None:
-            raise self._fault(f"{self._scenario.file}: {more}; use the fidelity 'full'")
+            raise StudyError(f"{self._scenario.file}: {more}; use the fidelity 'full'")
 
     def _check_data(self, scenario: Scenario) -> None:
         if self._data_check is None:
@@ -178,21 +274,24 @@ class AxisCombination:
             self._data_check(scenario)
 
     def _set(self, setting: Setting) -> None:
-        is_own = setting.path.partition(".")[0] in OWN_KEYS
-        place = f"{self._file.document.place(setting.origin)}: {dotted(setting.origin)}"
+        key, roots = setting.path, (*SCENARIO_KEYS, *OWN_KEYS)
+        if find_root(key) not in roots:
+            advice = advise_on_axis(key, setting.value, roots, grammar())
+            is_listed = isinstance(setting.origin[-1], int)
+            written = setting.origin[:-1] if is_listed else setting.origin
+            self._note([(written, f"unknown key{advice.text}")])
+            if advice.repair is None:
+                self._left_out.add(written)
+                return
+            key = dotted(advice.repair.home)
+
+        is_own = find_root(key) in OWN_KEYS
         document = self._own if is_own else self._scenario
         schema = grammar() if is_own else scenario_grammar()
-        try:
-            put(
-                document,
-                setting.path,
-                deepcopy(setting.value),
-                place,
-                schema,
-                author=dotted(setting.origin),
-            )
-        except ScenarioError as error:
-            raise self._fault(str(error)) from None
+        place = self._file.document.where(setting.origin)
+        put(document, key, deepcopy(setting.value), place, schema, author=dotted(setting.origin))
+        # The next axis may change a part of this value.
+        spell_out(document, schema)
 
     def _task(self, scenario: Scenario, own: _Own, question: Question) -> CellTask:
         study = self._file.study
@@ -202,7 +301,7 @@ class AxisCombination:
             good_ppm, poisoned_ppm = _load_acceptance_rates(self._file, study.calibration)
         faulty = own.faulty
         stated = own.verdicts is not None or study.calibration is not None
-        count = _replications(study, self._labels)
+        count = _replications(study, self.labels)
         most = count if isinstance(count, int) else count.at_most
         task = CellTask(
             fidelity=study.fidelity,
@@ -271,7 +370,7 @@ class AxisCombination:
             }
         except MisfitError as misfit:
             path, sentence = misfit.args
-            raise self._fault(f"{self._scenario.where(path)}: {sentence}") from None
+            raise StudyError(f"{self._scenario.where(path)}: {sentence}") from None
 
     def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
         """The faults of all roles in `faulty.fault`, or that one fault."""
@@ -345,12 +444,16 @@ class AxisCombination:
         if not fault:
             wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
             raise self._own_fault(path, wanted)
-        for key in _FILLED:
+        for key in FILLED:
             if any(key in each for each in self._list_faults(fault)):
-                raise self._own_fault((*path, key), "is filled in by the study; remove it")
+                raise self._own_fault((*path, key), FILLED_ADVICE)
         if family.task.finds_own_hospitals and family.task.placement not in ("last", "targeted"):
             where: YamlPath = ("faulty", "placement")
-            raise self._own_fault(where, "a split finds its own hospitals; remove it")
+            raise self._own_fault(
+                where,
+                "a split finds its own hospitals, the most harmful ones; remove it, or set it on "
+                "an axis beside the other faults only. 'faulty.chance' draws liars at random",
+            )
         for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
             self._check_beside_own(fault, family, count)
             try:
@@ -375,7 +478,7 @@ class AxisCombination:
         try:
             Scenario.model_validate({**tree, "faults": [*own, *added]})
         except ValidationError as error:
-            raise self._fault(self._report_fault(error, len(own))) from None
+            raise StudyError(self._report_fault(error, len(own))) from None
 
     def _check_trial(self, family: Family, count: int) -> None:
         task = family.cell(count).task
@@ -410,21 +513,14 @@ class AxisCombination:
         least = fewest(family.question.level, family.error)
         if wanted < least:
             document = self._file.document
-            raise self._fault(
+            raise StudyError(
                 f"{document.place(('replications',))}: replications: expected at least {least}, "
                 f"without which no probe of a threshold is decided with a confidence of "
                 f"{percent_of_one(family.question.confidence)}, found {wanted}"
             )
 
     def _own_fault(self, path: YamlPath, sentence: str) -> ScenarioError:
-        return self._fault(f"{self._own.place(path)}: {dotted(path)}: {sentence}")
-
-    def _fault(self, sentences_: str) -> ScenarioError:
-        """Return an error whose every line names the cell, if the study has several."""
-        if not self._labels:
-            return StudyError(sentences_)
-        cell = f" (with {name_cell(self._labels)})"
-        return StudyError("\n".join(line + cell for line in sentences_.splitlines()))
+        return StudyError(f"{self._own.place(path)}: {dotted(path)}: {sentence}")
 
 
 def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:

@@ -7,28 +7,27 @@ hospitals is a *family*; its cells differ in that number only.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from tclearn.config.constraints.checks import Problem, suggest_known
-from tclearn.config.parsing.vocabulary import KEY_SYNONYMS
+from tclearn.config.constraints.checks import Problem
+from tclearn.config.parsing.document import Document, join_errors
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.formatting.humanize import plural
 
 from ..errors import StudyError
 from ..estimation.margins import group_rivals
-from .axes import FAULTY_AXIS, combinations, count_of, list_settings, name_cell
+from .axes import FAULTY_AXIS, combinations, count_of, name_cell
 from .claims import Label
 from .controls import add_backdoor_controls
 from .expectations import Claim, list_mistakes, resolve_expectations
 from .family import Family
 from .grid import AxisCombination, DataCheck, give_counts
+from .mistakes import list_cell_mistakes
 from .notes import SettingNotes
 from .schema import (
     CELLS_MAX,
-    OWN_KEYS,
-    SCENARIO_KEYS,
     Study,
 )
 from .selections import Axes, Grid, describe_missing_value, find_unknown
-from .source import StudyFile
+from .source import StudyFile, draft_study
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,14 +62,28 @@ class StudyPlan:
         return self.kind == "threshold"
 
 
+def plan_document(document: Document, overrides: Sequence[str] = ()) -> StudyPlan:
+    """Read and plan a study, so that one message has the mistakes of both steps.
+
+    Raises:
+        ScenarioError: The study is invalid; the message has one line for each problem.
+    """
+    file, mistakes = draft_study(document, overrides)
+    if mistakes:
+        first = AxisCombination(file, next(combinations(file.axes)), None)
+        first.family(1)
+        mistakes += list_cell_mistakes(file, first)
+        raise StudyError(join_errors(document.file, mistakes))
+    return plan(file)
+
+
 def plan(file: StudyFile) -> StudyPlan:
     """Build and check every cell of a study.
 
     Raises:
         ScenarioError: A cell is invalid; the message has one line for each problem.
     """
-    # These checks are cheap, whereas building a family may load its data.
-    _check_roots(file)
+    # This check is cheap, whereas building a family may load its data.
     _check_size(file, count_of(file.axes), "combinations of axes")
 
     data_check = _make_data_check(file)
@@ -78,7 +91,10 @@ def plan(file: StudyFile) -> StudyPlan:
     notes = SettingNotes(file)
     for number, points in enumerate(combinations(file.axes), 1):
         combination = AxisCombination(file, points, data_check)
-        families.append(combination.family(number))
+        family = combination.family(number)
+        if family is None:
+            raise StudyError(join_errors(file.document.file, list_cell_mistakes(file, combination)))
+        families.append(family)
         notes.add(families[-1].task.scenario, *combination.documents)
 
     # Families that are valid alone must also fit into one study.
@@ -232,16 +248,3 @@ def _check_size(file: StudyFile, count: int, unit: str) -> None:
             f"{place}: sweep: expected at most {CELLS_MAX} {unit}, found {count}; "
             "remove values or make it several studies"
         )
-
-
-def _check_roots(file: StudyFile) -> None:
-    """Check that each setting of an axis begins with a key of a scenario or a study."""
-    roots = (*SCENARIO_KEYS, *OWN_KEYS)
-    for setting in list_settings(file.axes):
-        root = setting.path.partition(".")[0]
-        if root not in roots:
-            place = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
-            advice = suggest_known(root, roots)
-            if root in KEY_SYNONYMS["replications"].split():
-                advice = "write a line such as 'replications: 20' beside 'sweep'"
-            raise StudyError(f"{place}: unknown key '{root}'; {advice}")

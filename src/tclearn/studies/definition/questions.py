@@ -1,18 +1,19 @@
 """Resolves and checks the question of a study file."""
 
-from typing import Final, get_args
+from dataclasses import replace
+from typing import Final
 
 from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import suggest_known
-from tclearn.config.errors import MisfitError, standard_value, suggestion
-from tclearn.config.parsing.guesses import advise_on_word
+from tclearn.config.errors import MisfitError
+from tclearn.config.parsing.hints import suggest_known
 
-from ..measures import FAILURES, MEASURES, SAFETY, Fidelity, find_measure, measures_of
+from ..measures import FAILURES, MEASURES, SAFETY, find_measure, measures_of
 from .axes import FAULTY_AXIS
 from .family import Question
+from .metric_hints import describe_unknown, describe_unmeasured, find_meant
 from .schema import PrecisionSection, QuestionSection
 from .selections import describe_missing_value
-from .source import StudyFile
+from .source import StudyFile, imply_fidelity
 
 ATTACKED: Final = SAFETY & set(measures_of("protocol"))
 """The properties that a portfolio of adversaries may attack."""
@@ -32,21 +33,20 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     measure = MEASURES.get(section.of)
     of: YamlPath = ("question", "of")
     if measure is None:
-        raise MisfitError(of, f"unknown metric: '{section.of}'{_advise_on(section.of, fidelity)}")
+        raise MisfitError(of, describe_unknown(section.of, fidelity) + _try_hint(section, file))
     if fidelity not in measure.fidelities:
-        cheapest = next(name for name in get_args(Fidelity) if name in measure.fidelities)
-        problem = f"no metric of fidelity '{fidelity}': '{section.of}'"
-        raise MisfitError(of, f"{problem}; write 'fidelity: {cheapest}'")
+        raise MisfitError(of, describe_unmeasured(section.of, file))
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
     is_score = measure.unit == "ppm" and measure.better == "higher"
     if section.margin_ppm is not None or (section.kind == "threshold" and is_score):
         _check_margin(section, is_score=is_score)
     elif measure.kind != wanted and section.kind != "difference":
-        fitting = [each for each in measures_of(fidelity) if MEASURES[each].kind == wanted]
+        fitting_kind = "rate" if measure.kind == "status" else "mean"
+        curve = ", which shows it for each 'faulty.count'" if section.kind == "threshold" else ""
         raise MisfitError(
             of,
             f"expected a {wanted} for a {section.kind}, found '{section.of}', which is a "
-            f"{measure.kind}; known names: {', '.join(fitting)}",
+            f"{measure.kind}; write 'kind: {fitting_kind}'{curve}",
         )
     _check_adversaries(section, fidelity)
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
@@ -74,12 +74,17 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     )
 
 
-def _advise_on(typed: str, fidelity: Fidelity) -> str:
-    """The end of the message on an unknown metric."""
-    if standard_value(typed) in MEASURES:
-        return suggestion(typed, MEASURES)
-    question = advise_on_word(("question",), typed)
-    return question or f"; {suggest_known(typed, measures_of(fidelity))}"
+def _try_hint(section: QuestionSection, file: StudyFile) -> str:
+    """Say what else must change if the only fitting metric replaces an unknown one."""
+    meant = find_meant(section.of or "")
+    if len(meant) != 1:
+        return ""
+    study = imply_fidelity(file.study, meant)
+    try:
+        build_question(section.model_copy(update={"of": meant[0]}), replace(file, study=study))
+    except MisfitError as misfit:
+        return f" With it, {misfit}"
+    return ""
 
 
 def _resolve_short_forms(section: QuestionSection, file: StudyFile) -> QuestionSection:
@@ -180,5 +185,6 @@ def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
     if fidelity != "protocol":
         raise MisfitError(path, "attack agreement alone: the fidelity 'protocol'")
     if section.kind != "threshold" or section.of not in ATTACKED:
+        instead = "for another question, remove them and give 'faulty.fault'"
         attackable = ", ".join(sorted(ATTACKED))
-        raise MisfitError(path, f"look for a threshold of safety: of {attackable}")
+        raise MisfitError(path, f"look for a threshold of safety: of {attackable}; {instead}")

@@ -440,6 +440,3 @@ def _breaks_in_replications(study: Study) -> Iterator[Problem]:
         for key in ("verdicts", "calibration"):
             if getattr(study, key) is not None:
                 yield (key,), "requires the fidelity 'protocol'; hospitals validate models here"
-    if study.question.kind == "threshold" and not study.question.adversaries and not study.faulty:
-        what = "missing; a threshold is a number of faulty hospitals: give their fault"
-        yield ("faulty",), f"{what}, such as 'faulty: {{fault: {{kind: silence}}}}'"

@@ -6,8 +6,9 @@ from itertools import groupby, product
 from typing import Any, TypeAlias
 
 from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem, suggest_known
+from tclearn.config.constraints.checks import Problem
 from tclearn.config.errors import sanitise_input
+from tclearn.config.parsing.hints import suggest_known
 
 from .axes import FAULTY_AXIS, matches
 from .claims import Label

@@ -10,10 +10,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from pydantic import ValidationError
-
 from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.errors import ScenarioError
+from tclearn.config.errors import MisfitError, ScenarioError
 from tclearn.config.library import (
     SCENARIOS,
     STUDIES,
@@ -31,16 +29,17 @@ from tclearn.config.parsing.document import (
     anchor_paths,
     at,
     find,
+    join_errors,
     override,
     read_document,
-    report,
     warn_of_dropped,
     without_none,
 )
+from tclearn.config.parsing.recovery import recover
 from tclearn.config.parsing.source import open_document
-from tclearn.config.parsing.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
+from tclearn.config.parsing.yaml_loader import Tree, as_yaml, dotted
 from tclearn.config.schema.fields import describe_value
-from tclearn.config.schema.short_forms import expand_for_changes, expand_path, expand_short_forms
+from tclearn.config.schema.short_forms import expand_for_changes, expand_path, find_root
 from tclearn.config.user_code.plugin_refs import SUFFIX
 from tclearn.loading.scenario import FILES, complete_document, read_base
 from tclearn.loading.scenario import grammar as scenario_grammar
@@ -50,7 +49,8 @@ from ..measures import measures_of
 from .axes import Axis, list_settings, read_axes
 from .defaults import spell_defaults
 from .earlier_releases import spell_early_axes
-from .schema import SCENARIO_KEYS, Study
+from .schema import Study
+from .spelling import is_of_scenario, spell_out_study
 
 CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
 """The suffixes that the file of a calibration may have."""
@@ -85,6 +85,8 @@ class StudyFile:
     """The parsed file, which knows the place of each key for error messages."""
     folder: Path
     """The folder to which the study's paths are relative."""
+    left_out: frozenset[YamlPath] = frozenset()
+    """The refused values that a draft lacks; none in a study that can run."""
 
 
 def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
@@ -110,28 +112,60 @@ def study_from(
 
     If the caller `replaces_data`, the base's own data are not read, and name no hospitals.
     """
+    file, mistakes = draft_study(document, overrides, replaces_data=replaces_data)
+    if mistakes:
+        raise ScenarioError(join_errors(document.file, mistakes))
+    return file
+
+
+def draft_study(
+    document: Document, overrides: Sequence[str] = (), *, replaces_data: bool = False
+) -> tuple[StudyFile, list[str]]:
+    """Like `study_from`, but return the messages on mistakes, with a study of what remains.
+
+    Raises:
+        ScenarioError: Too little remains for further checks.
+    """
     folder = document.folder
-    expand_short_forms(document.tree.get("scenario"))
-    _nest_dotted_keys(document)
+    spell_out_study(document, grammar())
     spell_early_axes(document)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
-    expand_short_forms(document.tree.get("scenario"))  # an override may replace all of it
-    files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
-    anchor_paths(document, {**files, **_ATTACKS}, folder)
-    anchor_paths(document, {("calibration",): CALIBRATION_SUFFIXES}, folder)
-    written = deepcopy(document.tree.get("sweep"))
-    _anchor_sweep(document, folder)
+    spell_out_study(document, grammar())
+
+    recovery = recover(document, _check_own_keys, grammar(), spell_out_study)
+    mistakes = recovery.lines
+    if recovery.checked is None:
+        raise ScenarioError(join_errors(document.file, mistakes))
+    study, axes = recovery.checked
+    study = imply_fidelity(study, list_asked(study, axes))
+
     try:
-        study = Study.model_validate(document.tree)
-    except ValidationError as error:
-        raise ScenarioError(report(document, error, grammar())) from None
-    _refuse_owned(document, study)
+        scenario = _scenario(recovery.draft, study, axes, folder, replaces_data=replaces_data)
+    except ScenarioError as error:
+        raise ScenarioError("\n".join([*mistakes, str(error)])) from None
+    file = StudyFile(
+        study=study,
+        axes=axes,
+        scenario=scenario,
+        document=recovery.draft,
+        folder=folder,
+        left_out=recovery.left_out,
+    )
+    return file, mistakes
+
+
+def _check_own_keys(document: Document) -> tuple[Study, tuple[Axis, ...]]:
+    """Make the paths of a study absolute, and check all that does not need its cells."""
+    files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
+    anchor_paths(document, {**files, **_ATTACKS}, document.folder)
+    anchor_paths(document, {("calibration",): CALIBRATION_SUFFIXES}, document.folder)
+    written = deepcopy(document.tree.get("sweep"))
+    _anchor_sweep(document, document.folder)
+    study = Study.model_validate(document.tree)
     axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
-    if _implies_learning(study, axes):
-        study = study.model_copy(update={"fidelity": "learning"})
-    scenario = _scenario(document, study, axes, folder, replaces_data=replaces_data)
-    return StudyFile(study, axes, scenario, document, folder)
+    _refuse_owned(study, axes)
+    return study, axes
 
 
 def library() -> Sequence[LibraryEntry]:
@@ -159,46 +193,31 @@ def grammar() -> dict[str, Any]:
     return read_schema(STUDY_SCHEMA)
 
 
-def _implies_learning(study: Study, axes: Sequence[Axis]) -> bool:
-    """Whether a study names no fidelity, and asks for a measure that needs training."""
+def imply_fidelity(study: Study, asked: Sequence[str]) -> Study:
+    """Let a study train if it names no fidelity, and asks for a measure that needs training."""
     if "fidelity" in study.model_fields_set or study.verdicts or study.calibration:
-        return False
+        return study
+    if any(of in measures_of("learning") and of not in measures_of("protocol") for of in asked):
+        return study.model_copy(update={"fidelity": "learning"})
+    return study
+
+
+def list_asked(study: Study, axes: Sequence[Axis]) -> list[str]:
+    """The metrics that the question of a study and its axes name."""
     asked = [study.question.of]
     for setting in list_settings(axes):
         if setting.path == "question.of":
             asked.append(setting.value)
         elif setting.path == "question" and isinstance(setting.value, dict):
             asked.append(setting.value.get("of"))
-    return any(of in measures_of("learning") and of not in measures_of("protocol") for of in asked)
-
-
-def _nest_dotted_keys(document: Document) -> None:
-    """Read `training.epochs: 2` under `scenario` as `training: {epochs: 2}`."""
-    scenario = document.tree.get("scenario")
-    if not isinstance(scenario, dict):
-        return
-    for key in [each for each in scenario if "." in each]:
-        written: YamlPath = ("scenario", key)
-        value = scenario.pop(key)
-        *above, last = key.split(".", DEPTH_MAX)
-        section: Tree = scenario
-        for step in above:
-            section = section.setdefault(step, {}) if isinstance(section, dict) else section
-        if not isinstance(section, dict) or last in section:
-            problem = "another key under 'scenario' sets this too; write it there"
-            raise ScenarioError(f"{document.place(written)}: {dotted(written)}: {problem}")
-        section[last] = value
-        for path, line in list(document.lines.items()):
-            if path[:2] == written:
-                document.lines[("scenario", *above, last, *path[2:])] = line
+    return [of for of in asked if isinstance(of, str)]
 
 
 def _of_study(setting: str, sweep: object) -> str:
     """Rewrite an override of a scenario key for a study: for all cells, or as that key's axis."""
     key, equals, value = setting.partition("=")
     key = key.strip()
-    first = key.partition(".")[0]
-    if first in Study.model_fields or first not in SCENARIO_KEYS:
+    if not is_of_scenario(key):
         return setting
     if not isinstance(sweep, dict) or key not in sweep:
         return f"scenario.{setting.lstrip()}"
@@ -238,12 +257,15 @@ def _anchor_sweep(document: Document, folder: Path) -> None:
         else:
             continue
         for place, path in places:
-            steps = tuple(expand_path(path, at(document.tree, place)).split("."))
+            key = expand_path(path.removeprefix("scenario."), at(document.tree, place))
+            steps = tuple(key.split("."))
             below = {
                 (*place, *pattern[len(steps) :]): suffixes
                 for pattern, suffixes in {**FILES, **_ATTACKS}.items()
                 if _begins_with(pattern, steps)
             }
+            if (*place, "*") in below:  # an entry may stand for its list
+                below.setdefault(place, below[*place, "*"])
             anchor_paths(document, below, folder)
 
 
@@ -254,17 +276,13 @@ def _begins_with(pattern: YamlPath, steps: Sequence[str]) -> bool:
     return all(str(key) in ("*", step) for key, step in zip(pattern, steps, strict=False))
 
 
-def _refuse_owned(document: Document, study: Study) -> None:
+def _refuse_owned(study: Study, axes: Sequence[Axis]) -> None:
     for key, sentence in _OWNED.items():
         if key in study.scenario:
-            path: YamlPath = ("scenario", key)
-            raise ScenarioError(f"{document.place(path)}: {dotted(path)}: {sentence}")
-    for axis in read_axes(study.sweep):
-        for setting in (each for point in axis.points for each in point.settings):
-            first = setting.path.partition(".")[0]
-            if first in _OWNED:
-                place = document.place(setting.origin)
-                raise ScenarioError(f"{place}: {dotted(setting.origin)}: {_OWNED[first]}")
+            raise MisfitError(("scenario", key), sentence)
+    for setting in list_settings(axes):
+        if (root := find_root(setting.path)) in _OWNED:
+            raise MisfitError(setting.origin, _OWNED[root])
 
 
 def _scenario(

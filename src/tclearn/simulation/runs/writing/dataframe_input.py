@@ -17,7 +17,6 @@ from pandas.api.types import is_bool_dtype, is_numeric_dtype
 from pydantic import ValidationError
 from ruamel.yaml import YAML
 
-from tclearn.config.constraints.checks import suggest_known
 from tclearn.config.errors import ScenarioError
 from tclearn.config.overrides.frame_section import (
     FILE_KEYS,
@@ -27,8 +26,9 @@ from tclearn.config.overrides.frame_section import (
     repartition,
 )
 from tclearn.config.parsing.document import Assignment, Document, find, put
+from tclearn.config.parsing.hints import suggest_known
+from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.schema.data_section import DataSection
-from tclearn.config.schema.short_forms import expand_short_forms
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.dates import looks_like_date
 from tclearn.fl.readers.header import clean_column_name
@@ -71,7 +71,7 @@ def use_frame(
         StoreError: The file cannot be written.
     """
     frame = normalise_column_names(frame, roles)
-    expand_short_forms(document.tree)
+    spell_out(document, grammar())
     written: Any = document.tree.get("data", {})
     named = {role: _name(name) for role, name in roles.items() if name is not None}
     _spell_flags(find(written, ("label",)), frame)

@@ -4,8 +4,8 @@ import math
 from dataclasses import replace
 from typing import Final
 
-from tclearn.config.constraints.checks import suggest_known
 from tclearn.config.errors import MisfitError, sanitise_input
+from tclearn.config.parsing.hints import suggest_known
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import describe_value

@@ -1,0 +1,164 @@
+"""Finds the mistakes that hide behind others, as a compiler does after a syntax error.
+
+The value of an unknown key is never checked, and relations are checked only between valid sections.
+So a draft of the file follows each hint, or leaves the refused value out, and is checked again.
+"""
+
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Final, Generic, TypeVar
+
+from pydantic import ValidationError
+
+from ..constraints.checks import Path, Problem
+from ..errors import MisfitError, ScenarioError
+from ..schema.short_forms import insert
+from .document import ERRORS_MAX, Document, find, remap_entries, report_problems
+from .error_messages import Mistake, list_mistakes
+from .grammar import Grammar
+from .spelling import spell_out
+
+_PASSES_MAX: Final = 8
+"""The most checks of one document."""
+
+_MISTAKES_MAX: Final = 20 * ERRORS_MAX
+"""With more mistakes than this in one check, a message has no room for hidden ones."""
+
+_LEARNING: Final = (
+    "task data model training validation combination admission selection proof privacy protection "
+    "review recall screening withdraw"
+)
+_DEPENDENTS: Final = {
+    **dict.fromkeys(_LEARNING.split(), f"{_LEARNING} faults notices"),
+    "hospitals": f"{_LEARNING} faults notices network protocol tags",
+    "rounds": "data faults notices withdraw",
+    "notices": "faults protection protocol",
+    "protocol": "notices protection",
+    "question": "expect faulty replications",
+}
+"""For a top-level key, the others whose checks read it."""
+
+_Checked = TypeVar("_Checked")
+
+
+@dataclass(frozen=True, slots=True)
+class Recovery(Generic[_Checked]):
+    """The mistakes of a document, and what remains without them. That is never to be run."""
+
+    problems: list[Problem]
+    """The mistakes, with the entries of lists numbered as in the file."""
+    lines: list[str]
+    """The messages on these mistakes."""
+    draft: Document
+    """The document with the hints followed, and without the other refused values."""
+    checked: _Checked | None
+    """What the check made of the draft; None if it is still refused."""
+    left_out: frozenset[Path]
+    """The paths of the values that the draft lacks."""
+
+    def casts_doubt_on(self, section: str) -> bool:
+        """Whether the checks of a top-level key read a value that the draft lacks."""
+        return any(section in _DEPENDENTS.get(str(path[0]), "").split() for path in self.left_out)
+
+
+def recover(
+    document: Document,
+    check: Callable[[Document], _Checked],
+    grammar: Grammar,
+    spell: Callable[[Document, Grammar], None] = spell_out,
+) -> Recovery[_Checked]:
+    """Collect the independent mistakes that `check` finds in a document, which stays unchanged."""
+    draft = document.copy()
+    problems: dict[Problem, None] = {}
+    left_out: set[Path] = set()
+    checked = None
+    for _ in range(_PASSES_MAX):
+        trial = _without_entries(draft, left_out)
+        try:
+            checked = check(trial)
+            break
+        except ValidationError as error:
+            found = list(list_mistakes(error, grammar))
+        except MisfitError as misfit:
+            found = [Mistake(*misfit.args)]
+        except ScenarioError:
+            if not problems:
+                raise
+            break  # a repair may have caused this error
+
+        mistakes = [mistake._replace(path=trial.as_written(mistake.path)) for mistake in found]
+        for mistake in mistakes:
+            if not _may_follow(mistake, left_out):
+                problems[mistake.path, mistake.sentence] = None
+        if len(mistakes) > _MISTAKES_MAX:
+            break
+        for mistake in {mistake.path: mistake for mistake in mistakes}.values():
+            _repair(draft, mistake, left_out)
+        with suppress(ScenarioError):  # a misnamed key may repeat the right one
+            spell(draft, grammar)
+    return Recovery(
+        problems=list(problems),
+        lines=report_problems(draft, problems),
+        draft=trial,
+        checked=checked,
+        left_out=frozenset(left_out),
+    )
+
+
+def _may_follow(mistake: Mistake, left_out: Collection[Path]) -> bool:
+    """Whether a mistake may be due to a value that the draft lacks."""
+    path = mistake.path
+    for absent in left_out:
+        if path[: len(absent)] == absent:
+            return True
+        if path[:-1] == absent[:-1] != () and mistake.sentence.startswith("missing"):
+            return True
+        if not mistake.is_relation:
+            continue
+        # The entries of a list stand alone, except that a fault may name another's twin.
+        depth = 2 if _is_entry(absent[:2]) and "/twin" not in mistake.sentence else 1
+        if path[:depth] == absent[:depth]:
+            return True
+        if absent[0] == "tags" and " tag " in mistake.sentence:
+            return True
+        if path[0] in _DEPENDENTS.get(str(absent[0]), "").split():
+            return True
+    return False
+
+
+def _is_entry(path: Path) -> bool:
+    """Whether a path is that of an entry which can go without changing the meaning of others."""
+    return len(path) == 2 and isinstance(path[1], int) and path[0] != "hospitals"
+
+
+def _without_entries(draft: Document, left_out: Collection[Path]) -> Document:
+    """Copy a draft, which keeps refused entries of lists so that the others keep their numbers."""
+    trial = draft.copy()
+    for section in {str(path[0]) for path in left_out if _is_entry(path)}:
+        if isinstance(entries := trial.tree.get(section), list):
+            kept = [index for index in range(len(entries)) if (section, index) not in left_out]
+            trial.tree[section] = [entries[index] for index in kept]
+            remap_entries(trial, section, kept)
+    return trial
+
+
+def _repair(draft: Document, mistake: Mistake, left_out: set[Path]) -> None:
+    """Follow the hint on a mistake, or else leave out the smallest part that contains it."""
+    path, repair = mistake.path, mistake.repair
+    section: Any = find(draft.tree, path[:-1])
+    if repair is not None and isinstance(section, dict):
+        written = section.pop(repair.old_key or path[-1], None)
+        section.update(repair.values)
+        if repair.home and written is not None:
+            above = () if repair.is_elsewhere else path[:-1]
+            draft.copy_places(path, (*above, *repair.home), written)
+            insert(find(draft.tree, above), repair.home, written)
+        return
+
+    while path and not _is_entry(path):
+        if isinstance(section := find(draft.tree, path[:-1]), dict) and path[-1] in section:
+            del section[path[-1]]
+            break
+        path = path[:-1]
+    left_out.add(path or mistake.path)

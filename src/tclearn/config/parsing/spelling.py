@@ -1,0 +1,133 @@
+"""Writes out every form in a scenario or study that has only one possible meaning.
+
+Files, axes and overrides all pass through here, so checks, stored files and digests meet only the
+full spelling. What could mean two things stays as it is, and is refused with a hint.
+"""
+
+import re
+from typing import Any, Final
+
+from ..constraints.checks import Path
+from ..errors import ScenarioError
+from ..schema.fields import NAME_PATTERN
+from ..schema.short_forms import expand_latency, expand_path, insert, is_fault
+from .document import Document
+from .grammar import Grammar, descend, list_keys, list_schemas, list_words
+from .hints import fold_name
+from .yaml_loader import DEPTH_MAX, dotted
+
+_OWN_WORDS: Final = frozenset({"score", "what"})
+"""The keys that also take a word of a user's code, in which capitals matter."""
+
+_NO_ENTRIES: Final = ("", "all", "no", "none", "off")
+"""Words that speak of a whole list."""
+
+
+def spell_out(document: Document, grammar: Grammar) -> None:
+    """Give the keys and values of a document their full spelling, in place.
+
+    Raises:
+        ScenarioError: Two spellings set one key.
+    """
+    _Speller(document, grammar).spell(document.tree, (), list_schemas((), grammar))
+
+
+class _Speller:
+    """Walks through a document beside its grammar."""
+
+    def __init__(self, document: Document, grammar: Grammar) -> None:
+        self._document = document
+        self._grammar = grammar
+
+    def spell(self, value: Any, path: Path, schemas: list[Grammar]) -> Any:
+        """Return the full spelling of the value at a path."""
+        if path == ("faulty", "fault"):
+            schemas = list_schemas(("scenario", "faults", 0), self._grammar)
+        if not schemas:
+            return value
+
+        if self._is_lone_entry(value, path, schemas):
+            self._document.copy_places(path, (*path, 0), value)
+            value = [value]
+        if is_fault(dotted(path)):
+            value = self._spell_fault(value, path, schemas)
+        if isinstance(value, str):
+            return _spell_text(value, path, schemas)
+
+        if isinstance(value, dict):
+            self._move_keys(value, path, list_keys(schemas))
+        if isinstance(value, dict | list):
+            for step in list(value) if isinstance(value, dict) else range(len(value)):
+                below = descend(schemas, step, self._grammar)
+                value[step] = self.spell(value[step], (*path, step), below)
+        return value
+
+    def _is_lone_entry(self, value: object, path: Path, schemas: list[Grammar]) -> bool:
+        """Whether a value stands in the place of a list that would hold only it."""
+        if {str(schema["type"]) for schema in schemas if "type" in schema} != {"array"}:
+            return False
+        if isinstance(path[-1], int):
+            return False  # `groups: [a, b]` may be one group or two
+        if isinstance(value, dict):
+            # A study edits the entries of its base under their numbers, which are no such keys.
+            return not value.keys().isdisjoint(list_keys(descend(schemas, 0, self._grammar)))
+        if isinstance(value, str):
+            return value not in (*_NO_ENTRIES, *list_words(schemas))
+        # Elsewhere a number may count the entries, as in `validators: 4`.
+        return path[-1] == "hidden" and type(value) is int
+
+    def _spell_fault(self, fault: Any, path: Path, schemas: list[Grammar]) -> Any:
+        if isinstance(fault, str) and re.match(NAME_PATTERN, fold_name(fault)):
+            fault = {"kind": fault}
+        if not isinstance(fault, dict):
+            return fault
+
+        # Only poison has attacks.
+        kind = fold_name(str(fault.get("kind")))
+        attacks = list_words(descend(schemas, "attack", self._grammar))
+        if "attack" in fault:
+            fault.setdefault("kind", "poison")
+        elif kind in attacks and kind != "own":
+            fault.update(kind="poison", attack=kind)
+
+        # No fault has both `hospital` and `hospitals`.
+        acts_jointly = kind in ("collude", "split")
+        own, other = ("hospitals", "hospital") if acts_jointly else ("hospital", "hospitals")
+        may_be_count = isinstance(fault.get("hospitals"), int)
+        if other in fault and own not in fault and not may_be_count:
+            named = fault.pop(other)
+            self._document.copy_places((*path, other), (*path, own), named)
+            fault[own] = [named] if acts_jointly and not isinstance(named, list) else named
+        return fault
+
+    def _move_keys(self, section: dict[str, Any], path: Path, keys: list[str]) -> None:
+        """Move each value of a section to the place that its key would set as an override."""
+        if not keys:
+            return  # the author names these entries, perhaps with dots
+        moves = []
+        for key, value in list(section.items()):
+            full_key = expand_path(".".join(map(str, (*path, key))), value)
+            steps = full_key.split(".", DEPTH_MAX)[len(path) :]
+            if len(steps) > 1 and steps[0] in keys:
+                moves.append((key, steps, section.pop(key)))
+        for key, steps, value in moves:
+            self._document.copy_places((*path, key), (*path, *steps), value)
+            if not insert(section, tuple(steps), value):
+                raise set_twice(self._document, (*path, key))
+
+
+def _spell_text(text: str, path: Path, schemas: list[Grammar]) -> Any:
+    if "distribution" in list_keys(schemas):
+        return expand_latency(text)
+    if "agreement" in list_keys(schemas) and text == "fork":
+        return {"agreement": "violated"}
+    if path[:-1] in (("hospitals",), ("scenario", "hospitals")):
+        return text.lower() if re.match(NAME_PATTERN, text.lower()) else text
+    if path[-1] in _OWN_WORDS:
+        return text
+    return next((word for word in list_words(schemas) if fold_name(word) == fold_name(text)), text)
+
+
+def set_twice(document: Document, path: Path) -> ScenarioError:
+    """Return the error for a key whose place another spelling has taken."""
+    return ScenarioError(f"{document.where(path)}: another key sets this too; write it there")

@@ -1,0 +1,58 @@
+"""Checks the keys and values of `faulty.fault`, which needs no valid scenario or question."""
+
+import re
+from collections.abc import Mapping
+from typing import Annotated, Any, Final
+
+from tclearn.config.constraints.checks import Problem
+from tclearn.config.faults import Fault
+from tclearn.config.parsing.document import Document, at
+from tclearn.config.parsing.recovery import recover
+from tclearn.config.parsing.vocabulary import COUNT_WORDS
+from tclearn.config.schema.fields import Listed, Section
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.loading.scenario import grammar
+
+from ..execution.cell import fill_fault
+
+FILLED: Final = ("hospital", "hospitals", "faulty")
+"""The keys of a fault that the study fills in."""
+
+FILLED_ADVICE: Final = (
+    "is filled in by the study; remove it: 'faulty.count' says how many hospitals have the fault, "
+    "and 'faulty.placement' which"
+)
+
+_PATH: Final = ("faulty", "fault")
+_HOSPITAL_OF_EXAMPLE: Final = re.compile(r", hospital: (\d+|\[[\d, ]+\])")
+
+
+class _Faults(Section):
+    faults: Annotated[tuple[Fault, ...], Listed]
+
+
+def check_form(fault: Mapping[str, Any]) -> tuple[list[Problem], dict[str, Any] | None]:
+    """Return the mistakes of a fault, and the fault that their hints lead to, if there is one."""
+    if fault.get("kind") in ("partition", "firewall"):
+        advice = "names its own hospitals, so it belongs under 'scenario.faults'"
+        return [((*_PATH, "kind"), f"a {fault['kind']} {advice}")], None
+    problems: list[Problem] = [((*_PATH, key), FILLED_ADVICE) for key in fault if key in FILLED]
+
+    faults: Any = fill_fault(_without_filled(fault), (NodeId("any"),), these=True)
+    recovery = recover(
+        Document("the fault", {"faults": faults}),
+        lambda draft: _Faults.model_validate(draft.tree),
+        grammar(),
+    )
+    for (_, _, *below), sentence in recovery.problems:
+        # A scenario's hints name hospitals, which a study would refuse in turn.
+        is_of_number = bool(below) and below[0] in COUNT_WORDS and sentence.startswith("unknown")
+        advice = FILLED_ADVICE if is_of_number else _HOSPITAL_OF_EXAMPLE.sub("", sentence)
+        problems.append(((*_PATH, *below), advice))
+    if recovery.left_out or recovery.checked is None:
+        return problems, None
+    return problems, _without_filled(at(recovery.draft.tree, ("faults", 0)))
+
+
+def _without_filled(fault: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in fault.items() if key not in FILLED}

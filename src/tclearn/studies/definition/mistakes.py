@@ -1,0 +1,43 @@
+"""Gathers the mistakes of a refused study from its cells, and names each once."""
+
+import re
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Final
+
+from .axes import Point, name_cell
+from .grid import AxisCombination
+from .source import StudyFile
+
+_TRIED_MAX: Final = 30
+"""The most combinations of axes in which further mistakes are sought."""
+
+
+def list_cell_mistakes(file: StudyFile, first: AxisCombination) -> list[str]:
+    """The messages on a checked combination of axes, and on those that differ from it in one."""
+    others = [
+        AxisCombination(file, points, None)
+        for points in islice(_vary(file, first.points), _TRIED_MAX)
+    ]
+    for combination in others:
+        combination.family(0)
+
+    messages: dict[str, str] = {}
+    for combination in (first, *others):
+        for line in combination.mistakes:
+            is_everywhere = all(line in other.mistakes for other in (first, *others))
+            cell = "" if is_everywhere else f" (with {name_cell(combination.labels)})"
+            messages.setdefault(_identify(line), line + cell)
+    return list(messages.values())
+
+
+def _vary(file: StudyFile, points: Sequence[Point]) -> Iterator[tuple[Point, ...]]:
+    for index, axis in enumerate(file.axes):
+        for point in axis.points:
+            if point is not points[index]:
+                yield (*points[:index], point, *points[index + 1 :])
+
+
+def _identify(line: str) -> str:
+    """A message without its place on an axis, whose values may all have the same mistake."""
+    return re.sub(r"^.*?: sweep\.[^:]+: (?=\S+: )", "", line)

@@ -1,0 +1,88 @@
+"""Writes out the short forms that only a study has; `config.parsing.spelling` does the others."""
+
+import json
+from typing import Any
+
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.parsing.document import Document, at, find
+from tclearn.config.parsing.grammar import Grammar, list_keys, list_schemas
+from tclearn.config.parsing.spelling import set_twice, spell_out
+from tclearn.config.schema.short_forms import expand_path, find_root, insert
+
+from .axes import FAULTY_AXIS, format_label
+from .schema import OWN_KEYS, SCENARIO_KEYS, Study
+
+
+def spell_out_study(document: Document, grammar: Grammar) -> None:
+    """Give the keys and values of a study their full spelling, in place.
+
+    Raises:
+        ScenarioError: Two spellings set one key.
+    """
+    tree: dict[str, Any] = document.tree
+    if isinstance(tree.get("scenario"), str) and "study" in tree:
+        _move(document, ("scenario",), ("base",))
+    spell_out(document, grammar)
+
+    # A key that only a scenario has, or only a study, may stand on either side of `scenario`.
+    for key in filter(is_of_scenario, list(tree)):
+        _move(document, (key,), ("scenario", *expand_path(key, tree[key]).split(".")))
+    for key in (*OWN_KEYS, "fidelity", "replications"):
+        if find(tree, ("scenario", key)) is not None:
+            _move(document, ("scenario", key), (key,))
+
+    if isinstance(tree.get("sweep"), dict):
+        if isinstance(tree["sweep"].get(FAULTY_AXIS), list):
+            _move(document, ("sweep", FAULTY_AXIS), ("faulty", "count"))
+        axes = _flatten_axes(document, grammar)
+        tree["sweep"] = {axis: _spell_points(axis, points) for axis, points in axes.items()}
+    spell_out(document, grammar)
+
+
+def is_of_scenario(key: str) -> bool:
+    """Whether a dotted key belongs to a scenario, and not to a study."""
+    return find_root(key) in SCENARIO_KEYS and find_root(key) not in Study.model_fields
+
+
+def _move(document: Document, written: YamlPath, home: YamlPath) -> None:
+    value = at(document.tree, written[:-1]).pop(written[-1])
+    document.copy_places(written, home, value)
+    if not insert(document.tree, home, value):
+        raise set_twice(document, written)
+
+
+def _flatten_axes(document: Document, grammar: Grammar) -> dict[str, Any]:
+    """Read `network: {loss: [0, 0.1]}` as the axis `network.loss`; a label never holds a list."""
+    sweep = at(document.tree, ("sweep",))
+    axes = {}
+    for axis, points in sweep.items():
+        keys = list_keys(list_schemas((axis,) if axis in OWN_KEYS else ("scenario", axis), grammar))
+        inner = points if isinstance(points, dict) else {}
+        if not inner or not all(key in keys and isinstance(inner[key], list) for key in inner):
+            axes[axis] = points
+            continue
+        for key, values in inner.items():
+            name = f"{axis}.{key}"
+            if name in sweep:
+                raise set_twice(document, ("sweep", name))
+            document.copy_places(("sweep", axis, key), ("sweep", name), values)
+            axes[name] = values
+    return axes
+
+
+def _spell_points(axis: str, points: Any) -> Any:
+    """List a single value, and label lists and mappings with their own text."""
+    if isinstance(points, dict):
+        return points
+    if not isinstance(points, list):
+        return [points]
+    if not any(isinstance(point, dict | list) for point in points):
+        return points
+    labelled = {_write_label(point): {axis: point} for point in points}
+    return labelled if len(labelled) == len(points) else points
+
+
+def _write_label(point: object) -> str:
+    if not isinstance(point, dict | list):
+        return format_label(point)
+    return json.dumps(point, ensure_ascii=False)[1:-1].replace('"', "") or "none"
