@@ -234,6 +234,10 @@ def _format_value(results: Tree, selection: Tree, names: Tree) -> str:
         (worst,) = _select_entries(results["worst"], where)
         label = worst["axes"][results["question"]["worst_over"]]
         return f"{written(worst, worst['of'])}, {names.get(label, label)}"
+    if of == "fewest":
+        cells = _select_entries(results["cells"], where)
+        failing = (cell["axes"]["faulty"] for cell in cells if cell["estimate"]["value"])
+        return str(min(failing, default="-"))
     if of is None and results["thresholds"]:
         texts = [_format_threshold(each) for each in _select_entries(results["thresholds"], where)]
     else:

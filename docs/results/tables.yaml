@@ -5,7 +5,8 @@
 #   rows      the axes that label the rows
 #   names     the page's words for some labels; a released study keeps its own, by which programs select rows
 #   where     the values of axes that are shown
-#   columns   an axis, or headings with values of axes and with `of`: a measure, `difference` or `worst`
+#   columns   an axis, or headings with values of axes and with `of`: a measure, `difference`, `worst`,
+#             or the `fewest` faulty hospitals with a rate above 0
 #   keep      further measures to keep
 two-thirds:
   names: {silent: silent leaders, naysayers: rejecting a good model}
@@ -14,6 +15,14 @@ two-thirds:
   heading: "n={}"
   rows: [adversary]
   columns: hospitals
+failure-curves:
+  caption: The fewest attackers that caused each failure, in 10 runs with each number
+  title: n and quorum rule
+  rows: [hospitals, protocol.rule]
+  columns:
+    fork: {failure: fork, of: fewest}
+    halt: {failure: halt, of: fewest}
+    poison accepted: {failure: poison, of: fewest}
 majority-is-not-two-thirds:
   caption: Faulty hospitals tolerated
   title: rule and fault
