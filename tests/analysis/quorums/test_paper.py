@@ -78,6 +78,12 @@ def test_two_liars_of_the_middle_tier_befoul_the_leaves_and_two_crashes_do_not(t
     assert ask(tmp_path, TIERS, "--faulty", "v1", "--without", "v5,v6")["befouled"] == ["v1"]
 
 
+def test_a_node_that_never_had_a_quorum_is_not_blamed_on_the_faulty_ones(tmp_path):
+    graph = read(tmp_path, "slices: {a: [a], b: [a, b], c: [c, unknown]}")
+    answer = analyse_faulty(graph, frozenset("a"), never)
+    assert (answer.blocked, answer.unsatisfiable) == ({"b", "c"}, {"c"})
+
+
 def test_no_node_is_called_intact_after_the_time_limit(tmp_path):
     assert analyse_faulty(read(tmp_path, TIERS), frozenset({"v5"}), lambda: True) is None
 

@@ -34,6 +34,8 @@ class Intactness:
     """Whether the befouled nodes are a DSet. They are if all quorums intersect (theorem 3)."""
     blocked: frozenset[NodeId]
     """The well-behaved nodes that have no quorum without faulty ones."""
+    unsatisfiable: frozenset[NodeId]
+    """The blocked nodes that have no quorum even with the faulty ones."""
     disjoint: tuple[frozenset[NodeId], frozenset[NodeId]] | None
     """Two sets of well-behaved nodes that can be made to decide differently, if any."""
 
@@ -58,6 +60,7 @@ def analyse_faulty(
             befouled=befouled,
             is_dset=is_dispensable(fbas, befouled, deadline),
             blocked=well_behaved.members - satisfiable(well_behaved).members,
+            unsatisfiable=well_behaved.members - satisfiable(fbas).members,
             disjoint=disjoint_quorums_despite(fbas, faulty, deadline),
         )
     except UndecidedError:

@@ -89,6 +89,9 @@ def describe_intactness(answer: Intactness, names: Names) -> list[str]:
         f"Intact ({len(answer.intact)}): {_join_names(answer.intact, names)}.",
         f"Befouled ({len(answer.befouled)}): {befouled}.",
     ]
+    if answer.unsatisfiable:
+        count = len(answer.unsatisfiable)
+        lines.append(f"{count} of these would be in no quorum even if the faulty ones behaved.")
     if answer.failed:
         lines.append(f"Assumed failed, without lying: {_join_names(answer.failed, names)}.")
 
