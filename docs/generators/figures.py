@@ -27,7 +27,7 @@ from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.reports.study.votes import chart_votes
 from tclearn.reports.threshold.curve import chart_scores
 from tclearn.simulation.runs.reading.results import load_run
-from tclearn.studies.results_schema import CellResult
+from tclearn.studies.results_schema import StudyFacts, parse_excerpt
 from tclearn.studies.storage.store import THRESHOLD_FILE
 from tclearn.studies.threshold.result import ToleranceFacts
 
@@ -43,7 +43,7 @@ def draw(folder: Path) -> None:
     """Write the charts to a folder."""
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
     charts["committee"] = _chart_fork_rates()
-    charts |= {f"real-{each.key}": each for each in chart_votes(_read_cells("real-votes"))}
+    charts |= {f"real-{each.key}": each for each in chart_votes(_read_results("real-votes"))}
     trust = load("federated-trust")
     charts["federated-trust"] = trust_chart(trust, trust, None, ())
     for name, chart in charts.items():
@@ -70,14 +70,12 @@ def draw_curve(threshold: Path, file: Path) -> None:
     file.write_text(svg(chart, PAPER_PX, "white"), "utf-8")
 
 
-def _read_cells(name: str) -> list[CellResult]:
-    results = json.loads((FOLDER.parent / "results" / f"{name}.json").read_text("utf-8"))
-    return [CellResult.model_validate({**each, "id": ""}) for each in results["cells"]]
+def _read_results(name: str) -> StudyFacts:
+    return parse_excerpt(json.loads((FOLDER.parent / "results" / f"{name}.json").read_bytes()))
 
 
 def _thresholds(name: str, value: str) -> Chart:
-    results = json.loads((FOLDER.parent / "results" / f"{name}.json").read_text("utf-8"))
-    choices = (each for each in threshold_parts(results) if isinstance(each, Choice))
+    choices = (each for each in threshold_parts(_read_results(name)) if isinstance(each, Choice))
     return dict(chain.from_iterable(each.charts for each in choices))[value,]
 
 

@@ -12,7 +12,8 @@ from tclearn.reports.study.report import study_page
 from tclearn.studies.definition.axes import matches
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
-from tclearn.studies.presentation.captions import name_statistic
+from tclearn.studies.presentation.captions import name_failure, name_statistic
+from tclearn.studies.presentation.fewest import has_failure_curves
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.tables import threshold_table
 from tclearn.studies.results import StudyResults
@@ -86,7 +87,10 @@ def test_each_cell_has_the_result_that_it_has_alone(drawn, tmp_path):
         (own,) = alone.cells
         assert (cell.replications, cell.estimate) == (own.replications, own.estimate)
         assert facts.question_of(cell) == alone.question
-        if own.estimate.value is not None:
+        assert name_statistic(alone) == name_statistic(facts.restrict([cell]))
+        if has_failure_curves(facts):
+            assert (name_failure(own.estimate.of) or own.estimate.of) in describe_finding(facts)
+        elif own.estimate.value is not None:
             assert name_statistic(alone) in describe_finding(facts)
     assert study_page(study).sections
     assert repr(study)

@@ -22,7 +22,16 @@ from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.runs.errors import ReportError
 
 from .charts.address_space import explain_address_limit
-from .charts.chart import BarChart, Chart, HeatMap, OverlapChart, QuorumChart, RadarChart, VegaChart
+from .charts.chart import (
+    BarChart,
+    Chart,
+    HeatMap,
+    OverlapChart,
+    PanelChart,
+    QuorumChart,
+    RadarChart,
+    VegaChart,
+)
 from .charts.svg_charts.overlap import draw_overlap
 from .charts.svg_charts.quorums import draw_quorums
 from .charts.svg_charts.radar import draw_radar
@@ -165,7 +174,7 @@ def _paper_width(chart: Chart) -> int:
             places = len(chart.categories)
         case HeatMap():
             places = len(chart.columns)
-        case QuorumChart():
+        case QuorumChart() | PanelChart():
             return PAPER_PX
         case _:
             places = 0

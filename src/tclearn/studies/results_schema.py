@@ -125,6 +125,16 @@ class PatientSet(TypedDict):
     """The number of patients in each class that occurs; only for a given T with classes."""
 
 
+class AssumedVerdicts(TypedDict):
+    """How honest hospitals judge in runs without training."""
+
+    asked: bool
+    good: _Number
+    """The probability that one accepts a clean candidate."""
+    poisoned: _Number | None
+    """The probability that one accepts a poisoned candidate; None if nobody poisons."""
+
+
 class QuestionAsked(_Shape):
     """The question of a cell or a study; there, a field is None or empty if its cells differ."""
 
@@ -140,6 +150,11 @@ class QuestionAsked(_Shape):
     worst_over: str | None = None
     margin: _Number | None = None
     """For the threshold of a score: the tolerated drop, as a fraction."""
+
+    @property
+    def asks_for_rate(self) -> bool:
+        """Whether each cell estimates the share of runs that have a status."""
+        return self.kind in ("rate", "threshold") and self.margin is None
 
 
 def merge_questions(questions: Sequence[QuestionAsked]) -> QuestionAsked:
@@ -180,6 +195,25 @@ class CellResult(_Shape):
     """The size of the coalition, beside an axis `faulty`; None up to release 0.6.0."""
     question: QuestionAsked | None = None
     """The cell's own question; None if the study's question and the cell's measure state it."""
+    placement: str | list[str] | None = None
+    """How the faulty hospitals were chosen; None without any, or if the attack or chance chose."""
+    placement_matters: bool = True
+    """False if theory gives the measured rate for every choice of as many hospitals."""
+    own_faults: dict[str, list[str]] = {}
+    """By kind, the scenario's own faults beside the study's, with the hospitals that they add."""
+    verdicts: AssumedVerdicts | None = None
+    """The verdicts of honest hospitals; None with training, and up to release 0.10.0."""
+
+    @property
+    def setting(self) -> dict[str, _Point]:
+        """The cell's value on each axis except `faulty`."""
+        return {axis: value for axis, value in self.axes.items() if axis != "faulty"}
+
+    @property
+    def faulty_count(self) -> int:
+        """The cell's value on the axis `faulty`; 0 without one."""
+        count = self.axes.get("faulty")
+        return count if isinstance(count, int) else 0
 
     @property
     def unit(self) -> str:
@@ -346,19 +380,6 @@ class ExpectationResult(_Shape):
     """The runs that failed or have no value, if the expectation is met all the same."""
 
 
-class StudyThresholds(_Shape):
-    """The part of a study's results that suffices to draw its thresholds."""
-
-    study: str = ""
-    axes: list[AxisValues]
-    thresholds: list[ThresholdResult]
-
-    @property
-    def unit(self) -> str:
-        """What the thresholds count; beside groups, a hospital is a group of one."""
-        return "group" if any(threshold.by for threshold in self.thresholds) else "hospital"
-
-
 class StudyFacts(_Shape):
     """Everything that a study found."""
 
@@ -397,24 +418,46 @@ class StudyFacts(_Shape):
         """The stored question of each cell; without any cell, that of the study."""
         return [cell.question or self.question for cell in self.cells] or [self.question]
 
+    @property
+    def axis_names(self) -> list[str]:
+        """The names of the axes, in order."""
+        return [axis.name for axis in self.axes]
+
+    @property
+    def families(self) -> list[list[CellResult]]:
+        """The groups of cells that differ only in their number of faulty hospitals, ascending."""
+        groups: dict[str, list[CellResult]] = {}
+        for cell in self.cells:
+            groups.setdefault(repr(cell.setting), []).append(cell)
+        return [sorted(cells, key=lambda cell: cell.faulty_count) for cells in groups.values()]
+
+    @property
+    def varies_attackers(self) -> bool:
+        """Whether some cells differ in nothing but their number of faulty hospitals."""
+        return len(self.families) < len(self.cells)
+
     def question_of(self, cell: CellResult) -> QuestionAsked:
         """Return the question that a cell answers."""
         return cell.question or self.question.model_copy(update={"of": cell.estimate.of})
 
     def restrict(self, cells: Sequence[CellResult]) -> "StudyFacts":
-        """Return the results of one or more cells, with their own question and axes."""
+        """Return the results of one or more cells, with their own question, axes and thresholds."""
         axes = []
         for axis in self.axes:
             labels = {repr(cell.axes[axis.name]) for cell in cells}
             values = [value for value in axis.values if repr(value) in labels]
             axes.append(AxisValues(name=axis.name, values=values))
         question = merge_questions([self.question_of(cell) for cell in cells])
-        return self.model_copy(update={"question": question, "axes": axes, "cells": list(cells)})
+        settings = {repr(cell.setting) for cell in cells}
+        thresholds = [each for each in self.thresholds if repr(each.axes) in settings]
+        own = {"question": question, "axes": axes, "cells": list(cells), "thresholds": thresholds}
+        return self.model_copy(update=own)
 
     @property
     def unit(self) -> str:
         """What the axis `faulty` counts; beside groups, a hospital is a group of one."""
-        return "group" if any(cell.by for cell in self.cells) else "hospital"
+        tags = [cell.by for cell in self.cells] + [threshold.by for threshold in self.thresholds]
+        return "group" if any(tags) else "hospital"
 
     @property
     def checked_expectations(self) -> list[ExpectationResult]:
@@ -456,3 +499,11 @@ def parse_study_facts(results: Mapping[str, Any], where: object) -> StudyFacts:
         first = error.errors()[0]
         path = ".".join(map(str, first["loc"]))
         raise ReportError(f"{where} is damaged: {path}: {first['msg'].lower()}") from None
+
+
+def parse_excerpt(results: Mapping[str, Any]) -> StudyFacts:
+    """Read results that were trimmed for publication; only axes and thresholds are required."""
+    question = {"kind": "threshold", "of": None, "confidence": None}
+    defaults = {"study": "", "as_expected": True, "expectations": [], "question": question}
+    cells = [{"id": str(number), **cell} for number, cell in enumerate(results.get("cells", ()))]
+    return StudyFacts.model_validate({**defaults, **results, "cells": cells}, strict=False)

@@ -47,8 +47,8 @@ def study(tmp_path_factory):
 
 def test_the_page_opens_with_a_line_for_each_defence(study):
     page = study_page(study)
-    assert page.picture.axes == (("faulty.fault.factor", ("3", "5")),)
-    _, chart = page.picture.charts[0]
+    assert [panel.title for panel in page.picture.panels] == ["factor 3", "factor 5"]
+    chart = page.picture.panels[0]
     runs = study.replications.groupby(["faulty.fault.factor", "defence", "faulty"])
     means = runs.test_score_fraction.mean()
     assert [line.name for line in chart.lines] == ["plain", "selection"]
@@ -57,13 +57,13 @@ def test_the_page_opens_with_a_line_for_each_defence(study):
         assert line.y == pytest.approx(list(means[3][line.name]))
         assert line.low[0] < line.y[0] < line.high[0]
     assert chart.reference == ("one third", 1 / 3)
-    assert collect_figures(page).count(chart) == 1
+    assert collect_figures(page).count(page.picture) == 1
 
 
 @pytest.mark.parametrize("change", [{"hospitals": None}, {"by": "country"}])
 def test_without_a_share_of_hospitals_there_is_no_mark(study, change):
     cells = [cell.model_copy(update=change) for cell in study.facts.cells]
-    _, chart = draw_opening(study.facts.model_copy(update={"cells": cells})).charts[0]
+    chart = draw_opening(study.facts.model_copy(update={"cells": cells})).panels[0]
     assert (chart.lines[0].x, chart.reference) == ((0, 2), None)
 
 
@@ -98,7 +98,7 @@ def test_the_command_names_the_main_figures_and_counts_the_others(tmp_path):
 
 
 def test_a_notebook_shows_the_curves(study):
-    first, _ = re.findall(r'base64,([^"]+)', study._repr_html_())
+    (first,) = re.findall(r'base64,([^"]+)', study._repr_html_())
     assert b">one third<" in b64decode(first)
 
 

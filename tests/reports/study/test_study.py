@@ -80,7 +80,7 @@ def test_quantiles_are_drawn_along_the_longest_axis_of_numbers_in_milliseconds()
     choice = one(estimate_parts(typed(quantile_results())))
     assert [values for values, _ in choice.charts] == [("0",), ("0.1",)]
     chart = choice.charts[0][1]
-    assert chart.y.title == "latency, in ms"
+    assert chart.y.title == "median latency, in ms"
     assert {line.name for line in chart.lines} == {"majority", "scp"}
     assert chart.lines[0].x == (4, 7, 10)
     assert chart.lines[0].y == (400.0, 700.0, 1000.0)

@@ -69,7 +69,7 @@ question: {kind: threshold, of: test_score, margin: 3 %}
     ("kind", "claim", "words"),
     [
         ("threshold", "{thresholds: {located: 1}}", "2 faulty groups of 4"),
-        ("rate", "{where: {faulty: 1}, at_least: 1}", "2 to 3 faulty groups"),
+        ("rate", "{where: {faulty: 1}, at_least: 1}", "Fewest faulty groups"),
     ],
 )
 def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):

@@ -8,8 +8,9 @@ import pytest
 
 from docs.generators.results import KEPT
 from tclearn.formatting.terminal import plain
-from tclearn.reports.study.measures import scale_of
+from tclearn.reports.study.measures import find_scale
 from tclearn.studies.estimation.summary import summarise_rows
+from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.pivot import Entry, pivot
 from tclearn.studies.presentation.short_output import short_parts
@@ -93,7 +94,8 @@ def test_a_long_axis_is_shown_to_its_end():
 
 
 def test_a_finding_names_all_equal_cells(tmp_path):
-    finding = describe_finding(parse_study_facts(run(planned(SILENT), Here(), tmp_path), ""))
+    study = planned(SILENT, "question={kind: difference, of: termination, against: {faulty: 0}}")
+    finding = describe_finding(parse_study_facts(run(study, Here(), tmp_path), ""))
     assert "lowest with 3 to 6 faulty hospitals" in finding
     assert "highest with 0 to 2 faulty hospitals" in finding
 
@@ -146,7 +148,7 @@ def test_a_guide_renames_the_baselines(parts):
 
 def test_a_guide_renames_a_baseline_on_the_axis_of_a_chart():
     guided = summarise_scores("scenario.proof.guide=root")
-    assert "public rows alone" in scale_of("test_global", guided).axis.title
+    assert "public rows alone" in find_scale(switch_measure(guided, "test_global")).axis.title
 
 
 @pytest.mark.slow

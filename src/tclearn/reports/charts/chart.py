@@ -86,6 +86,27 @@ class LineChart:
     """The intervals shaded behind the lines."""
     reference: tuple[str, float] | None = None
     """The label and the position of a dashed vertical line."""
+    footnote: str = ""
+    """The sentences without which the chart misleads; its file has them too."""
+
+
+@dataclass(frozen=True, slots=True)
+class PanelChart:
+    """Line charts side by side, which share their axes and their legend."""
+
+    key: str
+    """A stable id, which names the chart's file and its anchor in the page."""
+    title: str
+    about: str
+    """The caption of the chart."""
+    x: ChartAxis
+    y: ChartAxis
+    panels: tuple[LineChart, ...]
+    """The panels, row by row; each stands under its title."""
+    columns: int
+    """The number of panels in a row, where there is room for them."""
+    footnote: str = ""
+    """The sentences without which the chart misleads; its file has them too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +125,8 @@ class Bars:
     """The lower end of each bar's interval; empty if the bars have no intervals."""
     high: tuple[float | None, ...] = ()
     """The upper end of each bar's interval; empty if the bars have no intervals."""
+    marks: tuple[str, ...] = ()
+    """The text at the end of each horizontal bar; may be empty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +153,8 @@ class BarChart:
     """Whether each bar is drawn as a point at its end, so that the axis need not start at 0."""
     reference: tuple[str, float] | None = None
     """The label and the value of a dashed line across horizontal bars."""
+    footnote: str = ""
+    """The sentences without which the chart misleads; its file has them too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +180,8 @@ class HeatMap:
     """The text on each cell; may be empty."""
     notes: tuple[tuple[str, ...], ...] = ()
     """A tooltip for each cell; may be empty."""
+    footnote: str = ""
+    """The sentences without which the chart misleads; its file has them too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -236,5 +263,5 @@ class OverlapChart:
     """The members of both groups."""
 
 
-VegaChart: TypeAlias = LineChart | BarChart | HeatMap
+VegaChart: TypeAlias = LineChart | PanelChart | BarChart | HeatMap
 Chart: TypeAlias = VegaChart | RadarChart | QuorumChart | OverlapChart

@@ -7,6 +7,7 @@ Content from a run or a study is always text, never markup or script.
 import json
 from base64 import b64encode
 from collections.abc import Mapping
+from dataclasses import replace
 from hashlib import sha256
 from importlib.resources import files
 from typing import Any, Final
@@ -23,8 +24,10 @@ from ..charts.chart import (
     HeatMap,
     LineChart,
     OverlapChart,
+    PanelChart,
     QuorumChart,
     RadarChart,
+    VegaChart,
 )
 from ..drawing import svg
 from ..sequence.diagram import Diagrams
@@ -234,11 +237,23 @@ def _part(part: Part) -> Markup:
             return draw_gallery(part)
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
-        case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart() | OverlapChart():
+        case (
+            LineChart()
+            | PanelChart()
+            | BarChart()
+            | HeatMap()
+            | RadarChart()
+            | QuorumChart()
+            | OverlapChart()
+        ):
             return _chart(part)
 
 
 def _chart(chart: Chart) -> Markup:
+    footnote = None
+    if isinstance(chart, VegaChart) and chart.footnote:  # a page sets text better than a drawing
+        footnote = tag("p", _typeset(chart.footnote), class_="footnote")
+        chart = replace(chart, footnote="")
     wide = _is_wide(chart)
     widths = {"large": WIDE_PX, "small": HALF_PX} if wide else {"large": HALF_PX}
     drawings = (tag("div", Markup(svg(chart, px)), class_=size) for size, px in widths.items())
@@ -247,6 +262,7 @@ def _chart(chart: Chart) -> Markup:
         "figure",
         tag("figcaption", tag("h3", chart.title), about),
         tag("div", *drawings, class_="chart", data_chart=chart.key),
+        footnote,
         class_="wide-chart" if wide else "half",
     )
 
@@ -256,7 +272,7 @@ def _is_wide(chart: Chart) -> bool:
         case HeatMap(columns=places) | BarChart(horizontal=False, categories=places):
             return len(places) > HALF_PLACES_MAX
         case _:
-            return isinstance(chart, QuorumChart)
+            return isinstance(chart, QuorumChart | PanelChart)
 
 
 def _choice(choice: Choice) -> Markup:

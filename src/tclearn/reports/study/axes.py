@@ -9,7 +9,7 @@ from typing import Final, TypeAlias, TypeVar
 
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.presentation.captions import name_label, name_point
-from tclearn.studies.results_schema import CellResult, StudyFacts, StudyThresholds, ThresholdResult
+from tclearn.studies.results_schema import CellResult, StudyFacts, ThresholdResult
 
 from ..charts.chart import Chart
 from ..page.parts import Absent, Choice, Part
@@ -32,7 +32,7 @@ CHARTS_MAX: Final = 60
 """The most figures in one selector."""
 
 
-def axes_of(results: StudyFacts | StudyThresholds) -> list[tuple[str, list[Value]]]:
+def axes_of(results: StudyFacts) -> list[tuple[str, list[Value]]]:
     """Every axis with its values."""
     return [(each.name, list(each.values)) for each in results.axes]
 
@@ -148,22 +148,22 @@ def select_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
     ]
 
 
-def values_of(results: StudyFacts | StudyThresholds, name: str | None) -> list[Value | None]:
+def values_of(results: StudyFacts, name: str | None) -> list[Value | None]:
     """The values of an axis; a single None if there is no such axis."""
     return next((list(values) for each, values in axes_of(results) if each == name), [None])
 
 
-def line_name(name: str | None, value: Value | None) -> str:
+def line_name(results: StudyFacts, name: str | None, value: Value | None) -> str:
     """The legend entry of a value; empty if there are no lines."""
     if name is None:
         return ""
-    return f"{value} hospitals" if name == HOSPITALS else name_label(name, value_words(value))
+    return name_label(name, value_words(value), results.axis_names)
 
 
-def make_title(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
+def make_title(title: str, where: Where, results: StudyFacts) -> str:
     """A title with the values that the reader has chosen."""
     several = {name for name, values in axes_of(results) if len(values) > 1}
     chosen = name_point(
-        {name: value for name, value in where.items() if name in several}, results.unit
+        {name: value for name, value in where.items() if name in several}, results.unit, several
     )
     return f"{title}: {chosen}" if chosen else title

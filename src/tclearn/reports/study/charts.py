@@ -3,18 +3,12 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from tclearn.studies.measures import find_measure
-from tclearn.studies.measures.notation import format_estimate, format_value
+from tclearn.studies.measures.notation import format_value
 from tclearn.studies.presentation.captions import (
-    capitalise,
-    describe_coverage,
-    name_confidence,
     name_measure,
-    name_point,
-    name_statistic,
-    rename_baselines,
 )
-from tclearn.studies.presentation.omissions import mark_omissions
+from tclearn.studies.presentation.description import switch_measure
+from tclearn.studies.presentation.figure_words import annotate_estimate, describe_intervals
 from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts
 
 from ..charts.chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
@@ -37,7 +31,7 @@ from .axes import (
     value_words,
     values_of,
 )
-from .measures import Scale, find_shared_scale, mixes_units, other_measures, switch_measure
+from .measures import Scale, find_scale, mixes_units, other_measures
 from .thresholds import theory_name
 
 _COUNT_MAX: Final = 1000
@@ -56,18 +50,8 @@ def draw_measured(
         series(number),
         low=tuple(scale.of(each.low) for each in estimates),
         high=tuple(scale.of(each.high) for each in estimates),
-        notes=tuple(_describe_estimate(each, scale) for each in cells),
+        notes=tuple(annotate_estimate(each, scale.quantity) for each in cells),
     )
-
-
-def _describe_estimate(cell: CellResult, scale: Scale) -> str:
-    """The tooltip of a cell's point or bar."""
-    value = format_estimate(cell.estimate.numbers, scale.quantity)
-    value += mark_omissions(cell, cell.estimate.of)
-    theory = cell.estimate.theory
-    prediction = "" if theory is None else f"\ntheory {format_value(theory, scale.quantity)}"
-    point = name_point(cell.axes, cell.unit)
-    return f"{value}\n{point}\n{cell.replications} replications{prediction}"
 
 
 def draw_theory(
@@ -152,7 +136,7 @@ def _draw_estimates(
 ) -> Chart | None:
     if not (shown := select_at(results.cells, where)):
         return None
-    scale = find_shared_scale(shown, results)
+    scale = find_scale(results.restrict(shown))
     if not all(map(is_number, values_of(results, along))):
         return _draw_estimate_bars(results, where, along, lines, scale)
     drawn: list[Line] = []
@@ -164,18 +148,19 @@ def _draw_estimates(
         if not cells:
             continue
         places = [position(each, along) for each in cells]
-        name = line_name(lines, value) or "measured"
+        name = line_name(results, lines, value) or "measured"
         drawn.append(draw_measured(name, places, cells, scale, number))
         drawn += draw_theory(places, cells, number, drawn)
     if not drawn:
         return None
     return LineChart(
         "estimates",
-        make_title(_describe_question(results, where), where, results),
+        make_title(scale.title, where, results),
         describe_intervals(results),
         ChartAxis(along, whole=_are_counts(results, along)),
         scale.axis,
         tuple(drawn),
+        footnote=scale.footnote,
     )
 
 
@@ -196,42 +181,31 @@ def _draw_estimate_bars(
         cells = [by_place.get(value_words(each)) for each in categories]
         if not by_place:
             continue
-        name = line_name(lines, value) or "measured"
+        name = line_name(results, lines, value) or "measured"
         drawn.append(
             Bars(
                 name,
                 tuple(None if each is None else scale.of(each.estimate.value) for each in cells),
                 series(number),
-                tuple("" if each is None else _describe_estimate(each, scale) for each in cells),
+                tuple(
+                    "" if each is None else annotate_estimate(each, scale.quantity)
+                    for each in cells
+                ),
                 tuple(None if each is None else scale.of(each.estimate.low) for each in cells),
                 tuple(None if each is None else scale.of(each.estimate.high) for each in cells),
             )
         )
     return BarChart(
         "estimates",
-        make_title(_describe_question(results, where), where, results),
+        make_title(scale.title, where, results),
         describe_intervals(results),
         ChartAxis(along),
         scale.axis,
         tuple(map(value_words, categories)),
         tuple(drawn),
         horizontal=True,
+        footnote=scale.footnote,
     )
-
-
-def describe_intervals(results: StudyFacts) -> str:
-    """The caption of a chart of estimates: what they measure, and what their intervals cover."""
-    question = results.question
-    sentences = (
-        rename_baselines(results, find_measure(question.of).detail),
-        f"Intervals have {name_confidence(results)} confidence.",
-        "" if question.kind == "quantile" else describe_coverage(results, question.of),
-    )
-    return " ".join(filter(None, sentences))
-
-
-def _describe_question(results: StudyFacts, where: Where) -> str:
-    return capitalise(name_statistic(results.restrict(select_at(results.cells, where))))
 
 
 def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
@@ -252,7 +226,7 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     matching = select_at(results.cells, where)
     if not matching:
         return None
-    scale = find_shared_scale(matching, results)
+    scale = find_scale(results.restrict(matching))
     columns, rows = values_of(results, along), values_of(results, down)
     by_point = {
         (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
@@ -264,26 +238,21 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     for row in rows:
         cells = [by_point.get((value_words(row), value_words(column))) for column in columns]
         values.append(tuple(scale.of(c.estimate.value) if c else None for c in cells))
-        notes.append(tuple(_describe_estimate(c, scale) if c else "" for c in cells))
+        notes.append(tuple(annotate_estimate(c, scale.quantity) if c else "" for c in cells))
         marks.append(
             tuple(format_value(c.estimate.value, scale.quantity) if c else "" for c in cells)
         )
-    unit = (
-        ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
-        if (scale.axis.low is not None)
-        else scale.axis
-    )
-    unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
     return HeatMap(
         "heat",
-        make_title(_describe_question(results, where), where, results),
+        make_title(scale.title, where, results),
         f"The estimate of each cell, by {down} and {along}.",
         ChartAxis(along),
         ChartAxis(down),
         tuple(map(value_words, columns)),
         tuple(map(value_words, rows)),
         tuple(values),
-        unit,
-        tuple(marks) if len(columns) <= 16 else (),
+        scale.axis,
+        tuple(marks),
         tuple(notes),
+        footnote=scale.footnote,
     )

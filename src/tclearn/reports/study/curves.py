@@ -1,9 +1,11 @@
 """The learning curves of a study: the score on G after each round, with its confidence band."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
-from tclearn.studies.presentation.captions import describe_coverage, name_confidence
+from tclearn.studies.presentation.description import describe_curves
+from tclearn.studies.presentation.figure_words import describe_bands
 from tclearn.studies.presentation.overview import lay_out
 from tclearn.studies.results_schema import Curve, StudyFacts
 
@@ -35,7 +37,7 @@ def curve_parts(results: StudyFacts) -> Iterator[Part]:
     lines = lines_axis([each for each in axes if each[0] in methods], "")
     scores = [each for curve in curves for each in (*curve["mean"], *curve["low"], *curve["high"])]
     known = [each for each in _as_shares(scores) if each is not None]
-    y = ChartAxis("score on the validation set G", min(known), max(known), percent=True)
+    y = ChartAxis("", min(known), max(known), percent=True)
     for part in draw_selectable(
         "learning", axes, (lines,), lambda where: _draw(results, where, lines, y)
     ):
@@ -50,18 +52,18 @@ def _draw(results: StudyFacts, where: Where, lines: str | None, y: ChartAxis) ->
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         curves = [cell.curve for cell in select_at(results.cells, point) if cell.curve]
-        drawn += [_draw_line(line_name(lines, value), curve, number) for curve in curves]
+        drawn += [_draw_line(line_name(results, lines, value), curve, number) for curve in curves]
     if not drawn:
         return None
-    confidence = name_confidence(results)
-    coverage = describe_coverage(results, "final_score")
+    description = describe_curves(results.restrict(select_at(results.cells, where)))
     return LineChart(
         "learning",
         make_title("Learning curves", where, results),
-        f"The mean over the seeds, and its {confidence} confidence band. {coverage}".rstrip(),
+        describe_bands(results),
         ChartAxis("round", whole=True),
-        y,
+        replace(y, title=description.name),
         tuple(drawn),
+        footnote=description.footnote,
     )
 
 

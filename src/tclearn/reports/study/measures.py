@@ -1,22 +1,23 @@
 """Puts the measures of a study on the axes of charts."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final
 
 from tclearn.studies.measures import MEASURES, RATE, Quantity, find_measure
-from tclearn.studies.presentation.captions import find_quantity, rename_baselines
-from tclearn.studies.results_schema import CellResult, StudyFacts
+from tclearn.studies.presentation.captions import capitalise, find_quantity
+from tclearn.studies.presentation.description import describe
+from tclearn.studies.results_schema import StudyFacts
 
 from ..charts.chart import ChartAxis
 
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """The axis of a measure in a chart."""
+    """The axis of some estimates in a chart, with their description."""
 
     quantity: Quantity
     axis: ChartAxis
+    title: str
+    footnote: str
 
     def of(self, value: float | None) -> float | None:
         """Convert a stored value to its place on the axis; an axis in percent takes fractions."""
@@ -25,27 +26,17 @@ class Scale:
         return value / self.quantity.most if self.axis.percent else value * self.quantity.factor
 
 
-RATES: Final = Scale(RATE, ChartAxis("share of runs", -0.03, 1.05, percent=True))
-"""The scale of the runs in which a property holds."""
-
-
-def scale_of(of: str, results: StudyFacts, heading: str = "") -> Scale:
-    """The scale on which the answers to a study's question about a measure are drawn."""
-    measure = find_measure(of)
-    quantity = find_quantity(results.question, of)
-    heading = heading or rename_baselines(results, measure.heading)
-    name = f"rate of {heading}" if measure.kind == "status" else heading
+def find_scale(shown: StudyFacts) -> Scale:
+    """The scale of the cells of one chart, whose estimates have one unit."""
+    description = describe(shown)
+    quantity = find_quantity(shown.question, shown.cells[0].estimate.of)
     if quantity == RATE:
-        return Scale(quantity, ChartAxis(name, 0.0, 1.02, percent=True))
-    if quantity.shown_unit in ("", "%"):
-        return Scale(quantity, ChartAxis(name, percent=bool(quantity.shown_unit)))
-    return Scale(quantity, ChartAxis(f"{name}, in {quantity.shown_unit}"))
-
-
-def find_shared_scale(cells: Sequence[CellResult], results: StudyFacts) -> Scale:
-    """The scale of some cells whose measures have one unit."""
-    of, *others = dict.fromkeys(cell.estimate.of for cell in cells)
-    return scale_of(of, results, "each metric" if others else "")
+        axis = ChartAxis(description.name, 0.0, 1.0, percent=True)
+    elif quantity.shown_unit in ("", "%"):
+        axis = ChartAxis(description.name, percent=bool(quantity.shown_unit))
+    else:
+        axis = ChartAxis(f"{description.name}, in {quantity.shown_unit}")
+    return Scale(quantity, axis, capitalise(description.name), description.footnote)
 
 
 def mixes_units(results: StudyFacts, axis: str) -> bool:
@@ -65,21 +56,3 @@ def other_measures(results: StudyFacts) -> list[str]:
         return len({cell.estimate_measure(name).value for cell in cells} - {None}) > 1
 
     return [name for name in MEASURES if name != results.question.of and differs(name)]
-
-
-def switch_measure(results: StudyFacts, measure: str) -> StudyFacts:
-    """Restate a study's results as if it had asked for the mean or rate of another measure."""
-    kind = "rate" if MEASURES[measure].kind == "status" else "mean"
-    asked = {"kind": kind, "of": measure, "status": "held"}
-    cells = [
-        cell.model_copy(
-            update={
-                "estimate": cell.estimate_measure(measure),
-                "question": cell.question and cell.question.model_copy(update=asked),
-            }
-        )
-        for cell in results.cells
-        if measure in cell.measures
-    ]
-    question = results.question.model_copy(update=asked)
-    return results.model_copy(update={"question": question, "cells": cells})

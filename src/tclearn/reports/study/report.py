@@ -3,28 +3,31 @@
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
-from tclearn.formatting.humanize import or_dash, percent_of_one, plural
-from tclearn.formatting.parts import Span, Table
+from tclearn.formatting.parts import Table
 from tclearn.ledger.errors import StoreError
 from tclearn.studies.measures import find_measure
-from tclearn.studies.presentation.captions import name_confidence, name_fidelity
+from tclearn.studies.presentation.fewest import fewest_table, has_failure_curves
 from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.presentation.overview import has_overview, mean_table, overview_tables
+from tclearn.studies.presentation.page_words import (
+    list_facts,
+    tabulate_expectations,
+    tabulate_thresholds,
+    word_verdict,
+)
 from tclearn.studies.presentation.tables import (
     ROW_COUNT_MAX,
-    THRESHOLD_LEGEND,
     cell_table,
-    threshold_table,
     worst_table,
 )
 from tclearn.studies.results import StudyResults
-from tclearn.studies.results_schema import ExpectationResult, StudyFacts
+from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.storage.store import SUMMARY_FILE, read_json
 
-from ..charts.chart import BarChart, Chart
+from ..charts.chart import BarChart, Chart, VegaChart
 from ..page.parts import Absent, Choice, KeyNumber, Page, PageSection, Part, Verdict, unfold_charts
 from ..sequence.replications import failure_sections
-from .attackers import attacker_parts, varies_attackers
+from .attackers import attacker_parts, panel_parts
 from .charts import estimate_parts, heat_map_parts, other_parts
 from .curves import curve_parts
 from .thresholds import threshold_parts
@@ -53,12 +56,14 @@ def study_page(study: StudyResults) -> Page:
     """
     results = study.facts
     thresholds = list(threshold_parts(results)) if results.thresholds else []
-    curves = list(attacker_parts(results))
+    curves = list(panel_parts(results))
     tables = list(overview_tables(results)) if _leads_with_table(results) else []
     # Where scores are compared, tables say what a heat map and dozens of charts would.
     compares_scores = bool(tables) and find_measure(results.question.of).unit == "ppm"
-    estimates = [*estimate_parts(results), *(() if compares_scores else heat_map_parts(results))]
-    votes: list[Part] = list(chart_votes(results.cells))
+    estimates = list(estimate_parts(results))
+    if not (compares_scores or has_failure_curves(results)):
+        estimates += heat_map_parts(results)
+    votes: list[Part] = list(chart_votes(results))
     estimates = votes or estimates
     picture: Chart | Choice | Table | None = draw_opening(results)
     if picture is None:
@@ -69,6 +74,8 @@ def study_page(study: StudyResults) -> Page:
     if worst := worst_table(results):
         tables.insert(0, worst)
     sections = []
+    if has_failure_curves(results):
+        sections.append(PageSection("fewest", "Fewest attackers", "", (fewest_table(results),)))
     if compares_scores and (learning := tuple(curve_parts(results))):
         words = (
             "The score of the accepted model on the validation set G. Hospitals decide by G, so "
@@ -88,7 +95,7 @@ def study_page(study: StudyResults) -> Page:
         )
         properties = dict.fromkeys(each.of for each in results.thresholds)
         words = " ".join([words, *(find_measure(of).detail for of in properties)]).rstrip()
-        parts = (*thresholds, _tabulate_thresholds(results))
+        parts = (*thresholds, tabulate_thresholds(results))
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
         words = (
@@ -114,13 +121,15 @@ def study_page(study: StudyResults) -> Page:
             (_tabulate_cells(results),),
         )
     )
+    # The first screen states each condition once.
+    footnote = picture.footnote if isinstance(picture, VegaChart) else ""
     return Page(
         "tclearn · report of a study",
         results.study,
-        describe_finding(results, omits_numbers=True),
+        describe_finding(results, omits_numbers=True, stated=footnote),
         results.description,
-        _make_verdict(results),
-        tuple(_list_facts(results)),
+        Verdict(*word_verdict(results)),
+        tuple(list_facts(results)),
         tuple(sections),
         tuple(_read_provenance(study)),
         picture,
@@ -131,24 +140,27 @@ def study_page(study: StudyResults) -> Page:
 
 def draw_opening(results: StudyFacts) -> Chart | Choice | None:
     """The figure that compares a study's result with one third; None if attackers do not vary."""
-    if votes := _find_figure(chart_votes(results.cells)):
+    if votes := _find_figure(chart_votes(results)):
         return votes
     thresholds = _find_figure(threshold_parts(results)) if results.thresholds else None
     if thresholds is not None and not isinstance(thresholds, BarChart):
         return thresholds  # the tolerated share of each size sums up many curves
-    return _find_figure(attacker_parts(results)) if varies_attackers(results) else None
+    return _find_figure(panel_parts(results)) if results.varies_attackers else None
 
 
 def _draw_extra_charts(results: StudyFacts) -> tuple[Chart, ...]:
-    """The charts that ``--figures`` writes even if the page has tables in their place."""
+    """The charts that ``--figures`` writes even if the page has tables or panels in their place."""
     # The files are numbered, and release 0.3.0 counted them without the AUROC.
-    return unfold_charts((*heat_map_parts(results), *other_parts(results, ["test_auroc"])))
+    others = other_parts(results, ["test_auroc"])
+    return unfold_charts((*attacker_parts(results), *heat_map_parts(results), *others))
 
 
 def _make_expectations(results: StudyFacts) -> PageSection:
     words = "The expectations of the study's author, compared with the results."
     words += "".join(f" {each}." for each in results.notes)
-    return PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
+    absent = Absent("Expectations", "the author of the study states none")
+    table = tabulate_expectations(results) if results.expectations else absent
+    return PageSection("expectations", "Expectations", words, (table,))
 
 
 def _leads_with_table(results: StudyFacts) -> bool:
@@ -167,37 +179,6 @@ def _find_figure(parts: Iterable[Part]) -> Chart | Choice | None:
     return next((part for part in parts if isinstance(part, Chart | Choice)), None)
 
 
-def _make_verdict(results: StudyFacts) -> Verdict:
-    expected = results.checked_expectations
-    skipped = len(results.expectations) - len(expected)
-    met = sum(each.met for each in expected)
-    if skipped and not expected:
-        return Verdict("unsure", "Not checked", "The study lacks the cells of its expectations.")
-    if not expected:
-        return Verdict("none", "No expectations", "The study only reports its results.")
-    if results.as_expected:
-        count = f"{met} of {plural(len(expected), 'expectation')} met"
-        first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
-        rest = f"; {skipped} more skipped for lack of cells" if skipped else ""
-        return Verdict("good", "As expected", f"{count}{first}{rest}.")
-    failed = [f'"{each.expects}"' for each in expected if not each.met]
-    if not results.refuted:
-        return Verdict("unsure", "Undecided", f"The runs do not settle {'; '.join(failed)}.")
-    count = f"{len(failed)} of {plural(len(expected), 'expectation')} not met"
-    return Verdict("bad", "Not as expected", f"{count}: {'; '.join(failed)}.")
-
-
-def _list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
-    yield "simulated", name_fidelity(results)
-    yield "cells", str(len(results.cells))
-    yield "replications", str(sum(each.replications for each in results.cells))
-    if results.thresholds:
-        located = sum(each.located is not None for each in results.thresholds)
-        yield "thresholds located", f"{located} of {len(results.thresholds)}"
-    yield "confidence", name_confidence(results)
-    yield "seed", or_dash(results.seed)
-
-
 def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
     """The provenance in ``study.json``, as far as it can be read."""
     try:
@@ -210,53 +191,6 @@ def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
     environment = summary.get("environment")
     if isinstance(environment, Mapping):
         yield "versions", ", ".join(f"{name} {each}" for name, each in environment.items())
-
-
-def _mark_expectation(outcome: ExpectationResult) -> Span:
-    if outcome.skipped:
-        return Span("skipped")
-    if outcome.undecided:
-        return Span("undecided")
-    return Span("✓ met", "accepted") if outcome.met else Span("✕ not met", "rejected")
-
-
-def _tabulate_expectations(results: StudyFacts) -> Part:
-    rows = tuple(
-        (_mark_expectation(each), each.expects, each.found) for each in results.expectations
-    )
-    if not rows:
-        return Absent("Expectations", "the author of the study states none")
-    return Table(("", "expected", "found"), rows, key="expectations")
-
-
-def _tabulate_thresholds(results: StudyFacts) -> Part:
-    """Extend the terminal's table of thresholds by the details that a page has room for."""
-    table = threshold_table(results)
-    rows = [
-        (
-            *row,
-            Span(_format_share(each.located_fraction), number=True),
-            Span(str(each.replications), number=True),
-            each.provisional or each.note,
-        )
-        for row, each in zip(table.rows, results.thresholds, strict=True)
-    ]
-    is_provisional = any(each.provisional for each in results.thresholds)
-    about = THRESHOLD_LEGEND.format(unit=results.unit)
-    about += " More runs may lower a number with a '?'." * is_provisional
-    columns = (*table.columns, "tolerated share", "replications", "note")
-    return Table(
-        columns,
-        rows,
-        key="thresholds",
-        title="Every threshold",
-        about=about,
-        filtered=len(rows) > 12,
-    )
-
-
-def _format_share(value: float | None) -> str:
-    return "-" if value is None else percent_of_one(value)
 
 
 def _tabulate_cells(results: StudyFacts) -> Part:

@@ -1,12 +1,20 @@
 """Charts of the thresholds of a study: measured, and computed from the quorum sets."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
-from tclearn.studies.measures.notation import format_level
-from tclearn.studies.results_schema import StudyFacts, StudyThresholds, ThresholdResult
+from tclearn.studies.presentation.captions import capitalise
+from tclearn.studies.presentation.description import describe_thresholds
+from tclearn.studies.presentation.figure_words import (
+    LOWER_BOUNDS,
+    NONE_TOLERATED,
+    annotate_threshold,
+    mark_predicted,
+    mark_tolerated,
+)
+from tclearn.studies.results_schema import StudyFacts, ThresholdResult, parse_excerpt
 
-from ..charts.chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart
+from ..charts.chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart, Symbol
 from ..charts.palette import series
 from ..page.parts import Part
 from .axes import (
@@ -20,9 +28,15 @@ from .axes import (
     make_title,
     position,
     select_at,
-    value_words,
     values_of,
 )
+
+_SYMBOLS: Final[Mapping[Symbol, str]] = {
+    "circle": "",
+    "triangle": LOWER_BOUNDS,
+    "cross": NONE_TOLERATED,
+}
+"""The symbols of thresholds, with their meanings."""
 
 
 def threshold_parts(results: StudyFacts | Mapping[str, Any]) -> Iterator[Part]:
@@ -31,11 +45,10 @@ def threshold_parts(results: StudyFacts | Mapping[str, Any]) -> Iterator[Part]:
     Args:
         results: The results of a study, or the content of ``results.json``; cells are not needed.
     """
-    fields = dict(results)  # a model yields its fields
-    return _draw_thresholds(StudyThresholds.model_validate(fields, strict=False))
+    return _draw_thresholds(results if isinstance(results, StudyFacts) else parse_excerpt(results))
 
 
-def _draw_thresholds(results: StudyThresholds) -> Iterator[Part]:
+def _draw_thresholds(results: StudyFacts) -> Iterator[Part]:
     axes = [each for each in axes_of(results) if each[0] != FAULTY]
     counts = next((values for name, values in axes if name == HOSPITALS), [])
     if len(counts) > 1 and all(map(is_number, counts)) and results.unit == "hospital":
@@ -52,7 +65,7 @@ def _draw_thresholds(results: StudyThresholds) -> Iterator[Part]:
             yield chart
 
 
-def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Chart | None:
+def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart | None:
     drawn: list[Line] = []
     count = len(values_of(results, lines))
     for number, value in enumerate(values_of(results, lines)):
@@ -60,20 +73,9 @@ def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Ch
         thresholds = sorted(
             select_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
         )
-        located = [each for each in thresholds if each.located is not None]
         theory = [each for each in thresholds if each.theory is not None]
-        name = line_name(lines, value) or "measured"
-        drawn.append(
-            Line(
-                name,
-                tuple(position(each, HOSPITALS) for each in located),
-                tuple((each.located or 0) / position(each, HOSPITALS) for each in located),
-                series(number),
-                "points",
-                notes=tuple(_describe_threshold(each, name) for each in located),
-                size=1 + 0.5 * (count - 1 - number),
-            )
-        )
+        name = line_name(results, lines, value) or "measured"
+        drawn += _draw_points(name, thresholds, number, size=1 + 0.5 * (count - 1 - number))
         drawn.append(
             Line(
                 theory_name(drawn),
@@ -89,44 +91,72 @@ def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Ch
     if not drawn:
         return None
     most = max(y for line in drawn for y in line.y if y is not None)
+    shown = {
+        "thresholds": select_at(results.thresholds, where),
+        "cells": select_at(results.cells, where),
+    }
+    description = describe_thresholds(results.model_copy(update=shown), as_shares=True)
+    meanings = dict.fromkeys(_SYMBOLS[line.symbol] for line in drawn)
     return LineChart(
         "thresholds",
-        make_title("Tolerated share of faulty hospitals", where, results),
+        make_title(capitalise(description.name), where, results),
         "Points are measured by simulation, dashed lines computed from the quorum sets.",
         ChartAxis("hospitals", whole=True),
-        ChartAxis("greatest tolerated share", 0.0, max(0.5, most) * 1.08, percent=True),
+        ChartAxis(description.name, 0.0, max(0.5, most) * 1.08, percent=True),
         (*drawn, third),
+        footnote=" ".join(filter(None, (*meanings, description.footnote))),
     )
 
 
-def _describe_threshold(threshold: ThresholdResult, name: str) -> str:
-    size = threshold.axes.get(HOSPITALS, "")
-    theory = "no prediction" if threshold.theory is None else f"theory: {threshold.theory}"
-    confidence = f"{format_level(threshold.confidence)} confidence"
-    evidence = f"{confidence}, {threshold.replications} replications"
-    held = threshold.provisional or f"holds with {threshold.located}, not with more"
-    return f"{name}, {size} hospitals\n{held}\n{theory}\n{evidence}"
+def _draw_points(
+    name: str, thresholds: Sequence[ThresholdResult], number: int, size: float
+) -> Iterator[Line]:
+    """Yield the tolerated shares of one series, with a line for each symbol."""
+    for symbol in _SYMBOLS:
+        if alike := [threshold for threshold in thresholds if _choose_symbol(threshold) == symbol]:
+            yield Line(
+                name=name,
+                x=tuple(position(each, HOSPITALS) for each in alike),
+                y=tuple((each.held or 0) / position(each, HOSPITALS) for each in alike),
+                role=series(number),
+                look="points",
+                symbol=symbol,
+                notes=tuple(map(annotate_threshold, alike)),
+                size=size,
+            )
+            name = ""  # the legend has each series once
 
 
-def _draw_bars(results: StudyThresholds) -> Chart | None:
+def _choose_symbol(threshold: ThresholdResult) -> Symbol:
+    if threshold.located is not None:
+        return "circle"
+    return "cross" if threshold.held is None else "triangle"
+
+
+def _draw_bars(results: StudyFacts) -> Chart | None:
     thresholds = results.thresholds
     several = [name for name, values in axes_of(results) if len(values) > 1 and name != FAULTY]
     names = tuple(
-        ", ".join(value_words(each.axes.get(name)) for name in several) or results.study
+        ", ".join(line_name(results, name, each.axes.get(name)) for name in several)
+        or results.study
         for each in thresholds
     )
+    held = tuple(each.held for each in thresholds)
+    bars = [Bars("measured", held, "series-1", marks=tuple(map(mark_tolerated, thresholds)))]
+    if any(marks := tuple(map(mark_predicted, thresholds))):
+        predicted = tuple((each.theory_interval or [each.theory])[0] for each in thresholds)
+        bars.append(Bars("theory", predicted, "faint", marks=marks))
+    description = describe_thresholds(results)
     return BarChart(
         "thresholds",
-        f"Tolerated number of faulty {results.unit}s",
-        "Measured by simulation, with theory for comparison.",
+        capitalise(description.name),
+        "Measured by simulation.",
         ChartAxis(""),
-        ChartAxis("greatest tolerated number", whole=True),
+        ChartAxis(description.name, whole=True),
         names,
-        (
-            Bars("measured", tuple(each.located for each in thresholds), "series-1"),
-            Bars("theory", tuple(each.theory for each in thresholds), "faint"),
-        ),
+        tuple(bars),
         horizontal=True,
+        footnote=description.footnote,
     )
 
 

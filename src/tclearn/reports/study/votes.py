@@ -1,16 +1,17 @@
 """The figures of a study that asks how many models liars block or pass."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
-from tclearn.studies.measures import find_measure
-from tclearn.studies.measures.notation import format_estimate
-from tclearn.studies.results_schema import CellResult
+from tclearn.studies.presentation.description import switch_measure
+from tclearn.studies.results_schema import CellResult, StudyFacts
 
-from ..charts.chart import Line, LineChart, Symbol
+from ..charts.chart import LineChart, Symbol
 from ..charts.one_third import chart_by_liars
-from ..charts.palette import series
 from .axes import FAULTY, HOSPITALS, LINES_MAX, is_number, position, value_words
+from .charts import draw_measured
+from .measures import find_scale
 
 _SYMBOLS: Final[Mapping[str, Symbol]] = {"lost_rate": "circle", "adopted_rate": "triangle"}
 """The measures that these figures are for."""
@@ -19,20 +20,30 @@ _ABOUT: Final = (
 )
 
 
-def chart_votes(cells: Sequence[CellResult]) -> Iterator[LineChart]:
+def chart_votes(results: StudyFacts) -> Iterator[LineChart]:
     """Both shares against the share of liars, and then the score on T; none for other studies."""
-    if not all(map(_counts_votes, cells)):
+    if not all(map(_counts_votes, results.cells)):
         return
-    curves = _group_curves(cells)
+    curves = _group_curves(results.cells)
     if not 1 <= len(curves) <= LINES_MAX:
         return
-    title = "Honest models lost, and poisoned models adopted"
-    yield chart_by_liars("votes", title, _ABOUT, "share of models", _draw_curves(curves))
-    scores = _draw_curves(curves, "test_score")
-    if any(value is not None for line in scores for value in line.y):
-        yield chart_by_liars(
-            "votes-score", "Test score of the same runs", _ABOUT, "test score", scores
-        )
+    symbols = {name: _SYMBOLS[cells[0].estimate.of] for name, cells in curves.items()}
+    yield _draw("votes", results, symbols)
+    scores = switch_measure(results, "test_score")
+    if any(cell.estimate.value is not None for cell in scores.cells):
+        yield _draw("votes-score", scores, symbols)
+
+
+def _draw(key: str, results: StudyFacts, symbols: Mapping[str, Symbol]) -> LineChart:
+    scale = find_scale(results)
+    lines = []
+    for number, (name, cells) in enumerate(_group_curves(results.cells).items()):
+        shares = [position(cell, FAULTY) / position(cell, HOSPITALS) for cell in cells]
+        line = draw_measured(name, shares, cells, scale, number)
+        # Intervals are in the tooltips, because the bars of so many lines would cover each other.
+        lines.append(replace(line, low=(), high=(), symbol=symbols.get(name, "circle")))
+    chart = chart_by_liars(key, scale.title, _ABOUT, scale.axis.title, lines)
+    return replace(chart, y=scale.axis, footnote=scale.footnote)
 
 
 def _counts_votes(cell: CellResult) -> bool:
@@ -50,26 +61,3 @@ def _group_curves(cells: Sequence[CellResult]) -> dict[str, list[CellResult]]:
         words = (value_words(cell.axes[name]) for name in cell.axes if name in varying - {FAULTY})
         curves.setdefault(", ".join(words) or "measured", []).append(cell)
     return curves
-
-
-def _draw_curves(curves: Mapping[str, Sequence[CellResult]], of: str | None = None) -> list[Line]:
-    """A line for each curve, of the measure that its cells ask for unless `of` names another."""
-    return [
-        _draw_curve(name, cells, of or cells[0].estimate.of, number)
-        for number, (name, cells) in enumerate(curves.items())
-    ]
-
-
-def _draw_curve(name: str, cells: Sequence[CellResult], of: str, number: int) -> Line:
-    quantity = find_measure(of).quantity
-    means = [cell.estimate_measure(of).numbers for cell in cells]
-    values = (each["value"] for each in means)
-    # Intervals are in the tooltips, because the bars of so many lines would cover each other.
-    return Line(
-        name=name,
-        x=tuple(position(cell, FAULTY) / position(cell, HOSPITALS) for cell in cells),
-        y=tuple(None if value is None else value / quantity.most for value in values),
-        role=series(number),
-        symbol=_SYMBOLS[cells[0].estimate.of],
-        notes=tuple(f"{name}: {format_estimate(each, quantity)}" for each in means),
-    )

@@ -1,6 +1,6 @@
 """The axes of a study: their syntax, the settings of each value, and all combinations."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product
 from typing import Any, Final
@@ -127,9 +127,14 @@ def format_label(value: object) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def shorten_axis(axis: str) -> str:
-    """The last key of an axis, for a heading; `protocol.name` is headed `protocol`."""
-    return axis.removesuffix(".name").removesuffix(".kind").rpartition(".")[2]
+def shorten_axis(axis: str, among: Iterable[str] = ()) -> str:
+    """The last key of an axis, for a heading, unless another axis `among` some ends alike.
+
+    `protocol.name` is headed `protocol`.
+    """
+    short = axis.removesuffix(".name").removesuffix(".kind").rpartition(".")[2]
+    is_ambiguous = any(other != axis and shorten_axis(other) == short for other in among)
+    return axis if is_ambiguous else short
 
 
 def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:

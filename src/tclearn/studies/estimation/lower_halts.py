@@ -16,7 +16,7 @@ def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResu
         return threshold
     if silent := _find_fewer_stranding(threshold, task):
         threshold = threshold.model_copy(update={"stranding": silent})
-    if threshold.held and _may_leaders_outlast(replace(task, faulty=threshold.held)):
+    if threshold.held and may_leaders_outlast(replace(task, faulty=threshold.held)):
         threshold = threshold.model_copy(update={"leaders_matter": True})
     return threshold
 
@@ -30,7 +30,7 @@ def _find_fewer_stranding(threshold: ThresholdResult, task: CellTask) -> list[st
     return list(silent) if is_tolerated and is_silence else []
 
 
-def _may_leaders_outlast(task: CellTask) -> bool:
+def may_leaders_outlast(task: CellTask) -> bool:
     """Whether as many faulty leaders might use up the time limit, and were not tried."""
     if task.fidelity != "protocol" or task.spare_timeouts is not None:
         return False

@@ -9,9 +9,7 @@ from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell, Question
 from ..definition.plan import StudyPlan
-from ..execution.task import CellTask
 from ..faults.idle_faults import describe_idle
-from ..faults.placement import target_groups
 from ..faults.sizes import count_seeds_for_sizes
 from ..measures import MEASURES, UNTIMELY
 from ..measures.rows import FAILED_BASELINES
@@ -26,6 +24,7 @@ from ..results_schema import (
 )
 from ..storage.store import StudyDirectory
 from .brackets import count_probe, threshold_result
+from .circumstances import add_circumstances, add_placement
 from .comparisons import Comparisons
 from .defeats import add_defeats
 from .estimates import Rows, cell_result
@@ -85,6 +84,7 @@ def summarise_rows(
             if rows is None:
                 continue
             result = cell_result(cell, family, rows, comparisons.read(plan.references.get(cell.id)))
+            result = add_circumstances(result, cell)
             cells.append(
                 result.model_copy(update={"question": asked}) if is_own_question else result
             )
@@ -104,12 +104,12 @@ def summarise_rows(
         # A threshold compares the cells of a family, which differ only in how many are faulty.
         if family.question.margin_ppm is not None:
             control = read_rows(controls[family.number].cell(0)) or ()
-            thresholds.append(_with_placement(margin_result(family, probes, control), family.task))
+            thresholds.append(add_placement(margin_result(family, probes, control), family.task))
         elif plan.searches:
             counts = {faulty: count_probe(family, probes[faulty]) for faulty in probes}
             threshold = threshold_result(family, counts, tentative=runs_max is not None)
             threshold = add_lower_halts(threshold, family.task)
-            thresholds.append(_with_placement(threshold, family.task))
+            thresholds.append(add_placement(threshold, family.task))
 
     # Rankings, notes and expectations read the facts, so they are added to them afterwards.
     worst_cells = []
@@ -159,17 +159,6 @@ def summarise_rows(
     expectations += (*report_breaches(breaches), *tallies.expectations())
     as_expected = all(outcome.met for outcome in expectations if not outcome.skipped)
     return facts.model_copy(update={"expectations": expectations, "as_expected": as_expected})
-
-
-def _with_placement(threshold: ThresholdResult, task: CellTask) -> ThresholdResult:
-    """Record which hospitals or groups were faulty."""
-    if task.finds_own_hospitals:
-        return threshold
-    placement = list(task.placement) if isinstance(task.placement, tuple) else task.placement
-    targets_groups = task.by is not None and placement == "targeted"
-    if targets_groups and target_groups(task.scenario, task.by, task.purpose) is None:
-        placement = "largest"
-    return threshold.model_copy(update={"placement": placement, "by": task.by})
 
 
 def _describe_full_runs(counts: Counter[str]) -> list[str]:

@@ -8,6 +8,8 @@ from .definition import Quantity
 
 _DECIMALS_MAX: Final = 6
 _SIGNIFICANT_DIGITS: Final = 4
+_DIGITS_BELOW: Final = 1e9
+"""The size from which a number is written with an exponent."""
 _SKEW_MAX: Final = 2
 """The largest ratio of the sides of an interval that is written with ±."""
 _CLIPPED_SKEW_MAX: Final = 10
@@ -70,6 +72,8 @@ def _write(number: float | None, quantity: Quantity, decimals: int) -> str:
     if number is None:
         return "∞"  # the end of a quantile's interval, where some runs never got there
     shown = number * quantity.factor
+    if abs(shown) >= _DIGITS_BELOW:
+        return f"{shown:.{_SIGNIFICANT_DIGITS}g}"
     if quantity.is_rate and 0 < round(shown, _DECIMALS_MAX) < 100:
         # "100 %" must mean always, and "0 %" never.
         while round(shown, decimals) in (0, 100):

@@ -1,6 +1,6 @@
 """Names a study's measures, statistics and cells in words that are understood alone."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, TypeAlias
 
 from tclearn.formatting.humanize import join_names, plural
@@ -8,7 +8,7 @@ from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES, GUIDE
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
 from ..definition.axes import FAULTY_AXIS, format_label, shorten_axis
-from ..measures import BESIDE, Quantity, find_measure
+from ..measures import BESIDE, FAILURES, Quantity, find_measure
 from ..measures.notation import format_level
 from ..results_schema import CellResult, Origin, QuestionAsked, StudyFacts
 
@@ -25,6 +25,10 @@ _STATUSES: Final[Mapping[str | None, str]] = {
     "undecided": "is undecided",
 }
 """What a property does in the runs that a rate counts."""
+_FAILURE_MEANINGS: Final = {
+    "fork": "In a fork, two non-Byzantine hospitals decide differently.",
+    "halt": "In a halt, a correct hospital that is not stranded leaves a slot undecided.",
+}
 _SIMULATED: Final = {
     "protocol": "only agreement",
     "learning": "only training",
@@ -79,17 +83,42 @@ def name_baselines(results: StudyFacts) -> dict[str, str]:
     return {of: rename_baselines(results, name) for of, name in beside.items()}
 
 
+def name_failure(of: str | None) -> str | None:
+    """The word for the failure of a property, such as "fork"; None if it has none."""
+    return next((word for word, broken in FAILURES.items() if broken == of), None)
+
+
+def name_status(of: str | None, status: str | None) -> str:
+    """The runs with a status, in words that follow "runs"; None stands for several."""
+    if status == "violated" and of is None:
+        return "that fail"
+    if status == "violated" and (failure := name_failure(of)):
+        return f"that {failure}"
+    return f"in which {of or 'the property'} {_STATUSES.get(status, 'has the asked status')}"
+
+
+def define_measure(results: StudyFacts) -> str:
+    """The sentences that say what the name of the question's measure leaves open."""
+    question = results.question
+    detail = rename_baselines(results, find_measure(question.of).detail)
+    if question.status == "violated" and (failure := name_failure(question.of)):
+        return _FAILURE_MEANINGS[failure]
+    return detail
+
+
 def name_statistic(results: StudyFacts) -> str:
     """What the cells estimate, such as "median latency"; in general words where they differ."""
     question = results.question
     name = name_measure(results, question.of)
-    asks_rates = question.kind in ("rate", "threshold") and question.margin is None
-    is_status = find_measure(question.of).kind == "status" or (question.of is None and asks_rates)
+    is_status = find_measure(question.of).kind == "status" or (
+        question.of is None and question.asks_for_rate
+    )
     if is_status:
-        status = _STATUSES.get(question.status, "has the asked status")
-        name = f"share of runs in which {name} {status}"
+        name = f"share of runs {name_status(question.of, question.status)}"
     elif question.of is None:
-        name = "value of each metric"
+        measures = list(dict.fromkeys(cell.estimate.of for cell in results.cells))
+        both = " or ".join(name_measure(results, of) for of in measures)
+        name = both if len(measures) == 2 else "value of each metric"
     if question.kind == "difference":
         return f"{name}, minus that {name_reference(results)}"
     if question.kind != "quantile":
@@ -105,7 +134,11 @@ def name_statistic(results: StudyFacts) -> str:
 def name_reference(results: StudyFacts) -> str:
     """The cell that a difference subtracts, in words that follow "minus that"."""
     against = results.question.against
-    return f"with {name_point(against, results.unit)}" if against else "of its reference"
+    return (
+        f"with {name_point(against, results.unit, results.axis_names)}"
+        if against
+        else "of its reference"
+    )
 
 
 def split_by_statistic(results: StudyFacts) -> list[StudyFacts]:
@@ -147,9 +180,16 @@ def find_quantity(question: QuestionAsked, of: str | None) -> Quantity:
     return quantity.difference if question.kind == "difference" else quantity
 
 
-def name_point(point: Point, unit: str = "hospital") -> str:
+def head_axes(results: StudyFacts, axes: Iterable[str]) -> list[str]:
+    """The headings of some axes of a study."""
+    return [shorten_axis(axis, results.axis_names) for axis in axes]
+
+
+def name_point(point: Point, unit: str = "hospital", among: Collection[str] = ()) -> str:
     """Name the values of some axes in a sentence: `attack 'within', 4 hospitals`."""
-    return ", ".join(_name_value(axis, value, unit) for axis, value in point.items())
+    return ", ".join(
+        _name_value(axis, value, unit, among or point) for axis, value in point.items()
+    )
 
 
 def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospital") -> str:
@@ -164,16 +204,35 @@ def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospi
     }
     if FAULTY_AXIS in where and where.get("faulty.count") == where[FAULTY_AXIS]:
         del where["faulty.count"]  # both axes say the same
-    names = [_name_values(axis, values, unit) for axis, values in where.items()]
+    names = [_name_values(axis, values, unit, tied[0]) for axis, values in where.items()]
     if len(tied) == 1 or (all(names) and len(select(where)) == len(tied)):
         return ", ".join(names)
     return f"{len(tied)} of the {len(points)} settings"
 
 
-def _name_values(axis: str, values: Sequence[object], unit: str) -> str:
+def name_cases(cases: Sequence[tuple[Point, str]], unit: str) -> list[str]:
+    """Name each distinct text once, with the points that have it: `silence for 4 hospitals`.
+
+    Empty texts are left out.
+    """
+    # Families differ in their numbers of faulty hospitals, which are named only if they decide.
+    by_family = {(repr({**point, FAULTY_AXIS: None}), text): point for point, text in cases}
+    if len(by_family) == len({family for family, _ in by_family}):
+        cases = [({**point, FAULTY_AXIS: None}, text) for (_, text), point in by_family.items()]
+
+    by_text: dict[str, list[Point]] = {}
+    for point, text in cases:
+        by_text.setdefault(text, []).append(point)
+    by_text.pop("", None)
+    points = [point for point, _ in cases]
+    places = {text: name_ties(tied, points, unit) for text, tied in by_text.items()}
+    return [f"{text} for {place}" if place else text for text, place in places.items()]
+
+
+def _name_values(axis: str, values: Sequence[object], unit: str, among: Collection[str]) -> str:
     """Name several values of one axis; empty if they are too many for a sentence."""
     if len(values) == 1:
-        return _name_value(axis, values[0], unit)
+        return _name_value(axis, values[0], unit, among)
     counts = sorted(each for each in values if isinstance(each, int))
     is_counted = axis in _COUNTED and len(counts) == len(values)
     if is_counted and counts[-1] - counts[0] == len(counts) - 1:
@@ -184,29 +243,33 @@ def _name_values(axis: str, values: Sequence[object], unit: str) -> str:
     return (
         f"{listed} {_COUNTED[axis].format(unit)}s"
         if is_counted
-        else f"{shorten_axis(axis)} {listed}"
+        else f"{shorten_axis(axis, among)} {listed}"
     )
 
 
-def _name_value(axis: str, value: object, unit: str = "hospital") -> str:
+def _name_value(axis: str, value: object, unit: str, among: Collection[str]) -> str:
     if axis in _COUNTED and isinstance(value, int):
         return plural(value, _COUNTED[axis].format(unit))
-    return f"{shorten_axis(axis)} {_quote(value)}"
+    return f"{shorten_axis(axis, among)} {_quote(value)}"
 
 
-def name_method(point: Mapping[str, object]) -> str:
+def name_method(point: Point, among: Collection[str]) -> str:
     """Name a method by its labels, and by their axes only where a label says nothing alone."""
     return " with ".join(
-        _quote(value) if _is_name(format_label(value)) else _name_value(axis, value)
+        _quote(value)
+        if _is_name(format_label(value))
+        else _name_value(axis, value, "hospital", among)
         for axis, value in point.items()
     )
 
 
-def name_label(axis: str, label: str) -> str:
+def name_label(axis: str, label: str, among: Collection[str] = ()) -> str:
     """Name one value of an axis for a column or a legend: `median`, `no attack`, `loss 0.5`."""
+    if axis == "hospitals" and label.isdigit():
+        return plural(int(label), "hospital")
     if label == "none":
-        return f"no {shorten_axis(axis)}"
-    return label if _is_name(label) else f"{shorten_axis(axis)} {label}"
+        return f"no {shorten_axis(axis, among)}"
+    return label if _is_name(label) else f"{shorten_axis(axis, among)} {label}"
 
 
 def _is_name(label: str) -> bool:

@@ -21,41 +21,49 @@ from .captions import (
     NAMED_MAX,
     capitalise,
     find_quantity,
+    name_failure,
     name_method,
     name_point,
     name_statistic,
     name_ties,
     split_by_statistic,
 )
-from .omissions import compute_failed_share, describe_failures
-from .placements import describe_placements, describe_stranding
+from .description import describe
+from .fewest import FirstFailure, has_failure_curves, list_first_failures
+from .omissions import compute_failed_share
 
 KeyResult: TypeAlias = tuple[str, str, str]
 """A label, a value and a note."""
 
 
 def describe_finding(
-    results: StudyFacts, *, is_short: bool = False, omits_numbers: bool = False
+    results: StudyFacts, *, is_short: bool = False, omits_numbers: bool = False, stated: str = ""
 ) -> str:
-    """What a study found; empty if it has no result yet.
+    """What a study found, and then under which conditions; empty if it has no result yet.
 
-    With `is_short`, the thresholds of several properties share one sentence. With
-    `omits_numbers`, the sentences that only repeat `list_key_results` are left out.
+    Args:
+        is_short: Whether the thresholds of several properties share one sentence.
+        omits_numbers: Whether to leave out the sentences that only repeat `list_key_results`.
+        stated: A text beside the finding, whose conditions are not repeated.
     """
     if results.thresholds:
-        sentences = [
-            _describe_thresholds(results, is_short=is_short, omits_numbers=omits_numbers),
-            describe_stranding(results),
-            describe_placements(results),
-        ]
+        sentences = [_describe_thresholds(results, is_short=is_short, omits_numbers=omits_numbers)]
+    elif has_failure_curves(results):
+        # A range over many curves says less than their figure, which then comes first.
+        is_left_to_figure = omits_numbers and len(results.families) > 1
+        sentences = [] if is_left_to_figure else [_describe_first_failures(results)]
     elif rankings := list_rankings(results):
         sentences = [_describe_rankings(results, rankings)]
         if len(rankings) == 1 and not omits_numbers:
             sentences.append(_describe_leaders(rankings[0].results, rankings[0].methods[:2]))
     else:
+        has_tiles = omits_numbers and not results.varies_attackers
         parts = split_by_statistic(results)
-        sentences = [_describe_estimates(part, omits_numbers=omits_numbers) for part in parts]
-    return " ".join(filter(None, (describe_failures(results), *sentences)))
+        sentences = [_describe_estimates(part, omits_numbers=has_tiles) for part in parts]
+    sentences += [
+        condition for condition in describe(results).conditions if condition not in stated
+    ]
+    return " ".join(filter(None, sentences))
 
 
 def list_key_results(results: StudyFacts) -> Iterator[KeyResult]:
@@ -70,7 +78,7 @@ def list_key_results(results: StudyFacts) -> Iterator[KeyResult]:
         method_count = NAMED_MAX if len(rankings) == 1 else 1
         for ranking in rankings[:NAMED_MAX]:
             yield from (_label_method(ranking, each) for each in ranking.methods[:method_count])
-    else:
+    elif not results.varies_attackers:  # the ends of a curve say nothing
         for part in split_by_statistic(results):
             yield from _label_extremes(part)
 
@@ -79,10 +87,10 @@ def _label_method(ranking: Ranking, method: Method) -> KeyResult:
     results = ranking.results
     note = name_statistic(results)
     if ranking.condition:
-        note += f" with {name_point(ranking.condition, results.unit)}"
+        note += f" with {name_point(ranking.condition, results.unit, results.axis_names)}"
     if attack := _name_worst_attack(results, method):
         note += f", at worst with {attack}"
-    return _label_ties(results, [method.worst], name_method(method.axes), note)
+    return _label_ties(results, [method.worst], _name_method(method), note)
 
 
 def _label_threshold(worst: ThresholdResult, case_count: int) -> KeyResult:
@@ -129,7 +137,7 @@ def _describe_rankings(results: StudyFacts, rankings: Sequence[Ranking]) -> str:
     sentences = []
     for finding, alike in list(by_finding.items())[:NAMED_MAX]:
         if len(alike) == 1:
-            place = name_point(alike[0].condition)
+            place = name_point(alike[0].condition, among=results.axis_names)
         else:
             place = name_ties([ranking.condition for ranking in alike], conditions)
         opening = f"With {place}" if place else "In every setting"
@@ -150,7 +158,7 @@ def _name_best(ranking: Ranking) -> str:
     ending = _state_reach(ranking, beaten)
     did_best = "did best under its worst attack" if find_attack_axes(results) else "did best"
     if len(beaten) == len(methods) - 1:
-        return f"Of {len(methods)} methods, {name_method(best.axes)} {did_best}{ending}"
+        return f"Of {len(methods)} methods, {_name_method(best)} {did_best}{ending}"
 
     tied = [each for each in methods if each not in beaten]
     doubt = f"The runs cannot tell which of {_list_methods(tied)} {did_best}."
@@ -186,8 +194,12 @@ def _state_reach(ranking: Ranking, beaten: Sequence[Method]) -> str:
     return f" on these patients. That carries over to {others}."
 
 
+def _name_method(method: Method) -> str:
+    return name_method(method.axes, among=method.worst.axes)
+
+
 def _list_methods(methods: Sequence[Method]) -> str:
-    names = [name_method(each.axes) for each in methods]
+    names = [_name_method(each) for each in methods]
     return join_names(names) if len(names) <= NAMED_MAX else abbreviate_names(names, NAMED_MAX)
 
 
@@ -203,7 +215,7 @@ def _describe_leaders(results: StudyFacts, leaders: Sequence[Method]) -> str:
     for method in leaders:
         worst = _find_ties(results, method.worst, method.cells)
         attack = _name_worst_attack(results, method)
-        score = f"{_format_ties(results, worst)} for {name_method(method.axes)}"
+        score = f"{_format_ties(results, worst)} for {_name_method(method)}"
         scores.append(f"{score} with {attack}" if attack else score)
     return f"The {name_statistic(results)} is {', and '.join(scores)}."
 
@@ -335,6 +347,31 @@ def _breaking_share(threshold: ThresholdResult) -> float:
     if threshold.broken is None:
         return inf
     return threshold.broken / (threshold.hospitals or 1)
+
+
+def _describe_first_failures(results: StudyFacts) -> str:
+    """Say for each property with how few faulty hospitals a run failed."""
+    by_property: dict[str, list[FirstFailure]] = {}
+    for first in list_first_failures(results):
+        by_property.setdefault(first.cell.estimate.of, []).append(first)
+    sentences = []
+    for of, firsts in by_property.items():
+        failure = name_failure(of) or f"violation of {of}"
+        cells = [first.cell for first in firsts if first.has_failed]
+        if not cells:
+            sentences.append(f"No run had a {failure}.")
+            continue
+        counts = sorted({cell.faulty_count for cell in cells})
+        faulty = plural(counts[-1], f"faulty {results.unit}")
+        if counts[1:]:
+            faulty = f"{counts[0]} to {faulty}"
+        size, *others = {cell.hospitals for cell in cells}
+        if size and not others and results.unit == "hospital":
+            faulty += f" of {size}"
+        if spared := len(firsts) - len(cells):
+            faulty += f"; {plural(spared, 'setting')} had none"
+        sentences.append(f"The first {failure} came with {faulty}.")
+    return " ".join(sentences)
 
 
 def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:

@@ -58,7 +58,9 @@ def explain_omissions(results: StudyFacts, of: str | None = None) -> str:
         cells = [cell for cell in results.cells if of or cell.estimate.of == name]
         if not (omitted := describe_omitted(cells, name)):
             continue
-        if results.question.kind == "quantile":
+        if results.question.kind == "quantile" and find_measure(name).missing_rank is None:
+            sentences.append(f"The quantiles leave out {omitted}.")
+        elif results.question.kind == "quantile":
             sentences.append(f"The quantiles count {omitted}, as infinite.")
         elif any(results.question_of(cell).against for cell in cells):
             sentences.append(f"The means leave out {omitted}; differences lose their pairs too.")

@@ -6,7 +6,7 @@ from typing import Final
 
 from tclearn.formatting.parts import Span, Table, Text, strip_styles
 
-from ..definition.axes import format_label, shorten_axis
+from ..definition.axes import format_label
 from ..estimation.ranking import find_attack_axes, is_poisoned, list_varying_axes
 from ..measures import Quantity, find_measure
 from ..measures.notation import format_compactly
@@ -15,6 +15,7 @@ from .captions import (
     capitalise,
     describe_means,
     has_guide,
+    head_axes,
     name_baselines,
     name_label,
     name_measure,
@@ -25,7 +26,8 @@ from .omissions import explain_omissions, mark_omissions
 
 TERMINAL_WIDTH: Final = 80
 """The widest table, in characters, that is printed without splitting its columns into blocks."""
-_GAP: Final = 2
+COLUMN_GAP: Final = 2
+"""The spaces between two columns in a terminal."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,21 +115,27 @@ def _entitle(name: str, quantity: Quantity) -> str:
 
 def fits_terminal(table: Table) -> bool:
     """Whether all columns of a table fit side by side."""
-    return sum(width + _GAP for width in _measure_columns(table)) - _GAP <= TERMINAL_WIDTH
+    return (
+        sum(width + COLUMN_GAP for width in measure_columns(table)) - COLUMN_GAP <= TERMINAL_WIDTH
+    )
 
 
-def _measure_columns(table: Table) -> list[int]:
+def measure_columns(table: Table) -> list[int]:
+    """The width of each column, in characters."""
     lines = [table.columns, *table.rows]
     return [max(len(strip_styles(each)) for each in cells) for cells in zip(*lines, strict=True)]
 
 
 def split_columns(table: Table) -> Iterator[Table]:
     """Yield blocks of columns that fit a terminal; each repeats the labels of the rows."""
-    widths = _measure_columns(table)
+    widths = measure_columns(table)
     labels = [at for at, cell in enumerate(table.rows[0]) if isinstance(cell, str)]
     blocks: list[list[int]] = []
     for index in range(len(labels), len(widths)):
-        if blocks and sum(widths[at] + _GAP for at in blocks[-1]) + widths[index] <= TERMINAL_WIDTH:
+        if (
+            blocks
+            and sum(widths[at] + COLUMN_GAP for at in blocks[-1]) + widths[index] <= TERMINAL_WIDTH
+        ):
             blocks[-1].append(index)
         else:
             blocks.append([*labels, index])
@@ -149,8 +157,10 @@ def _tabulate(
         [*labels, *(entries.get(column, dash) for column in layout.columns)]
         for labels, entries in by_row.items()
     ]
-    headings = [name_label(layout.attack or "", label) for label in layout.columns]
-    return Table([*map(shorten_axis, layout.methods), *headings], rows)
+    headings = [
+        name_label(layout.attack or "", label, results.axis_names) for label in layout.columns
+    ]
+    return Table([*head_axes(results, layout.methods), *headings], rows)
 
 
 def _tabulate_baselines(results: StudyFacts) -> Table | None:
@@ -178,7 +188,7 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
         if all(len(scores) == 1 for scores in group(others).values()):
             axes = others
     rows: list[list[Text]] = [[*labels, *scores.pop()] for labels, scores in group(axes).items()]
-    columns = [*map(shorten_axis, axes), *headings.values()]
+    columns = [*head_axes(results, axes), *headings.values()]
     title = _entitle("score of the baselines on the test set T", quantity)
     about = "The baselines train without a coalition. G is the shared validation set."
     if has_guide(results):

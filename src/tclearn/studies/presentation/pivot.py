@@ -53,8 +53,8 @@ def pivot(entries: Sequence[Entry], heading: str, mergeable: Sequence[str] = ())
         table = _choose_layout(entries, axes, heading)
     sentences = (
         table.about,
-        f"All values of {_list_axes(same)} give these entries." if same else "",
-        f"Ranges are over {_list_axes(merged)}." if merged else "",
+        f"All values of {_list_axes(same, entries)} give these entries." if same else "",
+        f"Ranges are over {_list_axes(merged, entries)}." if merged else "",
     )
     return replace(table, about=" ".join(filter(None, sentences)))
 
@@ -99,8 +99,8 @@ def _tabulate(
         texts = {key: _write_range(group) for key, group in _group(row, across).items()}
         rows.append([*labels, *(Span(texts.get(key, ""), number=True) for key in columns)])
     headings = [key[0] if key else heading for key in columns]
-    about = f"Columns: {shorten_axis(across[0])}." if across else ""
-    return Table([*map(shorten_axis, down), *headings], rows, about=about)
+    about = f"Columns: {_head(across[0], entries)}." if across else ""
+    return Table([*(_head(name, entries) for name in down), *headings], rows, about=about)
 
 
 def _write_range(entries: Sequence[Entry]) -> str:
@@ -113,8 +113,14 @@ def _find_ends(entries: Sequence[Entry]) -> tuple[Entry, Entry]:
     return ordered[0], ordered[-1]
 
 
-def _list_axes(axes: Sequence[str]) -> str:
-    return join_names([f"'{shorten_axis(name)}'" for name in axes])
+def _list_axes(axes: Sequence[str], entries: Sequence[Entry]) -> str:
+    return join_names([f"'{_head(name, entries)}'" for name in axes])
+
+
+def _head(axis: str, entries: Sequence[Entry]) -> str:
+    return shorten_axis(
+        axis, [name for name in entries[0].point if len(_group(entries, [name])) > 1]
+    )
 
 
 def _group_without(entries: Sequence[Entry], axes: Sequence[str], name: str) -> list[list[Entry]]:

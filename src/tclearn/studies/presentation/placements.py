@@ -1,11 +1,11 @@
-"""Says which hospitals a threshold is about, unless they are the most harmful ones."""
+"""Says which hospitals an answer is about, unless they are the most harmful ones."""
 
 from typing import Final
 
 from tclearn.formatting.humanize import abbreviate_names, join_names
 
-from ..results_schema import StudyFacts, ThresholdResult
-from .captions import NAMED_MAX, name_ties
+from ..results_schema import CellResult, StudyFacts, ThresholdResult
+from .captions import NAMED_MAX, name_cases, name_ties
 
 _WORDS: Final = {
     "last": "the last {}s",
@@ -19,18 +19,16 @@ _WORDS: Final = {
 
 
 def describe_placements(results: StudyFacts) -> str:
-    """Name the placements that limit a study's thresholds; empty if none does."""
-    by_placement: dict[str, list[ThresholdResult]] = {}
-    for threshold in results.thresholds:
-        if words := _name_placement(threshold):
-            by_placement.setdefault(words, []).append(threshold)
-    if not by_placement:
+    """Name the placements that limit a study's answers; empty if none does."""
+    if results.thresholds:
+        cases = [
+            (threshold.axes, _name_of_threshold(threshold)) for threshold in results.thresholds
+        ]
+    else:
+        cases = [(cells[0].setting, _name_of_family(cells)) for cells in results.families]
+    clauses = name_cases(cases, results.unit)
+    if not clauses:
         return ""
-    points = [threshold.axes for threshold in results.thresholds]
-    clauses = []
-    for words, thresholds in by_placement.items():
-        where = name_ties([threshold.axes for threshold in thresholds], points)
-        clauses.append(f"{words} for {where}" if where else words)
     return f"The placement takes {join_names(clauses)}; others may do more harm."
 
 
@@ -49,12 +47,21 @@ def describe_stranding(results: StudyFacts) -> str:
     )
 
 
-def _name_placement(threshold: ThresholdResult) -> str:
+def _name_of_threshold(threshold: ThresholdResult) -> str:
     if threshold.placement in ("targeted", "largest") and threshold.broken in (0, 1):
         return ""  # no others could be fewer
-    if isinstance(threshold.placement, list):
-        return f"{abbreviate_names(threshold.placement, NAMED_MAX)} first"
     follows_quorums = threshold.theory_interval is not None and not threshold.leaders_matter
     if threshold.placement == "targeted" and follows_quorums:
         return ""
-    return _WORDS.get(threshold.placement or "", "").format(threshold.unit)
+    return _name_placement(threshold.placement, threshold.unit)
+
+
+def _name_of_family(cells: list[CellResult]) -> str:
+    placed = [cell for cell in cells if cell.placement and cell.placement_matters]
+    return _name_placement(placed[0].placement, placed[0].unit) if placed else ""
+
+
+def _name_placement(placement: str | list[str] | None, unit: str) -> str:
+    if isinstance(placement, list):
+        return f"{abbreviate_names(placement, NAMED_MAX)} first"
+    return _WORDS.get(placement or "", "").format(unit)

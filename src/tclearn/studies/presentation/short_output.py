@@ -14,11 +14,13 @@ from ..measures import SAFETY, SCORE
 from ..measures.notation import format_interval, format_value
 from ..results_schema import StudyFacts
 from .captions import name_baselines, name_fidelity, name_point
+from .description import describe
+from .fewest import fewest_table, has_failure_curves, show_fewest
 from .headline import describe_finding
 from .omissions import describe_failures
 from .overview import difference_table, fits_terminal, has_overview
 from .pivot import ROWS_MAX
-from .short_table import choose_table
+from .short_table import choose_table, fit_estimates
 from .tables import (
     show_caption,
     show_expectation,
@@ -53,6 +55,9 @@ def short_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
 
 def show_answer(results: StudyFacts) -> Iterator[Part]:
     """Yield the finding and its table, and the paired differences if there is room."""
+    if has_failure_curves(results):
+        yield from _show_failures(results)
+        return
     if finding := describe_finding(results, is_short=True):
         yield from (*wrap_prose(finding), "")
     if results.thresholds or results.cells:
@@ -61,6 +66,17 @@ def show_answer(results: StudyFacts) -> Iterator[Part]:
         gaps = difference_table(results) if has_overview(results) else None
         if gaps and len(gaps.rows) <= ROWS_MAX // 3 and fits_terminal(gaps):
             yield from ("", *show_caption(replace(gaps, about="")), gaps)
+
+
+def _show_failures(results: StudyFacts) -> Iterator[Part]:
+    """Yield the fewest attackers with their conditions, and the rates if there is room."""
+    fewest = fewest_table(results)
+    yield from show_caption(replace(fewest, about=""))
+    yield from show_fewest(results, ROWS_MAX)
+    for sentence in (fewest.about, *describe(results).conditions):
+        yield from wrap_prose(sentence)
+    if rates := fit_estimates(results, ROWS_MAX + 1 - len(fewest.rows)):
+        yield from ("", *show_caption(rates), rates)
 
 
 def _show_baselines(results: StudyFacts) -> Iterator[Text]:

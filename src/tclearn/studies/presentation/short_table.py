@@ -11,6 +11,7 @@ from ..estimation.ranking import find_attack_axes, list_rankings, list_varying_a
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import StudyFacts, ThresholdResult
 from .captions import capitalise, find_quantity, name_confidence, name_statistic, name_statistics
+from .fewest import write_bracket
 from .omissions import explain_omissions, mark_omissions
 from .overview import fits_terminal, has_overview, mean_table
 from .pivot import ROWS_MAX, Entry, pivot
@@ -23,10 +24,16 @@ def choose_table(results: StudyFacts) -> Table:
     """The most detailed table that has at most `ROWS_MAX` rows."""
     if results.thresholds:
         return _thin(_fold_thresholds(results))
+    table = fit_estimates(results, ROWS_MAX)
+    return table or _thin(_fold_estimates(results, list_varying_axes(results)))
+
+
+def fit_estimates(results: StudyFacts, rows_max: int) -> Table | None:
+    """The most detailed table of the estimates that fits; None if they are too many."""
     for table in _offer_tables(results):
-        if len(table.rows) <= ROWS_MAX and fits_terminal(table):
+        if len(table.rows) <= rows_max and fits_terminal(table):
             return table
-    return _thin(_fold_estimates(results, list_varying_axes(results)))
+    return None
 
 
 def _offer_tables(results: StudyFacts) -> Iterator[Table]:
@@ -103,8 +110,4 @@ def _write_threshold(threshold: ThresholdResult) -> str:
     held, broken = threshold.interval
     if not threshold.decided or held is broken is None:
         return "undecided"
-    if broken is None:
-        return f">{held}"
-    # The study may have skipped numbers below the first that failed.
-    least = 0 if held is None else held + 1
-    return str(broken) if least == broken else f"{least}-{broken}"
+    return write_bracket(held, broken)

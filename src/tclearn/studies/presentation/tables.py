@@ -20,7 +20,7 @@ from tclearn.formatting.parts import (
 )
 from tclearn.formatting.shell import command_line, quote_word
 
-from ..definition.axes import format_label, shorten_axis
+from ..definition.axes import format_label
 from ..estimation.brackets import limit_words
 from ..measures import SAFETY, find_measure
 from ..measures.notation import format_estimate, format_value
@@ -28,15 +28,17 @@ from ..results_schema import ExpectationResult, StudyFacts, ThresholdResult
 from ..storage.store import CSV_FILE, LATEX_FILE, MARKDOWN_FILE
 from .captions import (
     capitalise,
+    define_measure,
     find_quantity,
+    head_axes,
     name_baselines,
     name_confidence,
     name_measure,
     name_point,
     name_statistic,
     name_statistics,
-    rename_baselines,
 )
+from .fewest import fewest_table, has_failure_curves, show_fewest
 from .headline import describe_finding
 from .omissions import explain_omissions, mark_omissions
 from .overview import TERMINAL_WIDTH, has_overview, overview_tables, split_columns
@@ -65,6 +67,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     """Yield the finding, the thresholds or estimates, the expectations, and where the files are."""
     if finding := describe_finding(results):
         yield from (*wrap_prose(finding), "")
+    if has_failure_curves(results):
+        yield from (*show_caption(fewest_table(results)), *show_fewest(results, ROW_COUNT_MAX), "")
     leads_with_overview = has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
     if leads_with_overview:
         yield from _show_overview(results)
@@ -201,7 +205,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         )
         for each in results.thresholds[:rows_max]
     ]
-    axes = [*map(shorten_axis, names), *([size] if sized else [])]
+    axes = [*head_axes(results, names), *([size] if sized else [])]
     return Table([*axes, "property", "holds", "breaks", "theory", "result"], rows)
 
 
@@ -229,7 +233,7 @@ def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     ]
     yield from ("", "attacks on safety:")
     yield Table(
-        [*map(shorten_axis, names), "faulty", "attacks", "distinct", *potent, *guided.values()],
+        [*head_axes(results, names), "faulty", "attacks", "distinct", *potent, *guided.values()],
         rows,
     )
 
@@ -278,7 +282,7 @@ def worst_table(results: StudyFacts) -> Table | None:
         "The other figures of the study use all seeds."
     )
     return Table(
-        [*map(shorten_axis, names), f"worst {axis}", heading],
+        [*head_axes(results, names), f"worst {axis}", heading],
         rows,
         key="worst",
         title=capitalise(f"{name_measure(results, results.question.of)}, at worst"),
@@ -345,7 +349,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         and any(cell.measures[of]["mean"] is not None for cell in cells)
     }
     statistics = name_statistics(results)
-    columns = [*map(shorten_axis, names), *(["measure"] if statistics else [])]
+    columns = [*head_axes(results, names), *(["measure"] if statistics else [])]
     columns.append(f"estimate ({name_confidence(results)} interval)")
     if is_paired:
         columns.append(f"minus {name_point(question.against, results.unit) or 'reference'}, paired")
@@ -369,5 +373,5 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         numbers.append(str(cell.replications))
         rows.append([*labels, *(Span(each, number=True) for each in numbers)])
     title = capitalise(name_statistic(results))
-    about = rename_baselines(results, find_measure(question.of).detail)
+    about = define_measure(results)
     return Table(columns, rows, title=title, about=f"{about} {explain_omissions(results)}".strip())

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, floor, log10
+from textwrap import wrap
 from typing import Any, Final
 
 from ..chart import ChartAxis, Place, Symbol
-from ..palette import SYMBOLS
+from ..palette import SYMBOLS, colour_of
 
 Spec = dict[str, Any]
 """A Vega-Lite specification, or a part of one."""
@@ -16,6 +17,11 @@ LABEL_WIDTH_MAX: Final = 170
 HEIGHT_PX: Final = 250
 """The default height of a chart."""
 
+DIGITS_BELOW: Final = 1e9
+"""The size from which the numbers of a scale have an exponent."""
+
+_LETTER_PX: Final = 5.8
+"""The mean width of a character in a sentence."""
 _CHARACTER_PX: Final = 7
 """The width of a digit in a label."""
 _MARGIN_PX: Final = 100
@@ -33,7 +39,7 @@ def by_name(values: Mapping[str, str]) -> Spec:
     return {"field": "name", "type": "nominal", "scale": scale}
 
 
-def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
+def quantity(axis: ChartAxis, values: Iterable[float | None], length_px: int = HEIGHT_PX) -> Spec:
     """Return the encoding of a numeric axis: its title, scale and ticks."""
     present = [value for value in values if value is not None]
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
@@ -51,12 +57,45 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
         shown["format"] = ".3~r"
         if high > 2 * low:  # a narrower range may contain none of these ticks
             shown["values"] = _powers(low, high)
+    elif any(abs(value) >= DIGITS_BELOW for value in present):
+        shown["format"] = ".3~g"
     if axis.low is not None:
         scale |= {"domainMin": axis.low, "padding": 0}
     if axis.high is not None:
         scale["domainMax"] = axis.high
-    title = axis.title.splitlines() if "\n" in axis.title else axis.title
+    lines = wrap_text(axis.title, length_px)
+    title = lines if lines[1:] else axis.title
     return {"type": "quantitative", "title": title or None, "axis": shown, "scale": scale}
+
+
+def wrap_text(text: str, width_px: int) -> list[str]:
+    """Break a text into lines, because Vega cuts a long one off or lets it overflow."""
+    length = max(1, int(width_px / _LETTER_PX))
+    glued = "\N{NO-BREAK SPACE}%"
+    return [
+        line.replace(glued, " %")
+        for given in text.replace(" %", glued).splitlines()
+        for line in wrap(given, length, break_on_hyphens=False)
+    ]
+
+
+def estimate_plot_px(width_px: int, names: Sequence[Place]) -> int:
+    """The width that a vertical axis of names leaves of a chart."""
+    labels_px = 8 * max((len(str(name)) for name in names), default=0)
+    return width_px - 30 - min(labels_px, LABEL_WIDTH_MAX)
+
+
+def side_text(text: str, side: str, length_px: int) -> Spec:
+    """Return a title in the style of an axis, for the left or the bottom side of a figure."""
+    return {
+        "text": wrap_text(text, length_px),
+        "orient": side,
+        "anchor": "middle",
+        "offset": 8,
+        "fontSize": 12,
+        "fontWeight": "normal",
+        "color": colour_of("neutral"),
+    }
 
 
 def _powers(low: float, high: float) -> list[float]:

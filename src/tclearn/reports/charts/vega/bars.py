@@ -5,14 +5,15 @@ from typing import get_args
 
 from ..chart import BarChart, Bars, Symbol
 from ..palette import colour_of
-from .axes import Spec, by_name, names_axis, quantity, shape_of
+from .axes import HEIGHT_PX, Spec, by_name, estimate_plot_px, names_axis, quantity, shape_of
 
 
 def bar_chart(chart: BarChart, width_px: int) -> Spec:
     """Return the Vega-Lite specification of a bar chart."""
     along, across = ("y", "x") if chart.horizontal else ("x", "y")
     zero = [] if chart.y.log or chart.dots else [0]
-    values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)))
+    length_px = estimate_plot_px(width_px, chart.categories) if chart.horizontal else HEIGHT_PX
+    values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)), length_px)
     if not chart.dots:
         values["scale"] |= {"zero": True, "padding": 0}
     encoding: Spec = {
@@ -38,6 +39,8 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         ends = {across: {"field": "low"}, f"{across}2": {"field": "high"}}
         mark = {"type": "rule", "aria": False, "color": colour_of("text"), "opacity": 0.7}
         layers.insert(0 if chart.dots else 1, {"mark": mark, "encoding": ends})
+    if any(bars.marks for bars in chart.bars):
+        layers.append(_end_marks(chart))
     spec: Spec = {"data": {"values": rows}, "encoding": encoding, "layer": layers}
     if chart.reference is not None:
         # Beside the bars' layers, whose categories it must not inherit.
@@ -46,6 +49,17 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         thick = (9 if chart.dots else 14) * (1 if chart.stacked else len(chart.bars)) + 8
         spec["height"] = max(40, len(chart.categories) * max(24, thick))
     return spec
+
+
+def _end_marks(chart: BarChart) -> Spec:
+    """Return the layer of text after the bars, which tells a missing bar from one of length 0."""
+    rows = [
+        {"place": place, "name": bars.name, "value": bars.values[place] or 0, "mark": mark}
+        for bars in chart.bars
+        for place, mark in enumerate(bars.marks)
+    ]
+    text = {"type": "text", "align": "left", "dx": 4, "color": colour_of("text"), "aria": False}
+    return {"data": {"values": rows}, "mark": text, "encoding": {"text": {"field": "mark"}}}
 
 
 def _reference_line(label: str, value: float) -> Spec:

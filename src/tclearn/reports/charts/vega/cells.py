@@ -1,27 +1,36 @@
 """Heat maps in Vega-Lite."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from ..chart import HeatMap
-from .axes import Spec, names_axis
+from .axes import DIGITS_BELOW, Spec, estimate_plot_px, names_axis, wrap_text
 
 MARKED_CELLS_MAX: Final = 600
 """The most cells of a heat map that have text on them."""
+_DIGIT_PX: Final = 6.5
+"""The width of a digit on a cell."""
 
 
 def heat_map(chart: HeatMap, width_px: int) -> Spec:
     """Return the Vega-Lite specification of a heat map."""
+    plot_px = estimate_plot_px(width_px, chart.rows)
+    chart = _fit_marks(chart, plot_px / max(1, len(chart.columns)))
     rows = list(_cells(chart))
     low, high = chart.unit.low, chart.unit.high
     scale: Spec = {"scheme": "cividis"}
     if low is not None and high is not None:
         scale["domain"] = [low, high]
-    legend: Spec = {"title": chart.unit.title, "gradientLength": min(220, width_px // 2)}
-    legend |= {
+    is_huge = any(abs(row["value"] or 0) >= DIGITS_BELOW for row in rows)
+    number_format = ".3~g" if is_huge else ".3~r"
+    legend: Spec = {
+        "title": wrap_text(chart.unit.title, plot_px),
+        "titleLimit": width_px,
+        "gradientLength": min(220, width_px // 2),
         "tickCount": 3,
         "gradientThickness": 8,
-        "format": ".0%" if chart.unit.percent else ".3~r",
+        "format": ".0%" if chart.unit.percent else number_format,
     }
     colour = {"field": "value", "type": "quantitative", "scale": scale, "legend": legend}
     cells: Spec = {
@@ -40,6 +49,15 @@ def heat_map(chart: HeatMap, width_px: int) -> Spec:
         "layer": layers,
         "height": len(chart.rows) * max(12, min(24, 480 // max(1, len(chart.rows)))),
     }
+
+
+def _fit_marks(chart: HeatMap, cell_px: float) -> HeatMap:
+    """Where the texts would overlap, drop their units, which the legend has, or else all of it."""
+    numbers = tuple(tuple(mark.partition(" ")[0] for mark in row) for row in chart.marks)
+    for marks in (chart.marks, numbers):
+        if all(len(mark) <= max(1, cell_px / _DIGIT_PX) for row in marks for mark in row):
+            return replace(chart, marks=marks)
+    return replace(chart, marks=())
 
 
 def _cells(chart: HeatMap) -> Iterator[Spec]:

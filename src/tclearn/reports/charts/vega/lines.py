@@ -12,21 +12,24 @@ POINTS_WITH_BARS_MAX: Final = 16
 """The most points whose intervals are drawn as bars; more, or a plain line, get a band."""
 
 
-def line_chart(chart: LineChart) -> Spec:
-    """Return the Vega-Lite specification of a line chart."""
-    named = [line for line in chart.lines if line.name]
-    layers = [*_bands(chart), *_reference(chart)]
+def line_chart(
+    chart: LineChart, all_lines: Sequence[Line] = (), height_px: int = HEIGHT_PX
+) -> Spec:
+    """Return the Vega-Lite specification of a line chart, or of a panel among `all_lines`."""
+    all_lines = all_lines or chart.lines
+    named = list({line.name: line for line in all_lines if line.name}.values())
+    layers = [*_bands(chart), *_reference(chart, height_px)]
     layers += chain.from_iterable(map(_intervals, chart.lines))
     for number, line in enumerate(chart.lines):
         above = sum((each.x, each.y) == (line.x, line.y) for each in chart.lines[number + 1 :])
-        layers += _line_layers(line, named, 1 + above)
-    x = quantity(chart.x, chain.from_iterable(line.x for line in chart.lines))
-    y = quantity(chart.y, chain.from_iterable(line.y for line in chart.lines))
+        layers += _line_layers(line, named, 1 + above, height_px)
+    x = quantity(chart.x, chain.from_iterable(line.x for line in all_lines))
+    y = quantity(chart.y, chain.from_iterable(line.y for line in all_lines))
     x["axis"]["grid"] = False
     return {"encoding": {"x": {"field": "x", **x}, "y": {"field": "y", **y}}, "layer": layers}
 
 
-def _line_layers(line: Line, named: Sequence[Line], breadth: int) -> list[Spec]:
+def _line_layers(line: Line, named: Sequence[Line], breadth: int, height_px: int) -> list[Spec]:
     """Return the layers of a line; one that equal lines cover is wider, so it stays visible."""
     values = [
         {"x": x, "y": y, "name": line.name, "note": note}
@@ -54,7 +57,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int) -> list[Spec]:
             "type": "point",
             "filled": True,
             "opacity": 1,
-            "size": 60 * max(line.size, 2 * breadth - 1),
+            "size": 60 * max(line.size, 2 * breadth - 1) * height_px / HEIGHT_PX,
         }
         layers.append({"mark": mark, "encoding": encoding})
     return [{"data": {"values": values}, **layer} for layer in layers]
@@ -84,19 +87,19 @@ def _intervals(line: Line) -> list[Spec]:
     return [{"data": {"values": values}, **layer} for layer in layers]
 
 
-def _reference(chart: LineChart) -> list[Spec]:
-    """Return the layers of a chart's vertical line, which has its label at the foot."""
+def _reference(chart: LineChart, height_px: int) -> list[Spec]:
+    """Return the layers of a chart's vertical line, with its label above all points."""
     if chart.reference is None:
         return []
     name, x = chart.reference
     data = {"values": [{"x": x}]}
     style = {"color": colour_of("neutral"), "aria": False}
     rule = {"type": "rule", "strokeDash": [3, 3], "strokeWidth": 1.5, **style}
-    text = {"type": "text", "text": name, "align": "right", "dx": -4, "dy": -9, **style}
-    foot = {"y": {"value": HEIGHT_PX}}
+    text = {"type": "text", "text": name, "dy": -8, **style}
+    top = {"y": {"value": 0}}
     return [
-        {"data": data, "mark": rule, "encoding": {**foot, "y2": {"value": 0}}},
-        {"data": data, "mark": {**text, "fontSize": 12}, "encoding": foot},
+        {"data": data, "mark": rule, "encoding": {**top, "y2": {"value": height_px}}},
+        {"data": data, "mark": {**text, "fontSize": 12}, "encoding": top},
     ]
 
 

@@ -1,27 +1,35 @@
 """Builds the Vega-Lite specification of any chart."""
 
-from ..chart import BarChart, HeatMap, LineChart, VegaChart
+from ..chart import BarChart, HeatMap, LineChart, PanelChart, VegaChart
 from ..palette import FONT, colour_of
-from .axes import HEIGHT_PX, LABEL_WIDTH_MAX, Spec
+from .axes import HEIGHT_PX, LABEL_WIDTH_MAX, Spec, side_text
 from .bars import bar_chart
 from .cells import heat_map
 from .lines import line_chart
+from .panels import panel_chart
 
 
 def specification(chart: VegaChart, width_px: int) -> Spec:
     """Return the complete Vega-Lite specification of a chart at a given width."""
-    match chart:
-        case LineChart():
-            body = line_chart(chart)
-        case BarChart():
-            body = bar_chart(chart, width_px)
-        case HeatMap():
-            body = heat_map(chart, width_px)
-    return {
-        "$schema": "https://vega.github.io/schema/vega-lite/v6.json",
+    size = {
         "width": width_px,
         "height": HEIGHT_PX,
         "autosize": {"type": "fit-x", "contains": "padding"},
+    }
+    match chart:
+        case PanelChart():
+            body = panel_chart(chart, width_px)
+        case LineChart():
+            body = size | line_chart(chart)
+        case BarChart():
+            body = size | bar_chart(chart, width_px)
+        case HeatMap():
+            body = size | heat_map(chart, width_px)
+    if chart.footnote:
+        body["title"] = side_text(chart.footnote, "bottom", width_px)
+        body["title"] |= {"anchor": "start", "frame": "bounds", "fontSize": 11}
+    return {
+        "$schema": "https://vega.github.io/schema/vega-lite/v6.json",
         "padding": 2,
         "config": _config(width_px, _estimate_entry_px(chart)),
         **body,
@@ -30,6 +38,8 @@ def specification(chart: VegaChart, width_px: int) -> Spec:
 
 def _estimate_entry_px(chart: VegaChart) -> int:
     """The width of a legend's column, which grows with long names of lines."""
+    if isinstance(chart, PanelChart):
+        return max(map(_estimate_entry_px, chart.panels))
     lines = chart.lines if isinstance(chart, LineChart) else ()
     return max([160, *(9 * len(each.name) for each in lines)])
 

@@ -1,0 +1,93 @@
+"""Records what may decide an answer beside the axes: who was faulty, and how the others judged."""
+
+from dataclasses import replace
+
+from tclearn.config.faults import Delay, Poison
+from tclearn.config.schema.units import PPM
+
+from ..definition.family import Cell
+from ..execution.cell import build_scenario, parse_roles
+from ..execution.task import CellTask
+from ..faults.placement import target_groups
+from ..measures import SAFETY
+from ..results_schema import AssumedVerdicts, CellResult, ThresholdResult
+from .lower_halts import may_leaders_outlast
+from .theory import predict_cell
+
+
+def add_circumstances(result: CellResult, cell: Cell) -> CellResult:
+    """Add the placement, the scenario's own faults and the assumed verdicts to a result."""
+    task = cell.task
+    found: dict[str, object] = {}
+    if task.faulty and not task.finds_own_hospitals:
+        found["placement"] = _name_placement(task)
+        if cell.question.kind == "rate" and _is_any_placement_alike(result, cell):
+            found["placement_matters"] = False
+
+    # Without faulty hospitals of the study, the scenario's faults are its very subject.
+    counts_faulty = "faulty" in cell.axes or not cell.is_control
+    if counts_faulty and (own_faults := _list_own_faults(task)):
+        found["own_faults"] = own_faults
+    if task.fidelity == "protocol":
+        found["verdicts"] = _list_verdicts(task)
+    return result.model_copy(update=found)
+
+
+def add_placement(threshold: ThresholdResult, task: CellTask) -> ThresholdResult:
+    """Record which hospitals or groups were faulty."""
+    if task.finds_own_hospitals:
+        return threshold
+    return threshold.model_copy(update={"placement": _name_placement(task), "by": task.by})
+
+
+def _name_placement(task: CellTask) -> str | list[str]:
+    if isinstance(task.placement, tuple):
+        return list(task.placement)
+    targets_groups = task.by is not None and task.placement == "targeted"
+    if targets_groups and target_groups(task.scenario, task.by, task.purpose) is None:
+        return "largest"
+    return task.placement
+
+
+def _is_any_placement_alike(result: CellResult, cell: Cell) -> bool:
+    """Whether the runs all ended as theory says that they do with any faulty hospitals."""
+    rate = result.estimate.value
+    if rate not in (0, 1) or result.estimate.theory != rate:
+        return False
+    if predict_cell(replace(cell, task=replace(cell.task, placement="random"))) != rate:
+        return False
+    # Theory knows no time limit, which faulty leaders may use up.
+    has_held = not result.count_failures(cell.question.of)
+    needs_time = cell.question.of not in SAFETY
+    return not (has_held and needs_time and may_leaders_outlast(cell.task))
+
+
+def _list_own_faults(task: CellTask) -> dict[str, list[str]]:
+    """The scenario's faults by kind, without hospitals that are merely slow, or counted anyway."""
+    faults = [fault for fault in task.scenario.faults if not isinstance(fault, Delay)]
+    counted = _find_counted(task) if faults else set()
+    by_kind: dict[str, list[str]] = {}
+    for fault in faults:
+        further = [hospital for hospital in fault.subjects if hospital not in counted]
+        if further or not fault.subjects:
+            by_kind[fault.kind] = list(dict.fromkeys([*by_kind.get(fault.kind, ()), *further]))
+    return by_kind
+
+
+def _find_counted(task: CellTask) -> set[str]:
+    """The hospitals that the study makes faulty with every seed."""
+    if task.chance or task.finds_own_hospitals or task.placement in ("random", "largest"):
+        return set()
+    faults = build_scenario(task, task.seed).faults
+    # An added fault may equal the one that it has replaced.
+    added = (fault for fault in faults if all(fault is not own for own in task.scenario.faults))
+    return {hospital for fault in added for hospital in fault.subjects}
+
+
+def _list_verdicts(task: CellTask) -> AssumedVerdicts:
+    faults = task.scenario.faults
+    if task.fault is not None and (task.faulty or task.chance):
+        faults += parse_roles(task.fault, task.scenario)
+    has_poison = any(isinstance(fault, Poison) for fault in faults)
+    poisoned = task.poisoned_ppm / PPM if has_poison else None
+    return {"asked": task.judged, "good": task.good_ppm / PPM, "poisoned": poisoned}

@@ -1,0 +1,186 @@
+"""The conditions that decided an answer, each in a sentence; one that decided nothing has none."""
+
+from typing import Final
+
+from tclearn.formatting.humanize import abbreviate_names, join_names, plural
+from tclearn.simulation.runs.summary_parts.performance import name_metric
+
+from ..measures import SCORE, find_measure
+from ..measures.notation import format_level
+from ..results_schema import CellResult, StudyFacts
+from .captions import NAMED_MAX, name_cases, name_ties
+from .omissions import describe_failures
+from .placements import describe_placements, describe_stranding
+
+_COSTS: Final = frozenset(
+    {"latency_us", "first_us", "two_thirds_us", "end_us", "messages", "bytes", "lost", "events"}
+)
+"""The measures of agreement to which the candidate and the verdicts add."""
+_JUDGED: Final = frozenset({"judgement", "accepted_rate"})
+"""The measures that follow from the verdicts of honest hospitals."""
+
+
+def list_conditions(results: StudyFacts) -> tuple[str, ...]:
+    """The sentences without which some results would mislead, the gravest first."""
+    sentences = (
+        _state_uncounted_failures(results),
+        describe_failures(results),
+        _state_level(results),
+        _state_margin(results),
+        _state_own_faults(results),
+        describe_stranding(results),
+        describe_placements(results),
+        _state_timeouts(results),
+        _state_assumed_verdicts(results),
+        _state_counted_verdicts(results),
+        _state_metrics(results),
+        _state_floor(results),
+    )
+    return tuple(filter(None, sentences))
+
+
+def _state_uncounted_failures(results: StudyFacts) -> str:
+    """Up to release 0.10.0, a rate of failure left out the runs that reached the time limit."""
+    count = 0
+    for cell in results.cells:
+        question, estimate = results.question_of(cell), cell.estimate
+        if question.asks_for_rate and question.status == "violated":
+            counted = round((estimate.value or 0) * cell.replications)
+            count += max(0, cell.count_failures(estimate.of) - counted)
+    if not count:
+        return ""
+    return (
+        f"The stored rates leave out {plural(count, 'failed run')}, which an earlier release did "
+        "not count; repeat the study."
+    )
+
+
+def _state_level(results: StudyFacts) -> str:
+    """Name the most frequent failure that a threshold has tolerated."""
+    tolerated = [
+        (threshold, probe)
+        for threshold in results.thresholds
+        for probe in threshold.probes
+        if threshold.held is not None and probe["faulty"] <= threshold.held
+        if "drop" not in probe and probe["held"] < probe["replications"]
+    ]
+    if not tolerated:
+        return ""
+    threshold, probe = min(tolerated, key=lambda pair: pair[1]["held"] / pair[1]["replications"])
+    own_cells = (cell for cell in results.cells if cell.setting == threshold.axes)
+    level = next(map(results.question_of, own_cells), results.question).level
+    needed = "a given share" if level is None else format_level(level)
+    runs = f"{probe['replications'] - probe['held']} of {probe['replications']} runs"
+    faulty = plural(probe["faulty"], f"faulty {threshold.unit}")
+    place = name_ties([threshold.axes], [other.axes for other in results.thresholds])
+    where = f" for {place}" if place else ""
+    return (
+        f"A property counts as unbroken if it holds in more than {needed} of the runs "
+        f"(question.level); {threshold.of} failed in {runs} with {faulty}{where}."
+    )
+
+
+def _state_margin(results: StudyFacts) -> str:
+    margins = sorted({asked.margin for asked in results.questions if asked.margin is not None})
+    if not (results.thresholds and margins):
+        return ""
+    drops = " or ".join(f"{100 * margin:g}" for margin in margins)
+    unit = "point" if drops == "1" else "points"
+    return f"A score breaks if its mean drops by more than {drops} {unit}."
+
+
+def _state_own_faults(results: StudyFacts) -> str:
+    cases = [(cell.axes, _name_own_faults(cell)) for cell in results.cells]
+    clauses = name_cases(cases, results.unit)
+    if not clauses:
+        return ""
+    if len(clauses) > 2:
+        kinds = dict.fromkeys(kind for cell in results.cells for kind in cell.own_faults)
+        clauses = [f"{join_names(list(kinds))}, depending on the cell"]
+    return (
+        f"Beside the counted faulty {results.unit}s, the scenario has faults of its own: "
+        f"{'; '.join(clauses)}."
+    )
+
+
+def _name_own_faults(cell: CellResult) -> str:
+    return " and ".join(
+        f"{kind} ({abbreviate_names(hospitals, NAMED_MAX)})" if hospitals else kind
+        for kind, hospitals in cell.own_faults.items()
+    )
+
+
+def _state_timeouts(results: StudyFacts) -> str:
+    properties = {cell.estimate.of for cell in results.cells if cell.timed_out}
+    if not properties:
+        return ""
+    cells = [cell for cell in results.cells if cell.estimate.of in properties]
+    timed_out = sum(cell.timed_out for cell in cells)
+    failed = sum(cell.count_failures(cell.estimate.of) for cell in cells)
+    failure = "halt" if properties == {"termination"} else "failure"
+    return f"{timed_out} of {plural(failed, failure)} only reached the time limit."
+
+
+def _state_assumed_verdicts(results: StudyFacts) -> str:
+    # Only the cells with attackers have poison, so the last one speaks for its family.
+    judged = [cells[-1] for cells in results.families if cells[-1].estimate.of in _JUDGED]
+    cases = [(cell.setting, _name_assumption(cell)) for cell in judged]
+    clauses = name_cases(cases, results.unit)
+    if len(clauses) > 2:
+        clauses = ["judge models with the probabilities in 'verdicts'"]
+    if not clauses:
+        return ""
+    return f"No model was trained: honest hospitals are assumed to {', and to '.join(clauses)}."
+
+
+def _name_assumption(cell: CellResult) -> str:
+    if cell.verdicts is None:
+        return ""
+    if not cell.verdicts["asked"]:
+        return "give no verdicts"
+    good, poisoned = cell.verdicts["good"], cell.verdicts["poisoned"]
+    habits = []
+    if poisoned is None and good == 1:
+        habits.append("accept every clean model")
+    if good < 1:
+        habits.append(f"accept {format_level(good)} of the clean models")
+    if poisoned == 0:
+        habits.append("reject all poison")
+    if poisoned:
+        habits.append(f"accept {format_level(poisoned)} of the poisoned models")
+    return " and ".join(habits)
+
+
+def _state_counted_verdicts(results: StudyFacts) -> str:
+    costs = [cell for cell in results.cells if cell.estimate.of in _COSTS]
+    judged = [cell.axes for cell in costs if cell.verdicts and cell.verdicts["asked"]]
+    if not judged:
+        return ""
+    place = name_ties(judged, [cell.axes for cell in costs], results.unit)
+    subject = f"With {place}, times" if place else "Times"
+    return (
+        f"{subject} and traffic include the candidate and the verdicts on it, which "
+        "'verdicts: {asked: false}' leaves out."
+    )
+
+
+def _state_metrics(results: StudyFacts) -> str:
+    cases = [(cell.axes, name_metric(_find_metric(cell))) for cell in results.cells]
+    clauses = name_cases(cases, results.unit)
+    return f"The metric is {join_names(clauses)}." if clauses[1:] else ""
+
+
+def _state_floor(results: StudyFacts) -> str:
+    for cell in results.cells:
+        of = cell.estimate.of
+        is_r2 = _find_metric(cell) == "r2" and find_measure(of).quantity == SCORE
+        if is_r2 and cell.measures.get(of, {}).get("min") == 0:
+            return "Some runs have an R2 of at most 0, which counts as 0."
+    return ""
+
+
+def _find_metric(cell: CellResult) -> str:
+    """The metric of a cell's estimate; empty unless that is a score on T."""
+    measure = find_measure(cell.estimate.of)
+    is_score = measure.follows_metric and measure.measured_on == "T"
+    return cell.metric or "" if is_score else ""

@@ -1,0 +1,106 @@
+"""The one description of an answer: the name of its statistic, and what decided it.
+
+Whatever shows some cells describes just those, as `StudyFacts.restrict` selects them. A table or a
+figure then stays true when it is copied into a paper.
+"""
+
+from dataclasses import dataclass, replace
+
+from tclearn.formatting.parts import Table
+
+from ..measures import MEASURES
+from ..results_schema import StudyFacts
+from .captions import name_cases, name_failure, name_measure, name_statistic, split_by_statistic
+from .conditions import list_conditions
+from .omissions import explain_omissions
+
+
+@dataclass(frozen=True, slots=True)
+class Description:
+    """The words without which some results would be misread."""
+
+    name: str
+    """The whole statistic, such as "median latency, minus that with protocol 'scp'"."""
+    conditions: tuple[str, ...]
+    """The sentences on what decided the answer; mostly there are none."""
+    reading: tuple[str, ...] = ()
+    """The sentences that tell a figure's reader what the labels and marks of a table tell."""
+
+    @property
+    def footnote(self) -> str:
+        """All that a figure says below its plot."""
+        return " ".join((*self.reading, *self.conditions))
+
+
+def describe(results: StudyFacts) -> Description:
+    """Describe the estimates of a study, or of the part that a table or a figure shows."""
+    reading = filter(None, (_tell_statistics_apart(results), explain_omissions(results)))
+    return Description(name_statistic(results), list_conditions(results), tuple(reading))
+
+
+def describe_thresholds(results: StudyFacts, *, as_shares: bool = False) -> Description:
+    """Describe the numbers of faulty hospitals that were tolerated, or their shares."""
+    cases = [(each.axes, name_measure(results, each.of)) for each in results.thresholds]
+    properties = name_cases(cases, results.unit)
+    subject = properties[0] if len(properties) == 1 else "the property"
+    reading = [f"The property is {'; '.join(properties)}."] if properties[1:] else []
+    if any(threshold.provisional for threshold in results.thresholds):
+        reading.append("More runs may still find a failure with fewer.")
+    amount = "share" if as_shares else "number"
+    name = f"greatest {amount} of faulty {results.unit}s with which {subject} holds"
+    return Description(name, list_conditions(results), tuple(reading))
+
+
+def describe_curves(results: StudyFacts) -> Description:
+    """Describe the learning curves of some cells."""
+    conditions = list_conditions(switch_measure(results, "final_score"))
+    return Description("mean score on the validation set G", conditions)
+
+
+def add_conditions(table: Table, results: StudyFacts) -> Table:
+    """Complete the caption of a table that is read without the study's finding."""
+    return replace(table, about=" ".join((table.about, *describe(results).conditions)).strip())
+
+
+def switch_measure(results: StudyFacts, of: str) -> StudyFacts:
+    """Restate a study's results as if it had asked for the mean or rate of another measure."""
+    kind = "rate" if MEASURES[of].kind == "status" else "mean"
+    asked: dict[str, object] = {
+        "kind": kind,
+        "of": of,
+        "status": "held",
+        "against": {},
+        "margin": None,
+    }
+    cells = [
+        cell.model_copy(
+            update={
+                "estimate": cell.estimate_measure(of),
+                "question": cell.question and cell.question.model_copy(update=asked),
+                # These two were found for the measure of the question.
+                "timed_out": 0,
+                "placement_matters": True,
+            }
+        )
+        for cell in results.cells
+        if of in cell.measures
+    ]
+    question = results.question.model_copy(update=asked)
+    return results.model_copy(update={"question": question, "cells": cells, "thresholds": []})
+
+
+def _tell_statistics_apart(results: StudyFacts) -> str:
+    """Say which cells estimate what, where one name does not fit them all."""
+    # That the metrics of a score differ is a condition, and is said there.
+    cells = [cell.model_copy(update={"metric": None}) for cell in results.cells]
+    parts = split_by_statistic(results.model_copy(update={"cells": cells}))
+    if len(parts) < 2:
+        return ""
+    cases = []
+    for part in parts:
+        name = f"the {name_statistic(part)}"
+        # The label "fork" needs no explanation in a figure of failures.
+        obvious = name_failure(part.question.of) if results.question.status == "violated" else None
+        cases += [(cell.axes, "" if obvious in cell.axes.values() else name) for cell in part.cells]
+    clauses = name_cases(cases, results.unit)
+    return f"The figure shows {', and '.join(clauses)}." if clauses else ""

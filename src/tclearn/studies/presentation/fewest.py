@@ -1,0 +1,204 @@
+"""Sums up rates against the number of faulty hospitals by the fewest with which a run failed."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
+from typing import Final
+
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Part, Span, Table, Text, bold
+
+from ..definition.axes import FAULTY_AXIS, format_label
+from ..estimation.ranking import list_varying_axes
+from ..results_schema import CellResult, StudyFacts
+from .captions import head_axes, name_failure, name_label, name_status
+from .overview import COLUMN_GAP, fits_terminal, measure_columns, split_columns
+
+_SIZES_MAX: Final = 3
+"""The most sizes of the coalition that stand side by side; more become rows."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FirstFailure:
+    """Where runs begin to fail, among cells that differ only in how many are faulty."""
+
+    cell: CellResult
+    """The first cell with a failed run, or else the last."""
+    has_failed: bool
+    measured: str
+    """The fewest faulty hospitals: `3`, `2-4` if 2 and 3 were not tried, or `>6`."""
+    predicted: str | None
+    """The same by theory; None if it predicts nothing."""
+
+
+def has_failure_curves(results: StudyFacts) -> bool:
+    """Whether the study asks how often a property holds or fails as more hospitals are faulty."""
+    counts_failures = all(asked.status in ("held", "violated") for asked in results.questions)
+    return results.question.kind == "rate" and counts_failures and results.varies_attackers
+
+
+def list_first_failures(results: StudyFacts) -> list[FirstFailure]:
+    """The first failure of each curve."""
+    return [_find_first_failure(results, cells) for cells in results.families]
+
+
+def _find_first_failure(results: StudyFacts, cells: Sequence[CellResult]) -> FirstFailure:
+    failed = [cell.count_failures(cell.estimate.of) > 0 for cell in cells]
+    flawless_rate = 1 if results.question_of(cells[0]).status == "held" else 0
+    may_fail = [cell.estimate.theory != flawless_rate for cell in cells]
+    has_theory = cells[_find_first(may_fail)].estimate.theory is not None
+    return FirstFailure(
+        cell=cells[_find_first(failed)],
+        has_failed=any(failed),
+        measured=_write_first(cells, failed),
+        predicted=_write_first(cells, may_fail) if has_theory else None,
+    )
+
+
+def _find_first(failed: Sequence[bool]) -> int:
+    return failed.index(True) if any(failed) else len(failed) - 1
+
+
+def _write_first(cells: Sequence[CellResult], failed: Sequence[bool]) -> str:
+    counts = [cell.faulty_count for cell in cells]
+    if not any(failed):
+        return write_bracket(counts[-1], None)
+    index = failed.index(True)
+    return write_bracket(counts[index - 1] if index else None, counts[index])
+
+
+def write_bracket(held: int | None, broken: int | None) -> str:
+    """Write the fewest faulty hospitals that break a property, as an entry of a table."""
+    if broken is None:
+        return f">{held}"
+    # The study may have skipped numbers below the first that failed.
+    least = 0 if held is None else held + 1
+    return str(broken) if least == broken else f"{least}-{broken}"
+
+
+def find_failure_axis(results: StudyFacts) -> str | None:
+    """The axis whose values choose the measure, if measures differ."""
+    if results.question.of is not None:
+        return None
+    for axis in list_varying_axes(results):
+        pairs = {(repr(cell.axes[axis]), cell.estimate.of) for cell in results.cells}
+        if axis != FAULTY_AXIS and len(pairs) == len(dict(pairs)):
+            return axis
+    return None
+
+
+def count_runs(results: StudyFacts) -> str:
+    """The runs of each cell: `20 runs`, or `8 to 12 runs`."""
+    counts = sorted({cell.replications for cell in results.cells})
+    most = plural(counts[-1], "run")
+    return f"{counts[0]} to {most}" if counts[1:] else most
+
+
+def fewest_table(results: StudyFacts) -> Table:
+    """The fewest faulty hospitals with a failure, with a column for each size and failure."""
+    table, sizes = _tabulate(results)
+    headings = [", ".join(filter(None, pair)) for pair in zip(table.columns, sizes, strict=True)]
+    return replace(table, columns=headings)
+
+
+def show_fewest(results: StudyFacts, rows_max: int) -> Iterator[Part]:
+    """Yield the rows of `fewest_table` for a terminal, with each size once above its columns."""
+    table, sizes = _tabulate(results)
+    columns = list(table.columns)
+    widths = measure_columns(table)
+    line = ""
+    for size, group in groupby(range(len(sizes)), sizes.__getitem__):
+        first, *others = group
+        rest = sum(widths[index] + COLUMN_GAP for index in others)
+        if len(size) > widths[first] + rest:
+            widths[first] = len(size) - rest
+            columns[first] = columns[first].rjust(widths[first])
+        line += size.rjust(widths[first] + rest) + " " * COLUMN_GAP
+
+    table = replace(table, columns=columns)
+    if any(sizes) and fits_terminal(table):
+        yield bold(line.rstrip())
+    else:
+        table = fewest_table(results)
+    yield from split_columns(replace(table, rows=table.rows[:rows_max]))
+    if hidden := table.rows[rows_max:]:
+        yield f"and {plural(len(hidden), 'more row')} in table.md"
+
+
+def _tabulate(results: StudyFacts) -> tuple[Table, list[str]]:
+    """The table with the failures as its headings, and the size of the coalition in each column."""
+    firsts = list_first_failures(results)
+    failure_axis = find_failure_axis(results)
+    down = [axis for axis in list_varying_axes(results) if axis not in (FAULTY_AXIS, failure_axis)]
+    sizes = list(dict.fromkeys(_name_size(first.cell) for first in firsts))
+    has_size_axis = "hospitals" in down and len(sizes) > 1
+    has_size_columns = len(sizes) == 1 or (has_size_axis and len(sizes) <= _SIZES_MAX)
+    if has_size_axis and has_size_columns:
+        down.remove("hospitals")
+    has_size_labels = not (has_size_columns or has_size_axis)
+
+    entries: dict[tuple[str, ...], dict[tuple[str, str], str]] = {}
+    meanings = {}
+    for first in firsts:
+        cell, of = first.cell, first.cell.estimate.of
+        failure = _name_column(cell, failure_axis)
+        if failure != _name_column(cell, None):
+            meanings[failure] = f"'{failure}' counts the runs {name_status(of, 'violated')}."
+        labels = [format_label(cell.axes[axis]) for axis in down]
+        if has_size_labels:
+            labels.append(_name_size(cell))
+        column = _name_size(cell) if has_size_columns else "", failure
+        entries.setdefault(tuple(labels), {})[column] = _write_entry(first)
+
+    columns = list(dict.fromkeys(column for row in entries.values() for column in row))
+    columns.sort(key=lambda column: [*sizes, ""].index(column[0]))
+    rows: list[list[Text]] = [
+        [*labels, *(Span(row.get(column, ""), number=True) for column in columns)]
+        for labels, row in entries.items()
+    ]
+    heads = [*head_axes(results, down), *(["size"] if has_size_labels else [])]
+    title = f"Fewest faulty {results.unit}s with a failure, in {count_runs(results)} each"
+    table = Table(
+        [*heads, *(failure for _, failure in columns)],
+        rows,
+        key="fewest",
+        title=title + _compare_with_theory(firsts),
+        about=" ".join((*meanings.values(), *_explain_marks(firsts))),
+    )
+    return table, [*[""] * len(heads), *(size for size, _ in columns)]
+
+
+def _name_column(cell: CellResult, failure_axis: str | None) -> str:
+    """The author's label of a cell's failure, or else its own name."""
+    if failure_axis is None or failure_axis == "question.of":
+        return name_failure(cell.estimate.of) or f"{cell.estimate.of} violated"
+    return name_label(failure_axis, format_label(cell.axes[failure_axis]))
+
+
+def _name_size(cell: CellResult) -> str:
+    return plural(cell.hospitals, "hospital") if cell.hospitals else ""
+
+
+def _write_entry(first: FirstFailure) -> str:
+    if first.predicted in (None, first.measured):
+        return first.measured
+    return f"{first.measured} (theory {first.predicted})"
+
+
+def _compare_with_theory(firsts: Sequence[FirstFailure]) -> str:
+    compared = [first for first in firsts if first.predicted is not None]
+    agreeing = sum(first.predicted == first.measured for first in compared)
+    if not compared:
+        return ""
+    if agreeing == len(firsts):
+        return "; all as in theory" if firsts[1:] else "; as in theory"
+    rest = len(firsts) - len(compared)
+    words = f"; {agreeing} of {len(compared)} as in theory"
+    return f"{words}, and {rest} without a theory" if rest else words
+
+
+def _explain_marks(firsts: Sequence[FirstFailure]) -> Iterator[str]:
+    if any(not first.has_failed for first in firsts):
+        yield "'>' means that no run failed with that many."
+    if any("-" in first.measured for first in firsts):
+        yield "Of a range, only the last number was tried."

@@ -1,0 +1,90 @@
+"""What only the page of a study has room for: its verdict, its facts and its longest tables."""
+
+from collections.abc import Iterator
+from typing import Literal
+
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural
+from tclearn.formatting.parts import Span, Table
+
+from ..results_schema import ExpectationResult, StudyFacts
+from .captions import name_confidence, name_fidelity
+from .tables import THRESHOLD_LEGEND, threshold_table
+
+
+def word_verdict(results: StudyFacts) -> tuple[Literal["good", "bad", "unsure", "none"], str, str]:
+    """What the expectations amount to: a state, a headline and its reason."""
+    expected = results.checked_expectations
+    skipped = len(results.expectations) - len(expected)
+    met = sum(each.met for each in expected)
+    if skipped and not expected:
+        return "unsure", "Not checked", "The study lacks the cells of its expectations."
+    if not expected:
+        return "none", "No expectations", "The study only reports its results."
+    if results.as_expected:
+        count = f"{met} of {plural(len(expected), 'expectation')} met"
+        first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
+        rest = f"; {skipped} more skipped for lack of cells" if skipped else ""
+        return "good", "As expected", f"{count}{first}{rest}."
+    failed = [f'"{each.expects}"' for each in expected if not each.met]
+    if not results.refuted:
+        return "unsure", "Undecided", f"The runs do not settle {'; '.join(failed)}."
+    count = f"{len(failed)} of {plural(len(expected), 'expectation')} not met"
+    return "bad", "Not as expected", f"{count}: {'; '.join(failed)}."
+
+
+def list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
+    """Yield the size and the settings of a study, each after its label."""
+    yield "simulated", name_fidelity(results)
+    yield "cells", str(len(results.cells))
+    yield "replications", str(sum(each.replications for each in results.cells))
+    if results.thresholds:
+        located = sum(each.located is not None for each in results.thresholds)
+        yield "thresholds located", f"{located} of {len(results.thresholds)}"
+    yield "confidence", name_confidence(results)
+    yield "seed", or_dash(results.seed)
+
+
+def _mark_expectation(outcome: ExpectationResult) -> Span:
+    if outcome.skipped:
+        return Span("skipped")
+    if outcome.undecided:
+        return Span("undecided")
+    return Span("✓ met", "accepted") if outcome.met else Span("✕ not met", "rejected")
+
+
+def tabulate_expectations(results: StudyFacts) -> Table:
+    """Each expectation beside what was found."""
+    rows = tuple(
+        (_mark_expectation(each), each.expects, each.found) for each in results.expectations
+    )
+    return Table(("", "expected", "found"), rows, key="expectations")
+
+
+def tabulate_thresholds(results: StudyFacts) -> Table:
+    """Extend the terminal's table of thresholds by the details that a page has room for."""
+    table = threshold_table(results)
+    rows = [
+        (
+            *row,
+            Span(_format_share(each.located_fraction), number=True),
+            Span(str(each.replications), number=True),
+            each.provisional or each.note,
+        )
+        for row, each in zip(table.rows, results.thresholds, strict=True)
+    ]
+    is_provisional = any(each.provisional for each in results.thresholds)
+    about = THRESHOLD_LEGEND.format(unit=results.unit)
+    about += " More runs may lower a number with a '?'." * is_provisional
+    columns = (*table.columns, "tolerated share", "replications", "note")
+    return Table(
+        columns,
+        rows,
+        key="thresholds",
+        title="Every threshold",
+        about=about,
+        filtered=len(rows) > 12,
+    )
+
+
+def _format_share(value: float | None) -> str:
+    return "-" if value is None else percent_of_one(value)

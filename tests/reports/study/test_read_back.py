@@ -1,0 +1,362 @@
+"""Reads what a study shows as a stranger would: a label alone says what to compute from the runs.
+
+The rows are invented, so that all statistics differ. They are read again from `results.csv`.
+"""
+
+import csv
+import json
+import re
+from html import unescape
+from math import ceil, inf
+from random import Random
+from statistics import fmean
+
+import pytest
+
+from tclearn.formatting.terminal import plain
+from tclearn.reports.drawing import COLUMN_PX, PAPER_PX, svg
+from tclearn.reports.page.document import render
+from tclearn.reports.page.parts import collect_figures, list_main_charts
+from tclearn.reports.study import report
+from tclearn.reports.study.charts import estimate_parts, heat_map_parts
+from tclearn.reports.study.thresholds import threshold_parts
+from tclearn.studies.estimation.summary import summarise_rows
+from tclearn.studies.faults.incentives import PRICED
+from tclearn.studies.measures import MEASURES
+from tclearn.studies.presentation.description import describe
+from tclearn.studies.presentation.exports import write_exports
+from tclearn.studies.presentation.fewest import fewest_table
+from tclearn.studies.presentation.short_output import short_parts
+from tclearn.studies.presentation.short_table import choose_table
+from tclearn.studies.presentation.tables import cell_table
+from tclearn.studies.results import StudyResults
+from tclearn.studies.storage.store import StudyDirectory
+from tests.support.campaign import thinned
+from tests.support.studies import planned
+
+pytestmark = pytest.mark.slow
+
+STUDY = """
+study: x
+scenario: {hospitals: 7, rounds: 1}
+question: {kind: mean, of: messages}
+replications: 20
+"""
+SILENT = "faulty={count: [0, 1, 2, 3], fault: {kind: silence}}"
+PROTOCOLS = "sweep={protocol.name: [scp, pbft]}"
+DIFFERENCE = "kind: difference, against: {protocol.name: scp}"
+QUESTIONS = {
+    "status": ("kind: rate", "kind: rate, is: violated", "kind: rate, is: undecided", DIFFERENCE),
+    "number": ("kind: mean", "kind: quantile", "kind: quantile, quantile: 30 %", DIFFERENCE),
+}
+ONE_OF_EACH_UNIT = ("agreement", "termination", "latency_us", "bytes", "test_score", "lost_rate")
+CASES = [
+    (of, question)
+    for of in thinned([of for of in MEASURES if of not in PRICED], ONE_OF_EACH_UNIT)
+    for question in QUESTIONS[MEASURES[of].kind]
+]
+
+
+@pytest.fixture
+def invent(tmp_path, monkeypatch):
+    """Make a study whose rows come from a function of the cell and the number of the run."""
+    monkeypatch.setattr(report, "failure_sections", lambda _: [])  # invented runs do not replay
+
+    def make(row_of, *settings):
+        (tmp_path / "cells").mkdir(exist_ok=True)
+
+        def read_rows(cell):
+            rows = [{"replication": n, "seed": n, **row_of(cell, n)} for n in range(20)]
+            lines = "".join(f"{json.dumps(row)}\n" for row in [{}, *rows])
+            (tmp_path / "cells" / f"{cell.id}.jsonl").write_text(lines, "utf-8")
+            return rows
+
+        facts = summarise_rows(planned(STUDY, *settings), read_rows)
+        study = StudyResults(tmp_path, facts.to_json())
+        with StudyDirectory(tmp_path) as directory:
+            write_exports(directory, study)
+        return study
+
+    return make
+
+
+def random_row(cell, number):
+    of, rng = cell.question.of, Random(f"{cell.id} {number}")
+    if MEASURES[of].kind == "status":
+        return {of: rng.choice(["held", "held", "violated", "undecided"])}
+    return {of: None if number < 3 else min(MEASURES[of].quantity.most, 5e6) * rng.random() ** 2}
+
+
+def read_runs(study, where):
+    with (study.path / "results.csv").open(encoding="utf-8-sig") as file:
+        rows = list(csv.DictReader(file))
+    return [row for row in rows if all(row[axis] == str(where[axis]) for axis in where)]
+
+
+def find_column(label):
+    label = label.lower().replace("that fork", "agreement").replace("that halt", "termination")
+    named = [of for of in MEASURES if MEASURES[of].heading.lower() in label]
+    return max(named, key=lambda of: len(MEASURES[of].heading))
+
+
+def compute(label, note, study, where):
+    """The number that a reader expects under a label with a note, in the stored unit."""
+    if found := re.match(r"(.*), minus that with protocol '(\w+)'", label):
+        reference = {**where, "protocol.name": found[2]}
+        return compute(found[1], note, study, where) - compute(found[1], note, study, reference)
+    of = find_column(label)
+    values = [row[of] for row in read_runs(study, where)]
+    if label.endswith("holds"):
+        return values.count("held") / len(values)
+    if label.endswith("undecided"):
+        return values.count("undecided") / len(values)
+    if label.endswith(("halt", "judgement is violated", "containment is violated")):
+        return 1 - values.count("held") / len(values)
+    if label.endswith(("fork", "violated")):
+        return values.count("violated") / len(values)
+    numbers = sorted(float(value) for value in values if value)
+    if "as infinite" in note:
+        numbers += [inf] * values.count("")
+    if found := re.match(r"[Mm]edian|(\d+) % quantile", label):
+        return numbers[ceil(len(numbers) * int(found[1] or 50) / 100) - 1]
+    return fmean(numbers)
+
+
+def find_factor(text, of):
+    """The factor from the stored unit to the one that a text names."""
+    if re.search(r"%(?! quantile)|\bpoints\b", text):
+        return 1e-4 if MEASURES[of].unit == "ppm" else 100
+    return 1e-3 if re.search(r"\bms\b", text) else 1e-6 if "MB" in text else 1
+
+
+def read_axis(axis, chart, study, where):
+    of = find_column(axis.title)
+    factor = find_factor("%", of) / 100 if axis.percent else find_factor(axis.title, of)
+    return compute(axis.title, chart.footnote, study, where) * factor
+
+
+def read_text(markup):
+    return " ".join(unescape(re.sub(r"<[^>]*>", " ", markup)).split())
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize(("of", "question"), CASES)
+def test_tables_and_figures_show_what_their_labels_say(invent, of, question):
+    fidelity = f"fidelity={max(MEASURES[of].fidelities)}"
+    study = invent(random_row, fidelity, PROTOCOLS, f"question={{of: {of}, {question}}}")
+    where = {"protocol.name": "pbft"}
+    tables = choose_table(study.facts), cell_table(study.facts, 9)
+    shown = [(table.title, table.about, plain([table])) for table in tables]
+    if question == "kind: mean":
+        for name in ("table.md", "table.tex"):
+            text = (study.path / name).read_text("utf-8")
+            shown.append((re.search(r"(?:^(?!\W)|caption{)(.*?)\. ", text)[1], "", text))
+    for title, about, text in shown:
+        entry, number = re.search(r"pbft[ |&]+((-?[\d,.]+).*)", text).groups()
+        expected = compute(title, about, study, where) * find_factor(f"{title} {entry}", of)
+        rounding = 0.501 * 10 ** -len(number.partition(".")[2])
+        assert float(number.replace(",", "")) == pytest.approx(expected, abs=rounding)
+
+    (chart,) = estimate_parts(study.facts)
+    assert chart.bars[0].values[1] == pytest.approx(read_axis(chart.y, chart, study, where))
+
+
+@pytest.mark.parametrize("question", QUESTIONS["number"])
+def test_curves_of_votes_and_heat_maps_show_what_their_labels_say(invent, question):
+    sweep = "sweep={protocol.name: [scp, pbft], hospitals: [7]}"
+    asked = f"question={{of: lost_rate, {question}}}"
+    study = invent(random_row, "fidelity=full", sweep, SILENT, asked)
+    where = {"protocol.name": "pbft", "faulty": 2}
+    votes = report.draw_opening(study.facts)
+    assert votes.key == "votes"
+    assert votes.lines[1].y[2] == pytest.approx(read_axis(votes.y, votes, study, where))
+    (heat,) = heat_map_parts(study.facts)
+    assert heat.values[1][2] == pytest.approx(read_axis(heat.unit, heat, study, where))
+
+
+def fork_by_quorum(cell, _):
+    needed = 2 * cell.axes["protocol.quorum"] - cell.axes["hospitals"]
+    return {"agreement": "violated" if cell.task.faulty >= needed else "held"}
+
+
+@pytest.mark.parametrize("sizes", [[8], [7, 8]])
+def test_a_figure_of_thresholds_tells_located_ones_from_bounds(invent, sizes):
+    study = invent(
+        fork_by_quorum,
+        f"sweep={{hospitals: {sizes}, protocol.quorum: [4, 5, 6]}}",
+        "faulty={count: [0, 1, 2, 3], fault: {kind: split}}",
+        "question={kind: threshold, of: agreement}",
+    )
+    (chart,) = threshold_parts(study.facts)
+    amount, of = re.match(r"greatest (\w+) of .* with which (\w+) holds", chart.y.title).groups()
+    tolerated = []
+    for quorum in (4, 5, 6):
+        runs = read_runs(study, {"hospitals": 8, "protocol.quorum": quorum})
+        tolerated.append(
+            max((int(run["faulty"]) for run in runs if run[of] == "held"), default=None)
+        )
+    if amount == "number":
+        assert list(chart.bars[0].values) == tolerated
+        assert "breaks with 0 1 at least 3" in read_text(svg(chart, COLUMN_PX))
+    else:
+        points = [line for line in chart.lines if line.look == "points" and line.x[-1] == 8]
+        assert [line.y[-1] for line in points] == [(count or 0) / 8 for count in tolerated]
+        assert [line.symbol for line in points] == ["cross", "circle", "triangle"]
+        assert "lower bounds" in chart.footnote
+
+
+FAILURES = """sweep={
+  hospitals: [7, 10], protocol.quorum: [6, 7],
+  failure: {fork: {faulty.fault: {kind: split}, question.of: fork}, halt: {question.of: halt}}}"""
+
+
+def fail_as_in_theory(cell, number):
+    is_blocked = cell.task.faulty > cell.axes["hospitals"] - cell.axes["protocol.quorum"]
+    return {**fork_by_quorum(cell, number), "termination": "undecided" if is_blocked else "held"}
+
+
+def test_the_fewest_attackers_and_their_panels_show_what_their_labels_say(invent):
+    study = invent(fail_as_in_theory, FAILURES, SILENT, "faulty.count=all", "question={kind: rate}")
+    table, page = fewest_table(study.facts), report.study_page(study)
+    panels = {panel.title: panel for panel in page.picture.panels}
+    assert list(panels) == table.columns[1:]
+    for quorum, *entries in table.rows:
+        for heading, entry in zip(panels, entries, strict=True):
+            failure, size = re.match(r"(\w+), (\d+) hospitals", heading).groups()
+            where = {"hospitals": size, "protocol.quorum": quorum, "failure": failure}
+            counts = range(int(size))
+            rates = [compute(f"that {failure}", "", study, {**where, "faulty": n}) for n in counts]
+            assert entry.text == (str(rates.index(1)) if any(rates) else f">{counts[-1]}")
+            (line,) = (line for line in panels[heading].lines if line.name == f"quorum {quorum}")
+            assert (line.x, list(line.y)) == (tuple(n / int(size) for n in counts), rates)
+
+    printed = plain(short_parts(study.facts, study.path)).splitlines()
+    assert [line.rstrip() for line in printed[:5]] == [
+        "Fewest faulty hospitals with a failure, in 20 runs each; all as in theory",
+        "        7 hospitals  10 hospitals",
+        "quorum   fork  halt    fork  halt",
+        "6           5     2       2     5",
+        "7          >6     1       4     4",
+    ]
+    assert (page.numbers, page.story) == ((), "")
+    assert list_main_charts(page) == collect_figures(page)[:1] == (page.picture,)
+    assert "rates-01-6-fork" in [figure.key for figure in collect_figures(page)]
+    for width_px in (380, PAPER_PX):
+        drawn_px = re.search(r'width="(\d+)"', svg(page.picture, width_px))[1]
+        assert int(drawn_px) == pytest.approx(width_px, rel=0.08)
+
+
+@pytest.mark.parametrize(
+    ("counts", "first", "entry"),
+    [
+        ("all", 3, "3"),
+        ("all", 2, "2 (theory 3)"),
+        ("all", 9, ">6 (theory 3)"),
+        ("[0, 4]", 3, "1-4"),
+        ("[0, 1]", 3, ">1"),
+    ],
+)
+@pytest.mark.parametrize("of", ["halt", "termination"])
+def test_the_fewest_attackers_claim_only_what_was_tried(invent, of, counts, first, entry):
+    def fail_once(cell, number):
+        return {"termination": "violated" if cell.task.faulty >= first and not number else "held"}
+
+    study = invent(
+        fail_once, SILENT, f"faulty.count={counts}", f"question={{kind: rate, of: {of}}}"
+    )
+    table = fewest_table(study.facts)
+    assert table.rows[0][0].text == entry
+    assert table.title.endswith("; as in theory") == ("theory" not in entry)
+
+
+def halt_with_three(cell, number):
+    """Three faulty hospitals halt every run, and two make the judgement fail in a few of PBFT."""
+    halt = "undecided" if number < 15 else "violated"
+    termination = halt if cell.task.faulty == 3 else "held"
+    errs = cell.task.faulty == 2 and number < 2 and cell.axes.get("protocol.name") != "scp"
+    judgement = "violated" if errs else termination
+    return {"termination": termination, "judgement": judgement, "messages": 30 + number}
+
+
+HALT = "question={kind: rate, of: halt}"
+JUDGEMENT = "question={kind: threshold, of: judgement}"
+POISON = "faulty.fault={kind: poison, attack: sign-flip}"
+CONDITIONS = {
+    "With 3 faulty hospitals, 20 of 20 runs did not terminate": ([], ["faulty.count=[0, 1]"]),
+    "15 of 20 halts only reached the time limit": ([HALT], [HALT, "faulty.count=[0, 1]"]),
+    "takes the last hospitals": ([], [HALT]),
+    "takes the first hospitals": (
+        [HALT, "faulty.placement=first", "time_limit=1 s"],
+        [HALT, "faulty.placement=first"],
+    ),
+    "include the candidate and the verdicts": ([], ["verdicts.asked=false"]),
+    "reject all poison": (["question={kind: rate, of: judgement}", POISON], [HALT, POISON]),
+    "50 % of the runs (question.level); judgement failed in 2 of 20 runs with 2": (
+        [JUDGEMENT],
+        [JUDGEMENT, "faulty.count=[0, 1]"],
+    ),
+    "silence (hospital-1)": (
+        ["faults=[{kind: silence, hospital: 1}]"],
+        ["faults=[{kind: silence, hospital: 1}]", "faulty.placement=[1]", "faulty.count=[1, 2]"],
+    ),
+}
+"""Each condition, with settings under which it decides the answer, and others."""
+
+
+@pytest.mark.parametrize("condition", CONDITIONS)
+def test_a_condition_stands_once_on_every_surface_if_it_decides(invent, condition):
+    deciding, idle = CONDITIONS[condition]
+    study = invent(halt_with_three, SILENT, *deciding)
+    page = report.study_page(study)
+    texts = [
+        plain(short_parts(study.facts, study.path)),
+        plain(study.parts()),
+        re.search("<header>.*</header>", render(page), re.DOTALL)[0],
+        *(svg(figure, COLUMN_PX) for figure in collect_figures(page)),
+    ]
+    if not study.facts.thresholds:
+        texts += [(study.path / name).read_text("utf-8") for name in ("table.md", "table.tex")]
+    assert [read_text(text).count(condition) for text in texts] == [1] * len(texts)
+    assert condition not in describe(invent(halt_with_three, SILENT, *idle).facts).footnote
+
+
+def test_a_figure_quotes_only_the_conditions_of_its_own_cells(invent):
+    facts = invent(halt_with_three, SILENT, PROTOCOLS, JUDGEMENT).facts
+    footnotes = [describe(facts.restrict(cells)).footnote for cells in facts.families]
+    assert ["question.level" in footnote for footnote in footnotes] == [False, True]
+
+
+def test_a_stored_rate_without_its_undecided_runs_is_pointed_out(invent):
+    study = invent(halt_with_three, SILENT, HALT)
+    study.summary["cells"][3]["estimate"]["value"] = 5 / 20
+    assert (
+        "leave out 15 failed runs"
+        in describe(StudyResults(study.path, study.summary).facts).footnote
+    )
+
+
+def test_unlike_metrics_and_the_floor_of_r2_are_named(invent):
+    settings = "fidelity=learning", "sweep.rounds=[1, 2]", "question.of=test_score"
+    study = invent(lambda _, number: {"test_score": number}, *settings)
+    for cell, metric in zip(study.summary["cells"], ("fit", "r2"), strict=True):
+        cell["metric"] = metric
+    metrics, floor = describe(StudyResults(study.path, study.summary).facts).conditions
+    assert "fit for 1 round and R2 for 2 rounds" in metrics
+    assert "at most 0" in floor
+
+
+def test_axes_that_end_alike_and_huge_numbers_stay_readable(invent):
+    study = invent(
+        lambda cell, _: {"final_loss": 2e28 * int(cell.id[:4])},
+        "fidelity=learning",
+        "training.scheme=fedavg",
+        "faulty={count: [1], fault: {kind: poison, attack: label-flip}}",
+        "sweep={training.fraction: [50 %, 100 %], faulty.fault.fraction: [50 %, 100 %]}",
+        "question.of=final_loss",
+    )
+    assert not re.search(r"(?<!\.)fraction", plain(study.parts()))
+    (heat,) = heat_map_parts(study.facts)
+    text = read_text(svg(heat, COLUMN_PX))
+    assert heat.unit.title in text
+    assert "2e+28" in text
+    assert not re.search(r"[\d,]{12}", text)
