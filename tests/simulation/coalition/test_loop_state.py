@@ -17,6 +17,7 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.writing.running import resume, run
+from tests.support.arbitrary.liar import COMMON
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.program import called
 
@@ -183,3 +184,20 @@ def test_moon_is_valid_under_masks(tmp_path):
     assert called("run", EXAMPLES / "moon.yaml", "--allow-code", "--out", out, *options)[0] == 0
     assert "0.weight" in load_file(out / "hospitals/hospital-1/loop-state.safetensors")
     assert audit(out) == "VALID"
+
+
+def test_after_a_restart_or_a_resumption_a_dispute_gets_the_signed_updates(tmp_path):
+    """Every hospital restarts after the second collection, which a cheat has led."""
+    keys = COMMON | {
+        "rounds": 2,
+        "training": {"scheme": "fedavg", "steps": 1, "baselines": "none", "client_momentum": 0.9},
+        "proof": {"norm_bound": 2},
+        "protection": {"aggregation": "masking"},
+        "ledger": {"barrier_every": 4},
+        "faults": [{"kind": "miscount", "hospital": 2}],
+    }
+    chosen, rows = parse(json.dumps(keys), "dispute.yaml"), []
+    stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 6 else None)
+    run(chosen, tmp_path / "cut", rows.append, stopping=lambda: nullcontext(stop))
+    assert [row.type.value for row in rows[3:]] == ["collected", "rejected", "evidence"]
+    assert list(resume(tmp_path / "cut").facts.accused) == ["hospital-2"]

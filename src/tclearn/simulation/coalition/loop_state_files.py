@@ -11,7 +11,7 @@ from tclearn.fl.training.loop_memory import LoopState
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.state import ChainState
 
-from ..engine.directory import BARRIER_STATE_FILE, BEHIND_STATE_FILE, RunStore
+from ..engine.directory import BARRIER_STATE_FILE, BEHIND_STATE_FILE, COLLECTED_STATE_FILE, RunStore
 from .learning.training.loop_states import LoopStates
 
 
@@ -51,6 +51,11 @@ def save_at_barrier(
     save_states(directory, BARRIER_STATE_FILE.format(height), at_barrier)
     own = {instance: states.seen_by(instance).current.get(instance, {}) for instance in behind}
     save_states(directory, BEHIND_STATE_FILE.format(height), own)
+    collected = {}
+    for instance in _find_unmasking(chains):
+        earlier = states.seen_by(instance).collected
+        collected[instance] = {} if earlier is None else earlier.current.get(instance, {})
+    save_states(directory, COLLECTED_STATE_FILE.format(height), collected)
 
 
 def restore_at_barrier(
@@ -68,9 +73,17 @@ def restore_at_barrier(
     behind = _find_behind(chains, head)
     at_barrier = dict(load_states(directory, BARRIER_STATE_FILE.format(height), chains))
     own = dict(load_states(directory, BEHIND_STATE_FILE.format(height), behind))
+    unmasking = _find_unmasking(chains)
+    collected = dict(load_states(directory, COLLECTED_STATE_FILE.format(height), unmasking))
     for instance, chain in chains.items():
         beside = {name: state for name, state in own.items() if chains[name].head == chain.head}
-        states.restore(instance, chain.head, at_barrier | beside)
+        earlier = collected if instance in unmasking else None
+        states.restore(instance, chain.head, at_barrier | beside, earlier)
+
+
+def _find_unmasking(chains: Mapping[str, ChainState]) -> list[str]:
+    """The instances whose chain has an open masked sum."""
+    return [instance for instance, chain in chains.items() if chain.collection is not None]
 
 
 def _find_behind(chains: Mapping[str, ChainState], head: Digest) -> list[str]:

@@ -47,6 +47,8 @@ BARRIER_STATE_FILE = "loop-state-{}.safetensors"
 """The same at the height of the last barrier."""
 BEHIND_STATE_FILE = BARRIER_STATE_FILE.format("{}.behind")
 """The state of a hospital whose chain is not the scored one at that barrier."""
+COLLECTED_STATE_FILE = BARRIER_STATE_FILE.format("{}.collected")
+"""The state from which a hospital trained its part of a masked sum that is open at that barrier."""
 INPUTS_FOLDER = "inputs"
 """Copies of the files that the scenario names, except the data."""
 TRACE_FILE = "trace.jsonl"
@@ -226,7 +228,8 @@ class RunDirectory(ResultDirectory):
         return _read_file(self.path / UPDATES_FILE.format(height))
 
     def _forget_loop_states(self, kept_height: int | None = None) -> None:
-        kept = BARRIER_STATE_FILE.format(kept_height), BEHIND_STATE_FILE.format(kept_height)
+        names = BARRIER_STATE_FILE, BEHIND_STATE_FILE, COLLECTED_STATE_FILE
+        kept = [name.format(kept_height) for name in names]
         with self.writing():
             for file in self.path.glob(f"{HOSPITALS_FOLDER}/*/{BARRIER_STATE_FILE.format('*')}"):
                 if file.name not in kept:
