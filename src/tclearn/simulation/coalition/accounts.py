@@ -18,6 +18,8 @@ SPLIT: Final = "stalled: the verdicts on every proposal are split"
 """The reason that a run gives for stopping if its last proposal was not decided."""
 LATE: Final = "stalled: every proposal or its verdicts come too late"
 """The reason that a run gives for stopping if its timeouts let no proposal through."""
+LEADERLESS: Final = "stalled: no leader proposes the end"
+"""The reason that a run without simulated time gives for stopping at its limit of slots."""
 WITHHELD: Final = "the update was withheld"
 """The reason why a saboteur sends no update."""
 

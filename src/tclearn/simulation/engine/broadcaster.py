@@ -59,6 +59,11 @@ class Broadcaster:
         """What a peer that catches up gets with the node's statements."""
         return self._supporting if self._context.proves_votes else {}
 
+    @property
+    def is_faulty(self) -> bool:
+        """Whether a fault or an adversary stands between the node and its peers."""
+        return self._interposer is not None or self.adversary is not None
+
     def forget(self) -> None:
         """Forget the supporting statements and receivers when another slot opens."""
         self._supporting.clear()

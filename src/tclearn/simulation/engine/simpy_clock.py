@@ -20,7 +20,7 @@ class SimpyClock:
         self.now_us = now_us
         """The simulated time."""
         self.horizon_us = now_us
-        """The time of the last scheduled event."""
+        """The time of the last scheduled event, apart from reminders."""
         self._stopped = False
         """Whether `stop` was called; the clock then never plays again."""
         self._cancellations: dict[object, int] = {}
@@ -41,6 +41,12 @@ class SimpyClock:
         self._env.timeout(delay_us, call).callbacks.append(self._fire)
         if time_us > self.horizon_us:
             self.horizon_us = time_us
+
+    def remind(self, delay_us: int, act: Callable[[], None], owner: object) -> None:
+        """Call a function later, without moving the horizon: a reminder may recur for ever."""
+        horizon_us = self.horizon_us
+        self.call(delay_us, act, owner=owner)
+        self.horizon_us = horizon_us
 
     def _fire(self, event: Any) -> None:
         time_us, act, values, owner, cancellations = event.value

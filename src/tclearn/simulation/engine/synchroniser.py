@@ -130,14 +130,21 @@ class Synchroniser:
         self._pause_us *= 1 if self._loses_messages or is_longest else 2
         self._timers.set(REPEAT, slot, self._pause_us)
 
-    def ask(self, slot: int) -> None:
+    def ask_overdue(self, slot: int) -> None:
+        """Ask about a slot that has outlasted its deadlines."""
+        if not self._loses_messages:
+            self._timers.cancel(REPEAT)  # a peer that lacks our statements asks for them too
+        self.ask(slot, is_overdue=True)
+
+    def ask(self, slot: int, *, is_overdue: bool = False) -> None:
         """Ask all peers for their statements, and one peer, in rotation, for its decisions."""
         peers = self._broadcaster.peers
         chosen = self._asked % max(len(peers), 1)
         for some in (peers[:chosen], peers[chosen : chosen + 1], peers[chosen + 1 :]):
             if some:
                 everything = some[0] == peers[chosen]
-                self._broadcaster.post(some, SyncRequest(self._node, slot, everything))
+                request = SyncRequest(self._node, slot, everything, is_overdue=is_overdue)
+                self._broadcaster.post(some, request)
         self._asked += 1
 
     def take(self, sender: str, message: HostMessage, own_slot: int, *, is_open: bool) -> bool:
@@ -170,6 +177,8 @@ class Synchroniser:
 
     def serve(self, asker: str, request: SyncRequest, own_slot: int) -> None:
         """Answer a request, unless this host is silent in its open slot."""
+        if request.is_overdue and self._broadcaster.is_faulty:
+            return  # its true statements would undo its attack
         if request.node != hospital_of(asker):  # the channel authenticates the asker
             request = replace(request, node=NodeId(hospital_of(asker)))
         cost, answer = self._payload.serve(request, self._broadcaster.attachments)

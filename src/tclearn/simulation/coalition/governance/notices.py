@@ -111,7 +111,7 @@ class NoticePool:
         examining = () if self.recalls is None else self.recalls.examine(state)
         first = state.height + (1 if self._may_be_awaited(state) else AHEAD)
         self.asked_height = state.height
-        self.request = next(filter(None, self._requests(state)), None)
+        self.request = self._choose_request(state)
         if self.request is None:
             return examining
         messages = self._sign(self.request, range(first, state.height + slots_ahead(state) + 1))
@@ -125,6 +125,16 @@ class NoticePool:
         lags = state.height != self.asked_height + 1 or not self._incarnation.decides
         sends_no_update = self.agenda.lacks_consent(self._node, state.round_count)
         return lags or sends_no_update or is_training_over(state)
+
+    def _choose_request(self, state: ChainState) -> Notice | None:
+        """The most urgent of the requests with the fewest split votes; a slot can hold only one."""
+        takes_turns = self._incarnation.shared.scenario.data.behaviour.reaches_end
+        disputed = []
+        for request in filter(None, self._requests(state)):
+            if not takes_turns or not self.queue.count_split_votes(request):
+                return request
+            disputed.append(request)
+        return min(disputed, key=self.queue.count_split_votes, default=None)
 
     def _requests(self, state: ChainState) -> Iterator[Notice | None]:
         """The most urgent comes first. Without a valid key, a hospital can ask only for one."""

@@ -89,6 +89,12 @@ class RequestQueue:
             count = 1 if earlier is None else earlier.count + 1
             self._split_votes[topic] = SplitVotes(count, self._state.height)
 
+    def count_split_votes(self, notice: Notice) -> int:
+        """The number of slots in which this hospital saw split verdicts on a notice's topic."""
+        topic = notice_topic(notice)
+        split_votes = None if topic is None else self._split_votes.get(topic)
+        return 0 if split_votes is None else split_votes.count
+
     def settle(self, core: Core) -> None:
         """Forget what a new block has decided, after the agenda has followed it."""
         if core.type is RecordType.ROLL_BACK:
@@ -167,10 +173,26 @@ class RequestQueue:
         """Whether a request could be put to the vote now, if it were signed for the open slot."""
         state, notice, signer = self._state, message.notice, message.seal.node
         if isinstance(notice, QualityNotice):
+            if self._is_training_first:
+                return False
             # A single score is no draft yet. `merge_reviews` makes one of those that are due.
-            return is_score_due(signer, notice.owner, state) and self._is_signed(message)
+            return is_score_due(signer, notice, state) and self._is_signed(message)
         is_wanted = self._agenda.has_slots(signer, state) and not is_overtaken(notice, state)
         return is_wanted and self._is_signed(message) and self._follows_rules(message)
+
+    @property
+    def _is_training_first(self) -> bool:
+        """Whether reviews wait for a model, because an empty slot has just cost a round.
+
+        They could otherwise fill every slot until the absent leader's next turn. After more losses
+        than faulty leaders explain, training may itself be waiting for a review.
+        """
+        state = self._state
+        if not self._incarnation.shared.scenario.data.behaviour.reaches_end:
+            return False
+        if is_training_over(state):
+            return False
+        return 0 < 3 * self._incarnation.replica.empty_count < len(state.members.nodes)
 
     def _follows_rules(self, message: NoticeMessage) -> bool:
         """Whether the others would admit the draft of a request, be it only to reject it."""

@@ -23,9 +23,14 @@ LATE_SLOTS_MAX: Final = 100
 class VetoCounter:
     """Counts the latest ends and notices in a row that liars rejected, or that split the vote."""
 
-    def __init__(self, founder_count: int, settled_us: int = 0) -> None:
-        """Count split verdicts from `settled_us` on: before it, a hospital may still return."""
-        self._limit = VETOES_PER_FOUNDER * founder_count
+    def __init__(self, founder_count: int, settled_us: int = 0, request_slots: int = 0) -> None:
+        """Start without vetoes.
+
+        Args:
+            settled_us: Split verdicts count from then on; before, a hospital may still return.
+            request_slots: The further vetoes to allow, after which hospitals give requests up.
+        """
+        self._limit = VETOES_PER_FOUNDER * founder_count + request_slots
         self._settled_us = settled_us
         self._count = 0
         """The vetoes since the last progress; a slot that times out does not reset them."""

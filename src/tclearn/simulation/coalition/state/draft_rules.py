@@ -32,6 +32,7 @@ from ..learning.combination.sum_sizes import count_encrypted_min
 from ..learning.participation import sample_authors
 from ..wire.block_builder import rejected_core
 from ..wire.messages import Draft
+from .leadership import NEEDED_LEADER, leaves_too_few_leaders
 
 MEMBERSHIP_SIZE_MAX: Final = PAYLOAD_SIZE_MAX // 4
 """The bytes of a block about membership. The rest of its record is left to the vote."""
@@ -80,11 +81,16 @@ def find_invited(scenario: Scenario, state: ChainState, slot: int) -> Set[NodeId
 def _check_chain(state: ChainState, draft: Draft) -> str:
     """Check that the chain takes the accepted block or else the rejected one, and return why."""
     try:
-        chain.extend(state, draft.block, core_hash(draft.core))
+        after = chain.extend(state, draft.block, core_hash(draft.core))
     except RefusedChange as refusal:
         rejected = rejected_core(draft.core)
-        chain.extend(state, replace(draft.block, core=rejected), core_hash(rejected))
+        after = chain.extend(state, replace(draft.block, core=rejected), core_hash(rejected))
+        # A failed review suspends its owner by being rejected, so no verdict could prevent that.
+        if leaves_too_few_leaders(state, after):
+            raise Violation(Code.BAD_REVIEW, "an owner that can be spared", NEEDED_LEADER) from None
         return str(refusal)[:TEXT_SIZE_MAX]
+    if leaves_too_few_leaders(state, after):
+        return NEEDED_LEADER
     return ""
 
 

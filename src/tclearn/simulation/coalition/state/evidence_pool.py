@@ -43,6 +43,7 @@ from tclearn.ledger.state import ChainState
 from ..wire.messages import Draft, Motion, StatementMessage, UpdateMessage
 from ..wire.restarts import NonceOf, no_nonce
 from .kept_requests import KeptEvidence
+from .leadership import is_needed_leader
 
 NOTICE_REASON = "notice"
 """Reason of a verdict on a notice that this hospital cannot confirm."""
@@ -188,9 +189,10 @@ class EvidencePool:
         return False  # a hospital confirms only what it can check itself
 
     def _would_quarantine(self, author: NodeId, state: ChainState) -> bool:
-        """Whether the rule allows it, and this hospital rejected every candidate that counts."""
+        """Whether the rules allow it, and this hospital rejected every candidate that counts."""
         # The counts of a hospital stay when it leaves, but no block may name it then.
-        return author in state.contributors and bool(self._quarantine_reason(author, state))
+        has_cause = author in state.contributors and bool(self._quarantine_reason(author, state))
+        return has_cause and not is_needed_leader(author, state)
 
     def _quarantine_reason(self, author: NodeId, state: ChainState) -> str:
         """Why this hospital would quarantine an author; empty if it would not."""

@@ -50,6 +50,10 @@ class LiveReplica:
         """The current model at the time when each hospital last became a member."""
         self.round_counts = array("q", [0])
         """By height, the rounds of learning that have ended."""
+        self.empty_count = 0
+        """The empty blocks since the last one with a model."""
+        self.has_empty_block = False
+        """Whether any slot has stayed empty."""
         self._collection_files: CollectionFiles | None = None
         """The cache of `collection_files`, which every new block clears."""
         self.store = store
@@ -162,6 +166,11 @@ class LiveReplica:
         body = block.core.body
         if isinstance(body, ModelCandidate) and self.best_score is not None:
             self.tried.append((self.state.model, body.model))
+        if block.core.body is None:
+            self.empty_count += 1
+            self.has_empty_block = True
+        elif isinstance(block.core.body, ModelCandidate):
+            self.empty_count = 0
         self.round_counts.append(state.round_count)
         if isinstance(body, Notice):
             self.notices.append(block)

@@ -20,6 +20,7 @@ The module of each warning has its limits as constants. A run warns in these cas
   take no length or speed from their graph file.
 - A request stays open, or a withdrawal is refused or leaves no rows. A change of membership lowers
   the tolerance against halts or forks; a large trust graph may get only bounds.
+- An honest hospital is quarantined.
 - A baseline has failed.
 - A fault never acted, or so many hospitals use encryption that false shares could stop training.
 """
@@ -64,6 +65,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
             yield from warn_of_pooling(scenario, coalition, outcome.on_test)
     if outcome.accepted_count:
         yield from warn_of_rejected_rounds(scenario, outcome)
+    yield from _warn_of_quarantines(scenario, outcome)
     if outcome.stopped_by is None:  # after a signal, a fault or a hospital may yet have its turn
         yield from warn_of_idle_faults(outcome.accounts, scenario.data.behaviour)
         yield from warn_of_hospitals(scenario, outcome.accounts)
@@ -91,6 +93,18 @@ def warn_of_false_shares(scenario: Scenario) -> Iterator[str]:
             "training with false decryption shares; masks withstand them: write "
             "protection.aggregation: masking"
         )
+
+
+def _warn_of_quarantines(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
+    """Yield a sentence that names the honest hospitals which were quarantined, and the remedy."""
+    honest = sorted(outcome.quarantined_honest, key=natural_sort_key)
+    if not honest or not scenario.data.behaviour.reaches_end:
+        return
+    verb, pronoun = ("was", "it is") if len(honest) == 1 else ("were", "they are")
+    yield (
+        f"{abbreviate_names(honest, _NAMES_MAX)} {verb} quarantined although {pronoun} honest; "
+        "if the sites differ much, set protocol.quarantine_after to 0"
+    )
 
 
 def _warn_of_divergence(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
