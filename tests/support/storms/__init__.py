@@ -3,8 +3,10 @@
 In a storm, the limits are tiny. The liars help just enough hospitals, and flood the others. Correct
 hospitals are cut off, and restart at any statement. In the calm, all correct hospitals run and hear
 each other. The liars are then silent for good, because their votes would hide most halts.
+A scheduled storm has no liar, and only the crashes and partitions of its scenario.
 
 weather     draws all that determines a storm, and founds its coalition
+schedule    draws the faults of a scheduled storm
 storm       the faults, and the verdict on a run
 fidelities  plays a storm with whole hospitals, or as a light one without a ledger
 invariant   checks at each hospital that it can prove its votes, which fails long before a halt

@@ -3,11 +3,11 @@
 from dataclasses import replace
 from functools import partial
 
+from tclearn.consensus.leaders import may_lead
 from tclearn.consensus.quorums.sets import two_thirds_of
 from tclearn.crypto.keys import signature
 from tclearn.ledger.format import statement as stored_statement
 from tclearn.simulation.coalition.hospital.checkpoints import CosigningExchange
-from tclearn.simulation.coalition.monitor.stall import StallDetector
 from tclearn.simulation.coalition.run import _FollowedNode, simulate
 from tclearn.simulation.coalition.state.evidence_pool import EvidencePool
 from tclearn.simulation.coalition.wire.messages import StatementMessage
@@ -29,7 +29,6 @@ class WholeStorm(Storm):
     def run(self, swap):
         world = found(self.weather)
         swap(nodes, "Me", partial(nodes.Me, wait_max_us=VIEW_MAX_US))
-        swap(StallDetector, "is_stalled", lambda *_: False)  # it does not know of the calm
         # Nobody forges or malforms anything here, so these steps would only cost time.
         if not self.has("evidence"):
             swap(signature, "_verifier", lambda *_: lambda *_: True)
@@ -37,6 +36,27 @@ class WholeStorm(Storm):
             swap(CosigningExchange, "publish", lambda _: ())
             swap(EvidencePool, "convict", lambda *_: None)
         simulate(*world, MemoryRun(), lambda _: None, self._stop_if_over, self, interceptor=self)
+
+    @property
+    def _monitor(self):
+        return self.hosts[self.correct[0]].payload._shared.observer
+
+    def _begin(self):
+        super()._begin()
+        # The monitor knows when the faults of a scenario end, so it must know that of these too.
+        self._monitor.stall._settled_us = self.calm_us
+        self._monitor.recorder.vetoes._settled_us = self.calm_us
+        self._monitor.stall.interrupt()
+
+    def _list_harms(self):
+        yield from super()._list_harms()
+        yield from (f"violated-{name}" for name in self._monitor.checker._violations)
+        if self._monitor.recorder.vetoes.is_blocked:
+            yield "stopped-by-monitor"
+        states = (self.hosts[name].payload.replica.state for name in self.correct)
+        leaders = (may_lead(state.members.nodes, state.excluded) for state in states)
+        if any(map(set(self.correct).isdisjoint, leaders)):
+            yield "no-correct-leader"
 
     def chains(self):
         states = {name: self.hosts[name].payload.replica.state for name in self.correct}
@@ -59,7 +79,10 @@ class WholeStorm(Storm):
 
 
 class LightStorm(Storm):
-    """A storm in the last slot of a trial. It ignores the features that need a ledger."""
+    """A storm in the last slot of a trial. It ignores the features that need a scenario."""
+
+    def __init__(self, weather):
+        super().__init__(replace(weather, features=weather.features - {"scheduled"}))
 
     def run(self, swap):
         start_hosts = trials._start_hosts

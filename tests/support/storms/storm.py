@@ -25,8 +25,8 @@ from .weather import LIMITS
 SECOND = 1_000_000
 VIEW_MAX_US = 4 * SECOND
 """The longest view of PBFT; short views let a storm have many."""
-HEIGHT_MAX = 24
-"""A ledger of at most four rounds that grows beyond this never ends."""
+HEIGHT_MAX = 60
+"""A storm's ledger that grows beyond this never ends."""
 
 
 def vary(value, number, rivals=()):
@@ -63,7 +63,8 @@ class Storm(ABC):
         self.weather = weather
         self.has = weather.features.__contains__
         self.liars = weather.liars
-        self.correct = [name for name in weather.hospitals if name not in self.liars]
+        lost = () if self.has("scheduled") and self.has("stranded") else weather.faulty
+        self.correct = [name for name in weather.hospitals if name not in lost]
         rng = self.stream("plan")
         rng.shuffle(self.correct)
         self.victims = self.correct[: len(self.liars)]
@@ -114,7 +115,8 @@ class Storm(ABC):
                 for name, value in LIMITS[feature].items():
                     for module in _modules_with(name):
                         patch.setattr(module, name, value)
-            patch.setattr(plan, "may_lose", lambda *_: self.has("loss"))
+            if self.liars:
+                patch.setattr(plan, "may_lose", lambda *_: self.has("loss"))
             try:
                 self.run(patch.setattr)
             except Exception as error:
@@ -215,7 +217,10 @@ class Storm(ABC):
     def start(self, hosts, clock):
         self.hosts, self.clock = hosts, clock
         correct_hosts = {name: hosts[name] for name in self.correct}
-        self._invariant = InvariantCheck(correct_hosts, loses_messages=self.has("loss"))
+        loses_messages = hosts[self.correct[0]]._context.loses_messages
+        self._invariant = InvariantCheck(correct_hosts, loses_messages=loses_messages)
+        if self.has("scheduled"):
+            self.calm_us = 0  # the scenario has all the faults
 
     def intercept(self, sender, receivers, message):
         if self.calm_us is None:

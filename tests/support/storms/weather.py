@@ -10,6 +10,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tests.support.engine import MADE_BY
 from tests.support.own_code import EXAMPLES
 
+from .schedule import draw_schedule
+
 LIMITS = {
     "faces": {"FACES_MAX": 1, "PROPOSALS_MAX": 1, "CONFLICTING_MAX": 2},
     "signed": {"SIGNED_MAX": 60},  # a correct hospital must still have room for a whole storm
@@ -33,12 +35,17 @@ CHANCES = {
     "poison": 0.08,
     "masks": 0.04,
     "evidence": 0.1,  # hospitals also convict and cosign
+    "scheduled": 0.3,  # the faulty hospitals do not lie, but crash
+    "stranded": 0.25,  # instead of crashing, they hear only one of the others from some time on
+    "rejections": 0.05,  # every model is rejected, so that one quarantine follows another
 }
 """Each storm has only some features, because one often hides the effect of another."""
 PROTOCOLS = {"scp": 40, "pbft": 40, "tendermint.py": 10, "hotstuff.py": 10}
-COALITIONS = {"four": 72, "seven": 6, "nested": 7, "unequal": 5, "join": 10}
-"""The shares in percent. In `unequal`, one hospital has a flat quorum set beside nested ones."""
-_SIZES = {"four": 4, "seven": 7, "nested": 5, "unequal": 5, "join": 5}
+COALITIONS = {"four": 69, "seven": 6, "nested": 7, "unequal": 5, "join": 10, "opposed": 3}
+"""The shares in percent. In `unequal`, one hospital has a flat quorum set beside nested ones.
+In `opposed`, two hospitals ask to join four, of which a correct one votes against both."""
+_SIZES = {"four": 4, "seven": 7, "nested": 5, "unequal": 5, "join": 5, "opposed": 6}
+_APPLICANT_COUNTS = {"join": 1, "opposed": 2}
 _NESTED = {
     "threshold": 3,
     "validators": [1, 2, 3],
@@ -77,8 +84,22 @@ class Weather:
         return tuple(f"hospital-{number + 1}" for number in range(_SIZES[self.coalition]))
 
     @property
+    def founders(self):
+        return self.hospitals[: len(self.hospitals) - _APPLICANT_COUNTS.get(self.coalition, 0)]
+
+    @property
+    def faulty(self):
+        return self.founders[self.first_liar - 1 :][: len(self.founders) // 3]
+
+    @property
     def liars(self):
-        return self.hospitals[self.first_liar - 1 :][: len(self.hospitals) // 3]
+        return () if "scheduled" in self.features else self.faulty
+
+    @property
+    def round_count(self):
+        if "rejections" in self.features:
+            return len(self.founders) + 2
+        return 4 if "poison" in self.features else 1
 
     @property
     def is_example(self):
@@ -97,8 +118,10 @@ def draw_weather(seed):
     if coalition in _QUORUM_SETS:
         features -= {"masks"}  # they need larger slices
     if "masks" in features:
-        features -= {"poison"}  # nobody can prove the norm of such an update
-    slot_count = 4 if features & {"poison", "masks"} else 2 + (coalition == "join")
+        features -= {"poison", "rejections"}  # nobody can prove the norm of such an update
+    if "scheduled" not in features:
+        features -= {"stranded"}
+    slot_count = 4 if features & {"poison", "rejections", "masks"} else 2 + (coalition == "join")
     first_slot = rng.randint(1, slot_count) + ("empty" in features)
     leader = (first_slot - 1) % 4 + 1
     liar = rng.choice((leader, rng.randint(1, 4)))  # a leader can do most harm
@@ -107,7 +130,7 @@ def draw_weather(seed):
 
 def found(weather):
     """The scenario of a storm, and its founded coalition."""
-    rounds = 4 if "poison" in weather.features else 1
+    rounds = weather.round_count
     liars = weather.liars
     waits = {
         "proposal_timeout": "3 s",
@@ -125,10 +148,15 @@ def found(weather):
         "validation": {"checks": ["global"], "epsilon_global": "50 %"},
         "protocol": {"name": weather.protocol_name, "quarantine_after": 1, **waits},
         "network": {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}},
-        # This fault changes no verdict on a sound model, and tells the monitor who is Byzantine.
-        "faults": [{"kind": "bias", "hospital": liars, "verdict": "accept", "from_round": rounds}],
+        "faults": [],
     }
-    if "poison" in weather.features:
+    if liars:
+        # This fault changes no verdict on a sound model, and tells the monitor who is Byzantine.
+        mark = {"kind": "bias", "hospital": liars, "verdict": "accept", "from_round": rounds}
+        keys["faults"].append(mark)
+    if "rejections" in weather.features:
+        keys["faults"].append({"kind": "poison", "hospital": weather.hospitals, "attack": "nan"})
+    elif "poison" in weather.features:
         poisoners = sorted({"hospital-1", *liars})
         keys["faults"].append({"kind": "poison", "hospital": poisoners, "attack": "nan"})
     if "barrier" in weather.features:
@@ -138,9 +166,16 @@ def found(weather):
         keys |= {"proof": {"norm_bound": 1.0}, "protection": {"aggregation": "masking"}}
     if weather.coalition == "join":
         keys["notices"] = [{"kind": "join", "hospital": 5, "from_round": 1}]
+    if weather.coalition == "opposed":
+        join = {"kind": "join", "from_round": 1, "against": [weather.first_liar % 4 + 1]}
+        keys["notices"] = [join | {"hospital": number} for number in (5, 6)]
     if weather.coalition in _QUORUM_SETS:
         keys["protocol"] |= {"rule": "quorum-sets", "quorum_sets": _QUORUM_SETS[weather.coalition]}
-    return _found(json.dumps(keys))
+    scenario, coalition = _found(json.dumps(keys))
+    if "scheduled" in weather.features:  # outages do not change a coalition, so it is shared
+        keys["faults"] += draw_schedule(weather)
+        scenario = parse(json.dumps(keys), "storm.yaml")
+    return scenario, coalition
 
 
 @lru_cache(256)
