@@ -94,3 +94,19 @@ def test_the_fixed_adversaries_plan_around_a_crash(tmp_path):
     results = run(planned(STUDY, question, "faulty.count=[3, 4]"), Here(), tmp_path)
     assert results["thresholds"][0]["interval"] == [3, 4]
     assert not results.get("notes")
+
+
+@pytest.mark.parametrize(
+    ("settings", "keys"),
+    [
+        (
+            ("question={kind: threshold, of: fork, adversaries: portfolio}",),
+            ["question.adversaries"],
+        ),
+        ((*SPLIT, "faults=[{kind: crash, hospital: 7, at: 1 ms}]"), ["scenario.faults"]),
+        (SPLIT, []),
+    ],
+)
+def test_an_attack_that_ignores_a_crash_says_so(settings, keys):
+    notes = planned(STUDY, *settings).notes
+    assert [note.partition(":")[0] for note in notes if "ignore" in note] == keys

@@ -28,6 +28,7 @@ from .schema import (
 )
 from .selections import Axes, Grid, describe_missing_value, find_unknown
 from .source import StudyFile, draft_study
+from .unheeded import list_unheeded
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,6 +127,7 @@ def plan(file: StudyFile) -> StudyPlan:
         *_list_idle_replications(file, axes),
         *_list_missing_references(grid, references),
         *_list_random_poisoners(families),
+        *list_unheeded(file.study, families),
     ]
     return StudyPlan(
         file=file,

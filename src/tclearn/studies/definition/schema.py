@@ -71,6 +71,9 @@ BuiltInAdversary: TypeAlias = Literal[
 ADVERSARIES: Final[tuple[BuiltInAdversary, ...]] = get_args(BuiltInAdversary)
 """The names of all built-in adversaries, which `adversaries: portfolio` selects."""
 
+SEARCHES: Final = frozenset({"exploration", "guided"})
+"""The adversaries that search schedules of their own, without the faults of the scenario."""
+
 Adversary: TypeAlias = or_plugin(ADVERSARIES, "an adversary")  # type: ignore[valid-type]
 
 

@@ -10,12 +10,13 @@ from math import inf
 from statistics import fmean
 
 from ..definition.family import Cell
-from ..measures import MEASURES
+from ..measures import MEASURES, METRIC
 from ..results_schema import CellEstimate, WorstCell
 from ..statistics import Interval
 from .estimates import Rows, difference, summarise_mean
 from .means import Mean, estimate_mean
 from .sides import IDENTICAL_SEEDS_MIN
+from .unlike_scores import name_metric
 
 
 class Comparisons:
@@ -25,9 +26,18 @@ class Comparisons:
         self._cells = {cell.id: cell for cell in cells}
         self._rows_of = rows_of
 
-    def read(self, cell_id: str | None) -> Rows:
-        """Return the replications of a cell; none without an id."""
-        return () if cell_id is None else self._rows_of(self._cells[cell_id])
+    def read(self, cell_id: str) -> Rows:
+        """Return the replications of a cell."""
+        return self._rows_of(self._cells[cell_id])
+
+    def read_reference(self, cell: Cell, rows: Rows, reference_id: str | None) -> Rows:
+        """Return the replications to subtract from a cell's; none if they have another metric."""
+        if reference_id is None or not rows or not (others := self.read(reference_id)):
+            return ()
+        of = cell.question.of
+        metric = name_metric(of, cell, rows[0].get(METRIC))
+        other_metric = name_metric(of, self._cells[reference_id], others[0].get(METRIC))
+        return others if metric == other_metric else ()
 
     def mean(self, of: str, cell_id: str) -> Mean:
         """The mean of a measure in one cell."""

@@ -13,6 +13,7 @@ from ..results_schema import CellResult, StudyFacts
 from .comparisons import Comparisons, restore_mean, subtract_unpaired
 from .means import Mean
 from .ranking import Method, Ranking, list_rankings
+from .sides import IDENTICAL_SEEDS_MIN
 
 _LEADERS_MAX: Final = 3
 """The most methods of a ranking that are compared with all later ones."""
@@ -75,6 +76,11 @@ class _Contest:
         }
 
     def _beats(self, method: Method, other: Method, error: float) -> bool:
+        if other.worst.estimate.value is None:
+            # All its runs failed, which counts like any result that every seed repeats.
+            is_certain = other.worst.replications >= IDENTICAL_SEEDS_MIN
+            return is_certain and not any(cell.count_missing(self.of) for cell in method.cells)
+
         # The same runs chose the other's worst attack, so the candidates share the error.
         confidence = 1 - error / self._count_candidates(other)
         # Any attack may be this method's true worst, so each of its cells must win.

@@ -7,6 +7,7 @@ axes name the *methods*.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Any, Final
 
 from ..definition.axes import FAULTY_AXIS
@@ -14,6 +15,7 @@ from ..definition.claims import Label
 from ..definition.family import Cell
 from ..measures import find_measure
 from ..results_schema import CellEstimate, CellResult, StudyFacts
+from .unlike_scores import name_metric
 
 _CHOSEN_WITH_METHOD: Final[dict[str, Any]] = {
     "arrivals": {"used"},
@@ -101,10 +103,8 @@ def find_condition_axes(results: StudyFacts, cells: Sequence[Cell]) -> list[str]
 def _describe_condition(cell: Cell, test_metric: str | None) -> str:
     """A text that two cells share if their means can be ranked."""
     scenario, question = cell.task.scenario, cell.question
-    measure = find_measure(question.of)
-    metric = scenario.validation.score if measure.measured_on == "G" else test_metric
     data = scenario.data.model_dump_json(exclude=_CHOSEN_WITH_METHOD)
-    asked = question.of, question.confidence, metric if measure.follows_metric else None
+    asked = question.of, question.confidence, name_metric(question.of, cell, test_metric)
     return repr([data, scenario.task, len(scenario.hospitals), asked])
 
 
@@ -149,11 +149,18 @@ def _rank_methods(results: StudyFacts, names: Sequence[str]) -> list[Method]:
     groups = _group(results.cells, names)
     if len({frozenset(cell.axes.get(FAULTY_AXIS) for cell in group) for group in groups}) > 1:
         return []
-    cells = [cell for cell in results.cells if cell.estimate.value is not None]
+    # A cell without a value is the worst if its runs failed, and otherwise it tested nothing.
+    cells = [
+        cell
+        for cell in results.cells
+        if cell.estimate.value is not None or measure.missing_is_failure
+    ]
     methods = [
         Method({name: group[0].axes[name] for name in names}, group)
         for group in _group(sorted(cells, key=_read_merit), names)
     ]
+    if all(method.worst.estimate.value is None for method in methods):
+        return []
     return sorted(methods, key=lambda method: -_read_merit(method.worst))
 
 
@@ -166,4 +173,5 @@ def _group(cells: Sequence[CellResult], axes: Sequence[str]) -> list[list[CellRe
 
 
 def _read_merit(cell: CellResult) -> float:
-    return find_measure(cell.estimate.of).sign * (cell.estimate.value or 0)
+    value = cell.estimate.value
+    return -inf if value is None else find_measure(cell.estimate.of).sign * value

@@ -35,6 +35,7 @@ from .lower_halts import add_lower_halts
 from .margins import group_rivals, margin_result
 from .own_properties import PropertyTallies
 from .ranking import find_condition_axes
+from .unlike_scores import CellMetrics
 
 
 def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | None:
@@ -62,6 +63,7 @@ def summarise_rows(
     first_cells: dict[bytes, str] = {}
     same_as: dict[str, str] = {}
     failures: list[str] = []
+    metrics = CellMetrics()
     tallies = PropertyTallies()
     full_run_counts: Counter[str] = Counter()
     planned_cells = (
@@ -83,7 +85,9 @@ def summarise_rows(
             rows = read_rows(cell)
             if rows is None:
                 continue
-            result = cell_result(cell, family, rows, comparisons.read(plan.references.get(cell.id)))
+            metrics.add(cell, rows)
+            reference_rows = comparisons.read_reference(cell, rows, plan.references.get(cell.id))
+            result = cell_result(cell, family, rows, reference_rows)
             result = add_circumstances(result, cell)
             cells.append(
                 result.model_copy(update={"question": asked}) if is_own_question else result
@@ -140,7 +144,7 @@ def summarise_rows(
         facts = facts.model_copy(update={"left_out": list(plan.left_out)})
     notes = [*plan.notes, *note_unchanging_axes(facts)]
     notes += [*tallies.notes(), *_note_idle(idle_remarks), *_describe_full_runs(full_run_counts)]
-    notes += [*_note_untrained(facts), *_note_mixed_metrics(facts, planned_cells)]
+    notes += [*_note_untrained(facts), *metrics.notes()]
     notes += _note_random_poisoners(facts, plan)
     if failures:
         notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
@@ -154,7 +158,7 @@ def summarise_rows(
         outcome
         if outcome.met or outcome.skipped or runs_max is None
         else outcome.model_copy(update={"undecided": True})
-        for outcome in judge_claims(plan.claims, facts, comparisons.paired)
+        for outcome in judge_claims(metrics.refuse_unlike(plan.claims), facts, comparisons.paired)
     ]
     expectations += (*report_breaches(breaches), *tallies.expectations())
     as_expected = all(outcome.met for outcome in expectations if not outcome.skipped)
@@ -206,19 +210,6 @@ def _note_untrained(results: StudyFacts) -> Iterator[str]:
         place = name_ties(untrained_axes, [cell.axes for cell in results.cells], results.unit)
         where = f" with {place}" if place else ""
         yield f"No model was accepted{where}; those scores are the initial model's"
-
-
-def _note_mixed_metrics(results: StudyFacts, cells: Sequence[Cell]) -> Iterator[str]:
-    """Yield one note if the metric of the votes differs, and the estimates follow it."""
-    measures = [MEASURES[cell.question.of] for cell in cells]
-    sets = {measure.measured_on for measure in measures if measure.follows_metric}
-    differs_on_t = len({cell.metric for cell in results.cells}) > 1
-    votes_differ = len({cell.task.scenario.validation.score for cell in cells}) > 1
-    if votes_differ and ("G" in sets or ("T" in sets and differs_on_t)):
-        yield (
-            "validation.score differs between cells, so their scores are not compared; "
-            "validation.report gives all cells one metric on T"
-        )
 
 
 def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:
