@@ -110,3 +110,8 @@ def test_the_fixed_adversaries_plan_around_a_crash(tmp_path):
 def test_an_attack_that_ignores_a_crash_says_so(settings, keys):
     notes = planned(STUDY, *settings).notes
     assert [note.partition(":")[0] for note in notes if "ignore" in note] == keys
+
+
+def test_theory_promises_nothing_once_no_correct_hospital_is_left():
+    family = planned(STUDY, "question.of=agreement").families[0]
+    assert [predict_cell(family.cell(count)) for count in (5, 6)] == [1, None]

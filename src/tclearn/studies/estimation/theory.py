@@ -82,6 +82,9 @@ def predict_cell(cell: Cell) -> float | None:
     rate = predict_survival(cell)
     if rate is None or cell.question.status == "undecided":
         return None  # theory does not say how a protocol spends the time after a halt
+    task = cell.task
+    if rate == 1 and task.faulty >= len(_running_quorums(task.scenario).hospitals):
+        return None  # no property is shown to hold if no correct hospital is left
     return rate if cell.question.status == "held" else 1 - rate
 
 
