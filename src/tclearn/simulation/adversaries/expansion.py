@@ -159,7 +159,8 @@ def add_to_first_side(split: tuple[Fault, ...], down: Set[NodeId]) -> tuple[Faul
         case (*lies, Partition(groups=(first, second)) as partition):
             groups = (*first, *sorted(down)), second
             return *lies, partition.model_copy(update={"groups": groups})
-    return split
+        case _:
+            return split  # there is no splitting set, and so no partition
 
 
 def expand_split(split: Split, scenario: Scenario) -> tuple[Fault, ...]:
