@@ -7,8 +7,9 @@ from copy import deepcopy
 import pytest
 import yaml
 
+from tclearn.analysis.quorums.yaml_files import read_yaml_trust
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.document import at, matches
+from tclearn.config.parsing.document import at, matches, read_document
 from tclearn.loading.scenario import parse
 from tests.support.campaign import stride
 from tests.support.studies import planned
@@ -143,6 +144,13 @@ def test_weighted_votes_are_refused_with_their_alternatives(text):
     (message,) = refuse(text)
     assert "tclearn quorums" in message
     assert "faulty.by" in message
+
+
+def test_the_advised_file_weighs_votes():
+    (message,) = refuse("weights: {1: 2}")
+    line = message.partition("such as ")[2].partition(", which")[0]
+    graph = read_yaml_trust(read_document(line, "x.yaml", "scenario"))
+    assert graph.quorum_sets["b"].validators == ("a", "a", "b", "c")
 
 
 def test_the_example_for_the_fault_of_a_study_names_no_hospital():

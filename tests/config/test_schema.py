@@ -601,7 +601,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": [split(["hospital-1"], ["hospital-2"], heal=3)]},
-        "faults.0.heal: expected a duration with a unit, found 3; add one of us, ms, s, min, h",
+        (
+            "faults.0.heal: expected a duration with a unit, found 3; add one of us, ms, s, min, h"
+            "; it may also be 'never'"
+        ),
     ),
 ]
 

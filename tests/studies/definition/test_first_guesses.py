@@ -27,6 +27,10 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
 @pytest.mark.parametrize(
     ("lines", "advice"),
     [
+        (RATE + "sweep: {heal: [1 s, 2 s]}", "'faults.0.heal'"),
+        (RATE + "network.retransmit: false", "'never'"),
+        (RATE + "quorum_sets: {default: [[1, 2]]}", "inner_sets"),
+        ("question: {kind: p95, of: messages}", "'quantile: 99 %'"),
         (RATE + "seeds: 5", "'replications'"),
         (RATE + "seeds: [1, 2, 3]", "'replications'"),
         (RATE + "sweep: {seeds: [1, 2]}", "replications: 20"),

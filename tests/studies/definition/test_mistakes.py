@@ -17,6 +17,7 @@ question: {kind: rate, of: termination}
 @pytest.mark.parametrize(
     ("setting", "place"),
     [
+        ("question={kind: quantile, of: messages, level: 0.9}", "question.level"),
         ("expect=[{at_most: 5}]", "expect.0.at_most"),
         ("expect=[{at_most: 1 s}]", "expect.0.at_most"),
         ("expect=[{of: messages, at_least: 1 %}]", "expect.0.at_least"),

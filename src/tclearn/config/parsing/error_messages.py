@@ -12,7 +12,7 @@ from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
 from ..constraints.checks import Path, Problem
-from ..schema.fields import describe_value
+from ..schema.fields import NEVER, describe_value
 from .grammar import Grammar, find_meaning, follow, list_words
 from .guesses import (
     Advice,
@@ -96,21 +96,30 @@ def _describe_form(
         return f"{expected}, found {describe_value(actual)}"
 
     problem = _PHRASES.get(kind, _use_pydantic_message)(details)
+    return problem + _advise_on_form(path, details, schemas, grammar)
+
+
+def _advise_on_form(
+    path: Path, details: ErrorDetails, schemas: list[Grammar], grammar: Grammar
+) -> str:
+    kind, loc, actual = details["type"], details["loc"], details["input"]
     if path == ("protocol", "quorum") and kind == "int_type":
-        return f"{problem}; give a size such as 5, or a share such as 2/3, which a quorum exceeds"
+        return "; give a size such as 5, or a share such as 2/3, which a quorum exceeds"
     if path[0] == "hospitals" and kind == "string_type":
-        return f"{problem}; give a count or names. A study's 'sweep' can list several counts"
+        return "; give a count or names. A study's 'sweep' can list several counts"
     if (
         path[0] in ("faulty", "question", "verdicts")
         and isinstance(actual, list)
         and kind in ("sentence", "string_type")
     ):
-        return f"{problem}; several values are an axis, as in sweep: {{{dotted(path)}: […]}}"
+        return f"; several values are an axis, as in sweep: {{{dotted(path)}: […]}}"
+    if kind == "sentence" and actual is not None and list_words(schemas) == [NEVER]:
+        return f"; it may also be '{NEVER}'"
     if kind in _NO_MAPPING:
-        return problem + advise_on_section(path, actual, grammar)
+        return advise_on_section(path, actual, grammar)
     if kind == "tuple_type":
-        return problem + advise_on_list(loc, actual)
-    return problem + show_example(loc) if kind == "string_type" else problem
+        return advise_on_list(loc, actual)
+    return show_example(loc) if kind == "string_type" else ""
 
 
 def _is_latency(schemas: list[Grammar]) -> bool:

@@ -46,6 +46,7 @@ from .vocabulary import (
     OFF_LINES,
     QUORUM_SET_EXAMPLE,
     SECTION_EXAMPLES,
+    SLICES_ADVICE,
     STUDY_EXAMPLES,
     TOPICS,
 )
@@ -53,6 +54,11 @@ from .yaml_loader import dotted
 
 _VAGUE: Final = frozenset({"all", "any", "auto", "never", "none", "random"})
 """Values that do not tell which key was meant."""
+
+_RARELY_OF_FAULTS: Final = frozenset(
+    {"count", "hospital", "probability", "threshold", "validators"}
+)
+"""Keys that some fault has, but that more likely mean something else on an axis."""
 
 _EXAMPLE: Final = "write a line such as"
 
@@ -129,7 +135,8 @@ def advise_on_axis(typed: str, value: object, roots: Sequence[str], grammar: Gra
     homes = _find_homes(root, paths) or [path for path, _ in _find_by_value(value, paths, grammar)]
     if homes == [("faulty",)] and not rest:
         homes = [("faulty", "count" if isinstance(value, int) else "fault")]
-    if root in list_keys(list_schemas(("scenario", "faults", 0), grammar)) and not homes:
+    is_of_fault = root in list_keys(list_schemas(("scenario", "faults", 0), grammar))
+    if is_of_fault and root not in _RARELY_OF_FAULTS:
         return Advice(f"; for a fault, write 'faulty.fault.{root}' or 'faults.0.{root}'")
     if not homes:
         return Advice(f"; {suggest_known(root, roots)}")
@@ -147,6 +154,8 @@ def advise_on_section(path: Path, value: object, grammar: Grammar) -> str:
         return f"; for example: {FAULT_EXAMPLES['poison']}"
     if path == ("faulty", "fault") and isinstance(value, list):
         return "; give one fault; 'accepts: true' lets poisoners also vote for their models"
+    if path[-2:-1] == ("quorum_sets",) and isinstance(value, list):
+        return f"; {SLICES_ADVICE}"
     if _is_study(grammar) and path[0] in STUDY_EXAMPLES:
         return f"; {_EXAMPLE} {path[0]}: {STUDY_EXAMPLES[str(path[0])]}"
     if explanation := explain(str(path[-1]), str(value)):

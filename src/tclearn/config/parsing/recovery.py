@@ -110,7 +110,7 @@ def _may_follow(mistake: Mistake, left_out: Collection[Path]) -> bool:
     """Whether a mistake may be due to a value that the draft lacks."""
     path = mistake.path
     for absent in left_out:
-        if path[: len(absent)] == absent:
+        if path[: len(absent)] == absent or absent[: len(path)] == path:
             return True
         if path[:-1] == absent[:-1] != () and mistake.sentence.startswith("missing"):
             return True

@@ -14,7 +14,7 @@ from ..schema.short_forms import expand_latency, expand_path, insert, is_fault
 from .document import Document
 from .grammar import Grammar, descend, list_keys, list_schemas, list_words
 from .hints import fold_name
-from .yaml_loader import DEPTH_MAX, dotted
+from .yaml_loader import DEPTH_MAX
 
 _OWN_WORDS: Final = frozenset({"score", "what"})
 """The keys that also take a word of a user's code, in which capitals matter."""
@@ -23,13 +23,17 @@ _NO_ENTRIES: Final = ("", "all", "no", "none", "off")
 """Words that speak of a whole list."""
 
 
-def spell_out(document: Document, grammar: Grammar) -> None:
-    """Give the keys and values of a document their full spelling, in place.
+def spell_out(document: Document, grammar: Grammar, *, only: str | None = None) -> None:
+    """Give a document, or `only` one of its top-level keys, the full spelling, in place.
 
     Raises:
         ScenarioError: Two spellings set one key.
     """
-    _Speller(document, grammar).spell(document.tree, (), list_schemas((), grammar))
+    speller, tree = _Speller(document, grammar), document.tree
+    if only is None:
+        speller.spell(tree, (), list_schemas((), grammar))
+    else:
+        tree[only] = speller.spell(tree[only], (only,), list_schemas((only,), grammar))
 
 
 class _Speller:
@@ -49,7 +53,7 @@ class _Speller:
         if self._is_lone_entry(value, path, schemas):
             self._document.copy_places(path, (*path, 0), value)
             value = [value]
-        if is_fault(dotted(path)):
+        if is_fault(".".join(map(str, path))):
             value = self._spell_fault(value, path, schemas)
         if isinstance(value, str):
             return _spell_text(value, path, schemas)

@@ -54,7 +54,7 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "count": "f t n number counts",
     "chance": "p probability",
     "fault": "faults behaviour behavior strategy",
-    "placement": "hospital hospitals nodes who which where",
+    "placement": "who which where",
     "by": "tag group",
     "population": "pool",
     "good": "accept_good accept honest clean valid true_accept",
@@ -134,7 +134,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "random": "uniform",
     "rate": "probability chance frequency fraction share",
     "mean": "average avg expectation count fedavg",
-    "quantile": "median percentile max",
+    "quantile": "median",
     "threshold": "resilience tolerance minimum breakdown",
     "difference": "compare comparison",
     "trust-root": "fltrust",
@@ -178,12 +178,19 @@ FAULT_WORDS: Final[Mapping[str, Mapping[str, str]]] = {
 """The words for a fault that takes more keys than its kind."""
 
 WEIGHTS_ADVICE: Final = (
-    "each hospital has one vote. To analyse weighted votes, give 'tclearn quorums' a JSON file of "
-    'nodes such as [{"publicKey": "a", "quorumSet": {"threshold": 3, "validators": ["a", "a", "b", '
-    '"c"]}}, …], which names a validator once for each vote. To simulate them, give each owner one '
+    "each hospital has one vote. To analyse weighted votes, give 'tclearn quorums' a file with "
+    "only a line such as quorum_sets: {default: {threshold: 3, validators: [a, a, b, c]}}, "
+    "which names a node once for each vote. To simulate them, give each owner one "
     "hospital for each vote, and group these by a tag, which a study's 'faulty.by' counts"
 )
 """What can be done instead of weighted votes."""
+
+SLICES_ADVICE: Final = (
+    "a scenario takes thresholds, so the slices [a, b] and [a, c] are {threshold: 2, validators: "
+    "[a], inner_sets: [{threshold: 1, validators: [b, c]}]}. 'tclearn quorums' also reads a file "
+    "that holds only slices: {a: [[a, b], [a, c]], …}"
+)
+"""What to write instead of a list of quorum slices."""
 
 LATENCY_EXAMPLE: Final = "{distribution: lognormal, mean: 40 ms, deviation: 10 ms}"
 """A latency that varies."""
@@ -346,6 +353,24 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
     ),
     ("distribution", "exponential", "write 'gamma', with a 'deviation' equal to its 'mean'"),
     ("network", "jitter", f"it belongs to the latency, as in 'network.latency: {LATENCY_EXAMPLE}'"),
+    ("kind", "join leave", "changes of members belong under 'notices', not under 'faults'"),
+    (
+        "kind",
+        "max maximum worst percentile p90 p95 p99",
+        "write 'kind: quantile', and give its level too, such as 'quantile: 99 %'",
+    ),
+    (
+        "split",
+        "groups sides partition",
+        "a split finds its own sides, so remove it; to choose them, use 'twin' and 'partition'",
+    ),
+    (
+        "faulty",
+        "hospital hospitals nodes replicas",
+        "'count' says how many and 'placement' which, as in faulty: {count: 2, placement: [1, 3]}",
+    ),
+    ("hospital", "all everyone others rest", "list them; among quorum sets, 'default' is the rest"),
+    ("quorum_sets", "slices quorum_slices", SLICES_ADVICE),
     ("expect", "fork forks", "a fork is expected by 'expect.agreement: violated'"),
     (
         "expect",

@@ -21,7 +21,7 @@ from tclearn.config.parsing.grammar import default_at
 from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.scenario import BY_SITE
 from tclearn.config.schema.models import ModuleModel
-from tclearn.config.schema.short_forms import expand_path, expand_section
+from tclearn.config.schema.short_forms import expand_path, expand_section, find_root
 from tclearn.loading.scenario import grammar, resolve_scenario
 
 from .axes import Axis, Setting, combinations
@@ -79,7 +79,7 @@ def _resolve_cell(written: Mapping[str, Any], settings: Sequence[Setting]) -> di
         warnings.simplefilter("ignore", DroppedSettingWarning)  # the plan has reported them
         for setting in settings:
             put(document, setting.path, deepcopy(setting.value), "", grammar())
-    spell_out(document, grammar())
+            spell_out(document, grammar(), only=find_root(setting.path))
     scenario = prune_and_check(document, grammar())
     tree = resolve_scenario(scenario)
     has_own_model = isinstance(scenario.model, ModuleModel)

@@ -291,7 +291,7 @@ class AxisCombination:
         place = self._file.document.where(setting.origin)
         put(document, key, deepcopy(setting.value), place, schema, author=dotted(setting.origin))
         # The next axis may change a part of this value.
-        spell_out(document, schema)
+        spell_out(document, schema, only=find_root(key))
 
     def _task(self, scenario: Scenario, own: _Own, question: Question) -> CellTask:
         study = self._file.study

@@ -128,6 +128,7 @@ def plan(file: StudyFile) -> StudyPlan:
         *_list_missing_references(grid, references),
         *_list_random_poisoners(families),
         *list_unheeded(file.study, families),
+        *_list_misplaced_level(file.study, kind),
     ]
     return StudyPlan(
         file=file,
@@ -192,6 +193,11 @@ def _list_random_poisoners(families: Sequence[Family]) -> Iterator[Problem]:
     if any(family.has_random_poisoners for family in with_margin):
         advice = "remove it, and the largest hospitals of each seed attack"
         yield ("faulty", "placement"), f"takes attackers whose sizes each seed draws anew; {advice}"
+
+
+def _list_misplaced_level(study: Study, kind: str) -> Iterator[Problem]:
+    if kind == "quantile" and study.question.level_ppm is not None:
+        yield ("question", "level"), "applies to a threshold; a quantile's level is 'quantile'"
 
 
 def _list_idle_replications(file: StudyFile, axes: Axes) -> Iterator[Problem]:
