@@ -154,10 +154,16 @@ class AxisCombination:
     def _read_scenario(self) -> Scenario | None:
         """Return the scenario, or else the one that the hints on it lead to, if there is one."""
         written = self._scenario.copy()
-        with self._noting():
+        try:
             scenario = check(self._scenario)
             self._check_data(scenario)
-            return None if self._lacks("scenario", "base") else scenario
+        except (ScenarioError, FlError) as error:
+            self.mistakes += str(error).splitlines()
+            return self._repair_scenario(written)
+        return None if self._lacks("scenario", "base") else scenario
+
+    def _repair_scenario(self, written: Document) -> Scenario | None:
+        """Follow the hints on a scenario; None if the study's faults cannot be checked on that."""
         if written.tree.get("hospitals") == BY_SITE:
             return None  # only its data name the hospitals
         recovery = recover_scenario(written)
