@@ -9,7 +9,12 @@ import pytest
 
 import tclearn
 from tclearn.analysis.history import recorder
-from tclearn.analysis.history.reasons import describe_wait, explain_step, explain_wait
+from tclearn.analysis.history.reasons import (
+    describe_wait,
+    describe_waits,
+    explain_step,
+    explain_wait,
+)
 from tclearn.analysis.history.rules import Rule
 from tclearn.analysis.history.run_slots import explain_halt
 from tclearn.analysis.history.steps import StepKind
@@ -138,11 +143,11 @@ def test_a_quorum_is_lost_through_the_slices_of_another_hospital():
         "c": QuorumSet(1, ("c",)),
         "unrelated": QuorumSet(1, ("c",)),
     }
-    wait = explain_wait("a", {"a", "b"}, {}, sets, {"c": "silent since round 2"})
-    assert describe_wait(wait) == (
-        "It needs 2 of 2, and hears 2, but depends on b, which among those heard needs 2 of 2, "
-        "and has 1; c has been silent since round 2."
-    )
+    absences = {"c": "silent since round 2"}
+    waits = {node: explain_wait(node, {"a", "b"}, {}, sets, absences) for node in "ab"}
+    own, indirect = describe_waits(waits)
+    assert own == "b waits. It needs 2 of 2, and hears 1; c has been silent since round 2."
+    assert indirect.endswith("but depends on b, whose quorum set needs 2 of 2, and has 1.")
 
 
 def test_a_protocol_with_other_rules_gets_no_reason():

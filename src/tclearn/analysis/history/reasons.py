@@ -4,7 +4,7 @@ A reason is given only if the statements that the hospital has received bear it 
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from tclearn.consensus.quorums.sets import (
@@ -104,7 +104,7 @@ def describe_wait(wait: Wait, subject: str = "It") -> str:
     if wait.through is not None:
         other, its_set = wait.through
         its_count = _describe_count(its_set, wait.heard, "has")
-        count += f", but depends on {other}, which among those heard {its_count}"
+        count += f", but depends on {other}, whose quorum set {its_count}"
 
     by_cause: dict[str, list[str]] = {}
     for node, cause in wait.missing:
@@ -124,9 +124,14 @@ def describe_waits(waits: Mapping[str, Wait], where: str = "") -> Iterator[str]:
         alike.setdefault(describe_wait(wait), []).append(lane)
     # Those who lack a slice of their own come first, because the others wait for them.
     groups = sorted(alike.values(), key=lambda lanes: waits[lanes[0]].through is not None)
+    told: set[tuple[NodeId, str]] = set()
     for lanes in groups[:WAITS_MAX]:
+        wait = waits[lanes[0]]
+        if told.issuperset(wait.missing):
+            wait = replace(wait, missing=())
+        told.update(wait.missing)
         verb, subject = ("waits", "It") if len(lanes) == 1 else ("wait", "Each")
-        yield f"{list_names(lanes)} {verb}{where}. {describe_wait(waits[lanes[0]], subject)}"
+        yield f"{list_names(lanes)} {verb}{where}. {describe_wait(wait, subject)}"
     if others := [lane for lanes in groups[WAITS_MAX:] for lane in lanes]:
         yield f"There is no quorum for {list_names(others)} either."
 
