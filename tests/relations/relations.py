@@ -1,4 +1,4 @@
-"""Nine relations, which give the numbers of a run a second source.
+"""Ten relations, which give the numbers of a run a second source.
 
 A relation yields triples of a name and two values that must be equal, and nothing where it does not
 apply. It cites the page of the manual that promises it, and each exception has a sentence there.
@@ -14,6 +14,8 @@ import numpy as np
 from sklearn import metrics
 
 from tclearn.analysis.ending.run_ending import LedgerFate, read_ending
+from tclearn.analysis.leakage.matrix import observe
+from tclearn.analysis.leakage.readers import Reader, find_readers
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, Silence
 from tclearn.formatting.terminal import plain
@@ -31,6 +33,7 @@ from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.simulation.engine.findings import Invariant
 from tclearn.studies.execution.replication import measure_trial
+from tests.support.readers import list_denied_readers
 
 from .cases import FEATURES
 
@@ -318,6 +321,19 @@ def story(played):
     yield "poisoned slot", run.facts.verdicts["containment"].slot, first_poisoned
 
 
+def sees(played):
+    """privacy.md: no observer decrypts an update that the stated readers rule out."""
+    run = played.stored.run
+    readers = find_readers(run.scenario, run.facts, run.reference)
+    is_public = readers.weakest is Reader.NETWORK
+    if is_public and played.case.seed % 10:
+        return  # that rules nobody out, so a few such runs suffice
+    matrix, _ = observe(run.path, lambda *_: None)
+    yield "denied readers", list_denied_readers(matrix, readers), []
+    if matrix.models:
+        yield "eavesdropper", bool(matrix.rows[0].updates), is_public
+
+
 # Between two runs
 
 
@@ -436,7 +452,7 @@ def learning(played):
 
 RELATIONS = {
     each.__name__: each
-    for each in (rescore, recount, sums, heals, story, idle, barriers, protocol, learning)
+    for each in (rescore, recount, sums, heals, story, sees, idle, barriers, protocol, learning)
 }
 
 
