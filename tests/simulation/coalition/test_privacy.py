@@ -103,12 +103,30 @@ def loss_with_visits(keys):
 
 def test_patients_are_the_default_unit_and_determine_delta():
     loss, cohort = loss_with_visits("epsilon: 2")
-    fewest = min(len(set(share.train.patients)) for share in cohort.shares)
-    assert fewest % 10
-    assert loss.delta == 0.1 / (10 * math.ceil(fewest / 10))
+    most = max(len(set(share.train.patients)) for share in cohort.shares)
+    assert most % 10
+    assert loss.delta == 0.1 / (10 * math.ceil(most / 10))
     assert privacy_words(loss).startswith(
         f"epsilon 2.00 of each patient, delta {loss.delta:.3g}; not covered: G"
     )
+
+
+def test_delta_and_its_warning_count_the_rows_of_the_largest_hospital():
+    def learn_with(*settings):
+        data = "data: {source: ageing, partition: quantity, alpha: 5, local_fraction: 0 %}"
+        scenario = parse(PRIVATE % "record" + data, "private.yaml", overrides=settings)
+        coalition = bootstrap(scenario, MADE_BY)
+        return learn(scenario, coalition).privacy_loss, coalition.cohort.shares
+
+    loss, shares = learn_with()
+    tens = [10 * math.ceil(len(share.train) / 10) for share in shares]
+    assert loss.delta == 0.1 / max(tens) < 0.1 / min(tens)
+    assert (loss.weak_delta, loss.not_covered[0]) == ((), "G")
+    assert learn_with(f"privacy.delta={1.2 / max(tens)}")[0].weak_delta
+
+    earlier, shares = learn_with("data.semantics=9")
+    fewest = min(len(set(share.train.patients)) for share in shares)
+    assert earlier.delta == 0.1 / (10 * math.ceil(fewest / 10))
 
 
 def test_no_block_of_a_private_run_states_its_quality(tmp_path):

@@ -26,7 +26,7 @@ class PrivacySummary:
     patient_epsilon: float | None = None
     """At level ``record``, the epsilon of a patient with several rows."""
     weak_delta: tuple[str, ...] = ()
-    """Hospitals with 1 / delta patients or more."""
+    """Hospitals with 1 / delta patients or more; at level ``record``, rows count."""
     not_covered: tuple[str, ...] = ("G and L",)
     """Other outputs that depend on patients."""
 
@@ -56,5 +56,6 @@ def privacy_words(loss: PrivacySummary) -> str:
         parts.append(f"{bound} for a patient with {loss.rows_max} rows")
     if loss.weak_delta:
         where = plural(len(loss.weak_delta), "hospital")
-        parts.append(f"this delta gives no guarantee at {where}, where it is 1 / patients or more")
+        units = "rows" if loss.level == "record" else "patients"
+        parts.append(f"this delta gives no guarantee at {where}, where it is 1 / {units} or more")
     return "; ".join([*parts, f"not covered: {', '.join(loss.not_covered)}"])

@@ -1,7 +1,7 @@
 """The privacy parameters of a scenario, and the privacy loss at the end of a run."""
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -44,7 +44,7 @@ class PrivacyLoss:
     patient_epsilon: float | None
     """At level `record`, a bound for a patient with several rows; None where none is computed."""
     weak_delta: tuple[str, ...]
-    """Hospitals with 1 / delta patients or more: publishing a patient would satisfy this delta."""
+    """Hospitals with 1 / delta rows or patients or more: publishing one would satisfy delta."""
     not_covered: tuple[str, ...]
     """Other outputs of this run that depend on patients."""
     budget: InvariantFinding
@@ -76,7 +76,7 @@ def calibrate_privacy(
             raise MisfitError(("privacy",), f"{why}; {advice}")
         sampling = section.sampling_ppm / 1_000_000
         steps = scenario.training.steps or step_count(scenario.training.epochs, sampling)
-    delta = section.delta or _default_delta(scenario, cohort)
+    delta = section.delta or _default_delta(scenario, cohort, level)
     updates = _planned_updates(scenario)
     try:
         noise = calibrate_noise(section.epsilon, sampling, updates * steps, delta)
@@ -131,12 +131,21 @@ def _level(section: PrivacySection, cohort: Cohort) -> Level:
     return section.level or ("patient" if identified else "record")
 
 
-def _default_delta(scenario: Scenario, cohort: Cohort) -> float:
+def _default_delta(scenario: Scenario, cohort: Cohort, level: Level) -> float:
     """Delta is published, so it derives from a count as the ledger rounds it."""
-    fewest = min(len(_row_counts(share.train)) for share in cohort.shares)
-    if scenario.data.behaviour.rounds_count_for_delta:
-        fewest = rounded_count(fewest)
-    return 0.1 / fewest
+    behaviour = scenario.data.behaviour
+    counts = [_count_units(scenario, level, _row_counts(share.train)) for share in cohort.shares]
+    count = max(counts) if behaviour.counts_protected_units else min(counts)
+    if behaviour.rounds_count_for_delta:
+        count = rounded_count(count)
+    return 0.1 / count
+
+
+def _count_units(scenario: Scenario, level: Level, row_counts: Sequence[int]) -> int:
+    """The rows or patients of a hospital; delta must stay below the inverse of that number."""
+    if level == "record" and scenario.data.behaviour.counts_protected_units:
+        return sum(row_counts)
+    return len(row_counts)
 
 
 def _row_counts(samples: Samples) -> list[int]:
@@ -194,6 +203,7 @@ def privacy_loss(
     sets = zip(scenario.hospitals, trained, strict=True)
     rows = {hospital: _row_counts(samples) for hospital, samples in sets if hospital in steps}
     rows_max = max(map(max, rows.values()), default=1)
+    units = {name: _count_units(scenario, privacy.level, counts) for name, counts in rows.items()}
     patient_epsilon = None
     if privacy.level == "record" and rows_max > 1:
         patient_epsilon = group_epsilon(noise, sampling, max(steps.values()), delta, rows_max)
@@ -205,7 +215,7 @@ def privacy_loss(
         },
         rows_max=rows_max,
         patient_epsilon=patient_epsilon,
-        weak_delta=tuple(name for name, counts in rows.items() if delta * len(counts) >= 1),
+        weak_delta=tuple(name for name, count in units.items() if delta * count >= 1),
         not_covered=tuple(_list_uncovered(scenario, cohort)),
         budget=_check_budget(sent, privacy.updates_max),
     )
@@ -227,7 +237,11 @@ def _check_budget(sent: Mapping[str, int], allowed: int) -> InvariantFinding:
 
 
 def _list_uncovered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
-    yield "G and L"
+    is_exact = scenario.data.behaviour.counts_protected_units
+    has_local = any(len(share.local) for share in cohort.shares)
+    yield "G" if is_exact and not has_local else "G and L"
+    if is_exact and scenario.data.files:
+        yield "the inferred format of the data"  # one odd cell can change the type of a column
     if len(cohort.root_set):
         yield "the root set"
     if cohort.expert_sets:
