@@ -20,9 +20,10 @@ from tclearn.reports.charts.chart import Chart, ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import series
 from tclearn.reports.drawing import PAPER_PX, svg
 from tclearn.reports.page.document import render
-from tclearn.reports.page.parts import Choice
+from tclearn.reports.page.parts import Choice, unfold_charts
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.trust_chart import trust_chart
+from tclearn.reports.study.attackers import panel_parts
 from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.reports.study.votes import chart_votes
 from tclearn.reports.threshold.curve import chart_scores
@@ -42,6 +43,7 @@ COMMITTEE_SIZES = (7, 16, 31)
 def draw(folder: Path) -> None:
     """Write the charts to a folder."""
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
+    (charts["failure-curves"],) = unfold_charts(panel_parts(_read_results("failure-curves")))
     charts["committee"] = _chart_fork_rates()
     charts |= {f"real-{each.key}": each for each in chart_votes(_read_results("real-votes"))}
     trust = load("federated-trust")
