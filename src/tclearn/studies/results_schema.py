@@ -183,6 +183,8 @@ class CellResult(_Shape):
     """The mean minus that of the cell named by the question's `against`, paired by seed."""
     metric: str | None = None
     """What `test_score` measures, such as the accuracy; up to release 0.10.0 only for a mean."""
+    validation_metric: str | None = None
+    """What the scores on G measure; None without training, and up to release 0.10.0."""
     curve: Curve | None = None
     """The learning curve; only for a mean with training."""
     sets: dict[str, PatientSet] = {}

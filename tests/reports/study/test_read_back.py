@@ -345,6 +345,26 @@ def test_unlike_metrics_and_the_floor_of_r2_are_named(invent):
     assert "at most 0" in floor
 
 
+def test_unlike_metrics_on_the_validation_set_reach_the_exported_table(invent):
+    votes = "sweep={validation.score: [accuracy, likelihood]}"
+    settings = "fidelity=learning", votes, "question.of=final_score"
+    study = invent(lambda _, number: {"final_score": number}, *settings)
+    assert "The metric is accuracy for" in (study.path / "table.md").read_text("utf-8")
+
+
+def test_the_threshold_of_a_score_names_its_margin(invent):
+    def drop_two_points_each(cell, number):
+        return {"test_score": 900_000 - (20_000 + number) * cell.task.faulty}
+
+    question = "question={kind: threshold, of: test_score, margin: 3 %}"
+    study = invent(drop_two_points_each, "fidelity=learning", SILENT, question)
+    (chart,) = threshold_parts(study.facts)
+    margin = int(re.search(r"drops by more than (\d+) points", chart.footnote)[1])
+    score = chart.y.title.removesuffix(" holds")
+    means = [compute(score, "", study, {"faulty": count}) for count in range(4)]
+    assert chart.bars[0].values == (sum(means[0] - mean <= 1e4 * margin for mean in means[1:]),)
+
+
 def test_axes_that_end_alike_and_huge_numbers_stay_readable(invent):
     study = invent(
         lambda cell, _: {"final_loss": 2e28 * int(cell.id[:4])},

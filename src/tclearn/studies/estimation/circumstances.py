@@ -16,7 +16,7 @@ from .theory import predict_cell
 
 
 def add_circumstances(result: CellResult, cell: Cell) -> CellResult:
-    """Add the placement, the scenario's own faults and the assumed verdicts to a result."""
+    """Add the placement, the scenario's own faults and how hospitals judged to a result."""
     task = cell.task
     found: dict[str, object] = {}
     if task.faulty and not task.finds_own_hospitals:
@@ -30,6 +30,8 @@ def add_circumstances(result: CellResult, cell: Cell) -> CellResult:
         found["own_faults"] = own_faults
     if task.fidelity == "protocol":
         found["verdicts"] = _list_verdicts(task)
+    else:
+        found["validation_metric"] = task.scenario.validation.score
     return result.model_copy(update=found)
 
 

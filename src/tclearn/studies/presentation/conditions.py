@@ -180,7 +180,9 @@ def _state_floor(results: StudyFacts) -> str:
 
 
 def _find_metric(cell: CellResult) -> str:
-    """The metric of a cell's estimate; empty unless that is a score on T."""
+    """The metric of a cell's estimate; empty unless the scenario chooses it."""
     measure = find_measure(cell.estimate.of)
-    is_score = measure.follows_metric and measure.measured_on == "T"
-    return cell.metric or "" if is_score else ""
+    if not measure.follows_metric:
+        return ""
+    metric = cell.validation_metric if measure.measured_on == "G" else cell.metric
+    return metric or ""
