@@ -1,6 +1,8 @@
 """The terminal, the page, `compare`, `principles` and `ledger show` tell one story of a run."""
 
+import os
 import re
+import shutil
 from dataclasses import replace
 from functools import cache
 
@@ -21,6 +23,7 @@ from tclearn.reports.run.principles import principles
 from tclearn.reports.run.report import run_page
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
+from tests.support.systems import needs_fifos
 
 pytestmark = pytest.mark.slow
 
@@ -183,3 +186,11 @@ def test_a_swapped_model_file_is_named_with_a_warning(tmp_path):
     trained.unlink()
     trained.write_bytes(initial.read_bytes())
     assert "warning " in tclearn("ledger", "model-at", run.path, "1").stdout
+
+
+@needs_fifos
+def test_a_block_is_shown_although_a_table_is_a_pipe(get_run, tmp_path):
+    run = shutil.copytree(get_run("weak").path, tmp_path / "run")
+    (run / "metrics" / "updates.csv").unlink()
+    os.mkfifo(run / "metrics" / "updates.csv")
+    assert tclearn("ledger", "show", run, "2").returncode == 0

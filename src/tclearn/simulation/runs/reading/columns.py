@@ -2,10 +2,12 @@
 
 import csv
 from collections.abc import Callable, Mapping
+from io import TextIOWrapper
 from pathlib import Path
 from typing import Any, Final
 
 from tclearn.fl.readers.text import unescape_cell
+from tclearn.ledger.storage.durability import open_regular
 
 from ..errors import ReportError
 from ..stored.tables import LATER_COLUMNS, Kind, may_be_empty
@@ -27,7 +29,7 @@ def read_columns(
     try:
         if path.stat().st_size > TABLE_SIZE_MAX:
             raise ReportError(f"{path} is larger than {TABLE_SIZE_MAX} bytes")
-        with path.open(encoding="utf-8", newline="") as lines:
+        with TextIOWrapper(open_regular(path), encoding="utf-8", newline="") as lines:
             header, *rows = csv.reader(lines, strict=True)
     except OSError as error:
         raise ReportError(f"cannot read {path}: {error.strerror}") from None
