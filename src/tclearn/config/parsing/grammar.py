@@ -12,6 +12,9 @@ Grammar: TypeAlias = Mapping[str, Any]
 _MAPPING: Final = frozenset({"properties", "additionalProperties"})
 """The JSON Schema keywords that mark a mapping."""
 
+_INDICES: Final[dict[int, tuple[Grammar, Mapping[Path, list[Grammar]]]]] = {}
+"""A cache for the two shipped grammars. An entry holds its grammar, so that no id is reused."""
+
 
 def list_schemas(path: Path, grammar: Grammar) -> list[Grammar]:
     """Return the schema of the field at a YAML path, with all its alternatives."""
@@ -54,12 +57,23 @@ def find_meaning(schemas: list[Grammar]) -> str:
 
 def list_paths(grammar: Grammar) -> list[Path]:
     """Return the path of every key that is not inside a list, the shortest first."""
-    paths: list[Path] = []
-    level: list[Path] = [()]
-    while level:
-        level = [(*path, key) for path in level for key in list_keys(list_schemas(path, grammar))]
-        paths += level
-    return paths
+    return list(index_fields(grammar))
+
+
+def index_fields(grammar: Grammar) -> Mapping[Path, list[Grammar]]:
+    """Return the schemas of every key that is not inside a list, the shortest path first."""
+    if id(grammar) not in _INDICES:
+        fields: dict[Path, list[Grammar]] = {}
+        level: dict[Path, list[Grammar]] = {(): list_schemas((), grammar)}
+        while level:
+            level = {
+                (*path, key): descend(schemas, key, grammar)
+                for path, schemas in level.items()
+                for key in list_keys(schemas)
+            }
+            fields |= level
+        _INDICES[id(grammar)] = grammar, fields
+    return _INDICES[id(grammar)][1]
 
 
 def follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:

@@ -16,7 +16,7 @@ from .grammar import (
     descend,
     find_meaning,
     follow,
-    list_choices,
+    index_fields,
     list_keys,
     list_paths,
     list_schemas,
@@ -207,7 +207,7 @@ def advise_on_word(path: Path, value: object, words: Sequence[str], grammar: Gra
         return Advice(f"; {explanation}")
     fitting = find_fitting(typed, words)
     if len(fitting) == 1:
-        needs = _name_prerequisites(_write_line(path, fitting[0]))
+        needs = "" if path[0] == "faults" else _name_prerequisites(_write_line(path, fitting[0]))
         if needs:
             return Advice(f"{suggestion(typed, words)} That also needs {needs}")
         return Advice(suggestion(typed, words), Repair(values={str(path[-1]): fitting[0]}))
@@ -346,9 +346,10 @@ def _find_by_value(
         return []
     places: dict[str, list[tuple[Path, str]]] = {}
     for path in paths:
-        for word in list_choices(path, grammar):
+        schemas = index_fields(grammar).get(path) or list_schemas(path, grammar)
+        for word in list_words(schemas):
             places.setdefault(word, []).append((path, word))
-        for word in list_choices((*path, 0), grammar):
+        for word in list_words(descend(schemas, 0, grammar)):
             places.setdefault(word, []).append((path, f"[{word}]"))
     return [places[word][0] for word in find_synonyms(value, places)]
 

@@ -6,6 +6,7 @@ A name fits if the vocabulary says so, if it differs by a typing slip, or if it 
 import re
 from collections.abc import Collection, Iterable, Mapping
 from difflib import SequenceMatcher, get_close_matches
+from functools import lru_cache
 from typing import Final
 
 from .vocabulary import EXPLANATIONS, KEY_SYNONYMS, VALUE_SYNONYMS
@@ -31,6 +32,7 @@ def fold_name(name: str) -> str:
     return name.lower().replace("_", "-").replace(" ", "-")
 
 
+@lru_cache(maxsize=1024)  # each hint compares all known names
 def standard_key(typed: str) -> str:
     """Spell a key as the grammar would: `numRounds` is `rounds`, and `delay_ms` is `delay`."""
     words = re.sub(r"(?<=[a-z])(?=[A-Z])|[-. ]", "_", typed).lower()

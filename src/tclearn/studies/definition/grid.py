@@ -14,7 +14,7 @@ from tclearn.analysis.exploration.system import HOSPITALS_MAX
 from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.constraints.checks import Problem, unknown_hospital
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
-from tclearn.config.parsing.document import Document, anchor_paths, find, put
+from tclearn.config.parsing.document import ERRORS_MAX, Document, anchor_paths, find, put
 from tclearn.config.parsing.error_messages import describe_errors
 from tclearn.config.parsing.guesses import advise_on_axis
 from tclearn.config.parsing.hints import suggest_known
@@ -282,6 +282,9 @@ class AxisCombination:
     def _set(self, setting: Setting) -> None:
         key, roots = setting.path, (*SCENARIO_KEYS, *OWN_KEYS)
         if find_root(key) not in roots:
+            if len(self.mistakes) > ERRORS_MAX:
+                self._note([(setting.origin, "unknown key")])  # it is only counted
+                return
             advice = advise_on_axis(key, setting.value, roots, grammar())
             is_listed = isinstance(setting.origin[-1], int)
             written = setting.origin[:-1] if is_listed else setting.origin

@@ -5,6 +5,8 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
+from tclearn.config.parsing.document import ERRORS_MAX
+
 from .axes import Point, name_cell
 from .grid import AxisCombination
 from .source import StudyFile
@@ -15,9 +17,10 @@ _TRIED_MAX: Final = 30
 
 def list_cell_mistakes(file: StudyFile, first: AxisCombination) -> list[str]:
     """The messages on a checked combination of axes, and on those that differ from it in one."""
+    # A full message has no room for the mistakes of other cells.
+    count = _TRIED_MAX if len(first.mistakes) < ERRORS_MAX else 1
     others = [
-        AxisCombination(file, points, None)
-        for points in islice(_vary(file, first.points), _TRIED_MAX)
+        AxisCombination(file, points, None) for points in islice(_vary(file, first.points), count)
     ]
     for combination in others:
         combination.family(0)
