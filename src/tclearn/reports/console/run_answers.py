@@ -66,8 +66,6 @@ def describe_attack(run: RunResult, ending: RunEnding) -> Iterator[str]:
     for nodes, by in (facts.suspected or {}).items():
         when = f"it took part in every failed decryption of {', '.join(by)}, in no successful one"
         yield f"{nodes} is suspected of sending false decryption shares: {when}"
-    for node in facts.quarantined_honest or ():
-        yield f"{node} was quarantined although it is honest"
 
 
 def describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
