@@ -122,11 +122,12 @@ def test_a_split_request_does_not_hold_up_the_next_one_of_its_hospital(tmp_path)
     assert "opinion" in play(tmp_path, notices=notices, faults=[crash(H4, 0)]).types
 
 
-def test_reviews_leave_a_slot_to_training_between_the_turns_of_an_absent_leader(tmp_path):
-    played = play(tmp_path, rounds=8, review={"every": 1}, faults=[crash(H4, 0)])
+@pytest.mark.parametrize("absent", [H1, H4])
+def test_reviews_leave_a_slot_to_training_between_the_turns_of_an_absent_leader(tmp_path, absent):
+    played = play(tmp_path, rounds=8, review={"every": 1}, faults=[crash(absent, 0)])
     assert played.verdicts["learning"] == "held"
-    bodies = (block.core.body for block in played.blocks(H1) if block.core.type == "quality")
-    assert {body.owner for body in bodies} >= {H1, H2, H3}
+    bodies = (block.core.body for block in played.blocks(H2) if block.core.type == "quality")
+    assert {body.owner for body in bodies} >= {H1, H2, H3, H4} - {absent}
 
 
 def test_the_failed_review_of_a_needed_leader_waits_and_costs_no_round(tmp_path):
