@@ -108,6 +108,8 @@ def test_a_ledger_that_a_quorum_finished_is_not_called_halted(get_run):
     for text in read_terminal(run), run_page(run).story, comparison:
         assert "left hospital-4 behind" in text
         assert "halted" not in text
+    early = type(run)(run.path, run.summary, replace(run.facts, accounts=None))
+    assert read_ending(early).left_behind == ("hospital-4",)
 
 
 def test_a_false_verdict_convicts_its_signer_and_leaves_the_ledger_intact(get_run):

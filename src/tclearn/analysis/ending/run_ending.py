@@ -11,7 +11,8 @@ from tclearn.ledger.audit.causes import list_causes, list_convicted
 from tclearn.ledger.codes import Cause
 from tclearn.ledger.errors import LedgerError
 from tclearn.ledger.format.block import RecordType
-from tclearn.simulation.adversaries.fault_model import stopping_hospitals
+from tclearn.ledger.storage.folder_names import owner_of
+from tclearn.simulation.adversaries.fault_model import lying_hospitals, stopping_hospitals
 from tclearn.simulation.coalition.accounts import BLOCKED, LATE, SPLIT
 from tclearn.simulation.engine.findings import WHOLE, Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
@@ -133,12 +134,23 @@ def _find_left_behind(run: RunResult, tables: RunTables) -> tuple[str, ...]:
     if termination is not None and termination.verdict == Status.HELD:
         return tuple(name for name, account in accounts.items() if account.stranded)
 
-    heights = {name: account.height for name, account in accounts.items() if not account.byzantine}
+    heights = _read_honest_heights(run)
     end = next((row["height"] for row in tables.rounds if row["type"] == RecordType.END), None)
     if end is None or end not in heights.values():
         return ()
     stopped = stopping_hospitals(run.scenario.faults)
     return tuple(name for name, height in heights.items() if height < end and name not in stopped)
+
+
+def _read_honest_heights(run: RunResult) -> dict[str, int]:
+    if run.facts.accounts is not None:
+        accounts = run.facts.accounts.hospitals
+        return {name: account.height for name, account in accounts.items() if not account.byzantine}
+
+    # Early releases kept no accounts.
+    liars = lying_hospitals(run.scenario.faults)
+    heights = {owner_of(folder): end.height for folder, end in (run.facts.replicas or {}).items()}
+    return {name: height for name, height in heights.items() if name not in liars}
 
 
 def _count_rounds(run: RunResult, tables: RunTables, chain: ChainFacts) -> RoundCounts | None:
