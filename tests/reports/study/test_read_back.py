@@ -150,6 +150,7 @@ def test_tables_and_figures_show_what_their_labels_say(invent, of, question):
     if question == "kind: mean":
         for name in ("table.md", "table.tex"):
             text = (study.path / name).read_text("utf-8")
+            text = re.sub(r"\$\\(var)?epsilon\$", "ε", text)
             shown.append((re.search(r"(?:^(?!\W)|caption{)(.*?)\. ", text)[1], "", text))
     for title, about, text in shown:
         entry, number = re.search(r"pbft[ |&]+((-?[\d,.]+).*)", text).groups()
@@ -333,6 +334,13 @@ def test_a_stored_rate_without_its_undecided_runs_is_pointed_out(invent):
         "leave out 15 failed runs"
         in describe(StudyResults(study.path, study.summary).facts).footnote
     )
+
+
+def test_a_stored_median_is_described_by_the_rule_of_its_release(invent):
+    study = invent(random_row, "question={kind: quantile, of: accepted_rate}")
+    assert "leave out 3 of 20" in describe(study.facts).footnote
+    del study.summary["cells"][0]["verdicts"]
+    assert "as infinite" in describe(StudyResults(study.path, study.summary).facts).footnote
 
 
 def test_unlike_metrics_and_the_floor_of_r2_are_named(invent):

@@ -6,7 +6,11 @@ from itertools import product
 from typing import Final
 
 from tclearn.studies.presentation.fewest import find_failure_axis
-from tclearn.studies.presentation.figure_words import describe_intervals, describe_points
+from tclearn.studies.presentation.figure_words import (
+    describe_intervals,
+    describe_points,
+    name_panel,
+)
 from tclearn.studies.results_schema import CellResult, StudyFacts
 
 from ..charts.chart import Chart, ChartAxis, Line, LineChart, PanelChart, Symbol
@@ -87,7 +91,7 @@ def _draw_panels(results: StudyFacts, where: Where, lines: str | None, axes: Axe
     for values in product(*(values for _, values in axes)):
         point = {name: value for (name, _), value in zip(axes, values, strict=True)}
         if panel := _draw(results, {**where, **point}, lines, allows_shares=has_shares):
-            title = ", ".join(line_name(results, name, point[name]) for name in reversed(point))
+            title = name_panel(results, dict(reversed(point.items())))
             panels.append(replace(panel, title=title, footnote=""))
     if not panels:
         return None

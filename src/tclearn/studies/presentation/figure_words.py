@@ -2,11 +2,19 @@
 
 from typing import Final
 
+from ..definition.axes import format_label
 from ..measures import Quantity
 from ..measures.notation import format_estimate, format_level, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
-from .captions import define_measure, describe_coverage, name_confidence, name_point
-from .fewest import count_runs
+from .captions import (
+    Point,
+    define_measure,
+    describe_coverage,
+    name_confidence,
+    name_label,
+    name_point,
+)
+from .fewest import count_runs, find_failure_axis
 from .omissions import mark_omissions
 
 LOWER_BOUNDS: Final = "Triangles are lower bounds: at least that share was tolerated."
@@ -33,6 +41,17 @@ def describe_bands(results: StudyFacts) -> str:
 def describe_points(results: StudyFacts) -> str:
     """The sentence of a figure whose points have no intervals."""
     return f"Each point has {count_runs(results)}."
+
+
+def name_panel(results: StudyFacts, point: Point) -> str:
+    """The title of a panel; only the label of a failure is understood without its axis."""
+    failure_axis = find_failure_axis(results)
+    return ", ".join(
+        name_label(axis, format_label(value))
+        if axis == failure_axis
+        else name_point({axis: value}, among=results.axis_names)
+        for axis, value in point.items()
+    )
 
 
 def annotate_estimate(cell: CellResult, quantity: Quantity) -> str:

@@ -58,7 +58,10 @@ def explain_omissions(results: StudyFacts, of: str | None = None) -> str:
         cells = [cell for cell in results.cells if of or cell.estimate.of == name]
         if not (omitted := describe_omitted(cells, name)):
             continue
-        if results.question.kind == "quantile" and find_measure(name).missing_rank is None:
+        # Releases up to 0.10.0 stored neither field, and counted every missing value as infinite.
+        is_early = not any(cell.verdicts or cell.validation_metric for cell in cells)
+        are_infinite = is_early or find_measure(name).missing_rank is not None
+        if results.question.kind == "quantile" and not are_infinite:
             sentences.append(f"The quantiles leave out {omitted}.")
         elif results.question.kind == "quantile":
             sentences.append(f"The quantiles count {omitted}, as infinite.")

@@ -21,7 +21,8 @@ def line_chart(
     layers = [*_bands(chart), *_reference(chart, height_px)]
     layers += chain.from_iterable(map(_intervals, chart.lines))
     for number, line in enumerate(chart.lines):
-        above = sum((each.x, each.y) == (line.x, line.y) for each in chart.lines[number + 1 :])
+        covers = (each for each in chart.lines[number + 1 :] if each.look != "theory")
+        above = sum((each.x, each.y) == (line.x, line.y) for each in covers)
         layers += _line_layers(line, named, 1 + above, height_px)
     x = quantity(chart.x, chain.from_iterable(line.x for line in all_lines))
     y = quantity(chart.y, chain.from_iterable(line.y for line in all_lines))
