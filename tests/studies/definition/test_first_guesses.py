@@ -31,6 +31,12 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
         (RATE + "network.retransmit: false", "'never'"),
         (RATE + "quorum_sets: {default: [[1, 2]]}", "inner_sets"),
         ("question: {kind: p95, of: messages}", "'quantile: 99 %'"),
+        ("question: {kind: threshold, of: accept}", "'judgement'.*good: 0'$"),
+        ("question: {kind: threshold, of: model}", "'test_score'.*margin"),
+        ("question: {kind: difference, of: views}\nsweep: {quorum: [3, 4]}", "{quorum: 3}"),
+        (RATE + "training: {scheme: FedProx}", "training.prox"),
+        (RATE + "network.latency: {min: 1 ms, max: 2 ms}", "uniform, low"),
+        (RATE + "combination.rules: [{krum: 2}]", "declared_faulty"),
         (RATE + "seeds: 5", "'replications'"),
         (RATE + "seeds: [1, 2, 3]", "'replications'"),
         (RATE + "sweep: {seeds: [1, 2]}", "replications: 20"),
@@ -49,3 +55,21 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
 def test_a_guess_leads_to_the_right_key(lines, advice):
     with pytest.raises(ScenarioError, match=advice):
         planned(f"study: x\n{lines}")
+
+
+@pytest.mark.parametrize(
+    ("axis", "against"),
+    [
+        ("faulty.count: [0, 1]", "faulty.count: 0"),
+        ("sweep: {faulty.count: [0, 1]}", "faulty.count: 0"),
+        ("sweep: {faulty.count: [0, 1]}", "faulty: 0"),
+        ("sweep: {side: {calm: {faulty.count: 0}, hit: {faulty.count: 1}}}", "side: calm"),
+        ("faulty.count: 1\nsweep: {quorum: [3, 4]}", "protocol.quorum: 3"),
+        ("faulty.count: 1\nsweep: {protocol.name: [scp, pbft]}", "protocol: scp"),
+    ],
+)
+def test_a_difference_finds_its_reference_in_any_spelling(axis, against):
+    question = f"question: {{kind: difference, of: views, against: {{{against}}}}}"
+    study = planned(f"study: x\nfaulty.fault: silence\n{question}\n{axis}")
+    first, second = (cell.id for family in study.families for cell in family.cells())
+    assert study.references == {first: first, second: first}

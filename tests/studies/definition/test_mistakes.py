@@ -43,7 +43,7 @@ def test_a_plain_number_within_range_and_zero_fit_every_measure(claim):
 
 
 def test_a_cell_without_its_reference_is_noted():
-    sweep = "sweep={side: {one: {faulty.count: [1]}, two: {faulty.count: [2]}}}"
+    sweep = "sweep={side: {one: {faulty.count: [0, 1]}, two: {faulty.count: [2]}}}"
     question = "question={kind: mean, of: messages, against: {side: one}}"
     assert planned(STUDY, sweep, question).notes[-1].startswith("question.against: ")
 

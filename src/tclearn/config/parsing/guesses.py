@@ -222,6 +222,8 @@ def advise_on_tag(key: str, mapping: Mapping[str, object], schemas: list[Grammar
     """Advise on a mapping whose `key`, such as `kind`, selects no schema; the text may be empty."""
     written = next((name for name in (key, *KEY_SYNONYMS[key].split()) if name in mapping), None)
     if written is None:
+        if key == "distribution" and any(find_synonyms(name, ["high"]) for name in mapping):
+            return Advice("; for example: {distribution: uniform, low: 10 ms, high: 50 ms}")
         return Advice(f"; for example: {LATENCY_EXAMPLE}" if key == "distribution" else "")
     typed = _write_value(mapping[written])
     if explanation := explain(key, typed):

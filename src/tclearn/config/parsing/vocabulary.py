@@ -28,6 +28,7 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "learning_rate": "lr",
     "epochs": "local_epochs",
     "batch_size": "batch",
+    "prox": "mu proximal proximal_mu fedprox",
     "graph": "topology",
     "latency": "delay message_delay link_delay",
     "loss": "packet_loss drop_rate drop message_loss loss_rate drop_probability",
@@ -61,7 +62,7 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "poisoned": "accept_bad accept_poisoned bad poison invalid false_accept",
     "asked": "enabled",
     "quantile": "p q percentile",
-    "against": "baseline versus reference",
+    "against": "baseline versus reference between",
     "time_limit": "duration deadline max_time horizon",
     "gst": "stabilisation_time stabilization_time global_stabilization_time",
     "retransmit": "retry retries resend retransmission",
@@ -112,7 +113,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "ML-DSA-65": "dilithium ml-dsa",
     "he-threshold": "he fhe bfv ckks homomorphic encryption encrypted homomorphic-encryption",
     "complete": "full mesh fully-connected",
-    "test_score": "accuracy acc test-accuracy score",
+    "test_score": "accuracy acc test-accuracy score model",
     "test_auroc": "auc auroc roc-auc",
     "final_loss": "loss",
     "silence": "silent mute omission send-omission withhold abstain unresponsive byzantine",
@@ -199,7 +200,7 @@ _FAULTY_EXAMPLE: Final = "{count: [1, 2], fault: {kind: silence}}"
 
 EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
     ("", "weight weights weighted stake stakes voting_power vote_weights", WEIGHTS_ADVICE),
-    ("scenario protocol", "votes", WEIGHTS_ADVICE),
+    ("scenario protocol trust", "votes", WEIGHTS_ADVICE),
     (
         "scenario study protocol network",
         (
@@ -351,6 +352,26 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
             "'faulty: {chance: 30 %, population: 100}', where 'chance' is the faulty share"
         ),
     ),
+    (
+        "of",
+        "accept reject veto",
+        (
+            "'judgement' fails if the faulty hospitals overrule all correct ones, and "
+            "'accepted_rate' is the share of adopted models. For a model that all correct "
+            "hospitals reject, add 'verdicts.good: 0'"
+        ),
+    ),
+    ("scheme", "fedprox fed_prox", "write 'fedavg', and give μ as in 'training.prox: 0.01'"),
+    (
+        "scheme",
+        "fedsgd fed_sgd",
+        "write 'fedavg' with 'training.steps: 1' and 'training.batch_size: all'",
+    ),
+    (
+        "scheme",
+        "fedadam fed_adam fedopt fed_opt",
+        "write 'fedavg' with 'training.server: {}' and 'combination.rules: [mean]'",
+    ),
     ("distribution", "exponential", "write 'gamma', with a 'deviation' equal to its 'mean'"),
     ("network", "jitter", f"it belongs to the latency, as in 'network.latency: {LATENCY_EXAMPLE}'"),
     ("kind", "join leave", "changes of members belong under 'notices', not under 'faults'"),
@@ -370,6 +391,15 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
         "'count' says how many and 'placement' which, as in faulty: {count: 2, placement: [1, 3]}",
     ),
     ("hospital", "all everyone others rest", "list them; among quorum sets, 'default' is the rest"),
+    (
+        "scenario protocol trust",
+        "quorums coterie",
+        (
+            "to analyse a list of quorums, give 'tclearn quorums' a file with only a line such as "
+            "slices: {default: [[a, b], [a, c], [b, c]]}. A scenario takes the size "
+            "'protocol.quorum', or 'protocol.quorum_sets'"
+        ),
+    ),
     ("quorum_sets", "slices quorum_slices", SLICES_ADVICE),
     ("expect", "fork forks", "a fork is expected by 'expect.agreement: violated'"),
     (

@@ -8,6 +8,7 @@ from typing import Any, Final
 from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.constraints.checks import Problem
 from tclearn.config.schema.fields import LINE_MAX, describe_value
+from tclearn.config.schema.short_forms import expand_path
 
 from .claims import Label
 
@@ -19,6 +20,8 @@ POINTS_MAX: Final = 1000
 
 FAULTY_AXIS: Final = "faulty"
 """The name of the axis that counts the faulty hospitals."""
+
+_COUNT_KEY: Final = "faulty.count"
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +100,22 @@ def _list_points(
             yield Point(
                 label, (Setting(axis.removeprefix("scenario."), value, ("sweep", axis, index)),)
             )
+
+
+def resolve_axis(typed: str, value: object, axes: Sequence[Axis]) -> str:
+    """Return the name of the axis that a key means in any spelling, or else the key."""
+
+    def spell(key: str) -> str:
+        return (
+            _COUNT_KEY if key == FAULTY_AXIS else expand_path(key.removeprefix("scenario."), value)
+        )
+
+    if any(axis.name == typed for axis in axes):
+        return typed
+    for axis in axes:
+        if spell(axis.name) == spell(typed) and value in axis.labels:
+            return axis.name
+    return FAULTY_AXIS if typed == _COUNT_KEY else typed
 
 
 def list_settings(axes: Sequence[Axis]) -> list[Setting]:

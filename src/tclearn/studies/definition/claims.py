@@ -18,7 +18,10 @@ Label: TypeAlias = str | int | float | bool
 
 def _read_where(value: object) -> object:
     if not isinstance(value, Mapping):
-        raise refusal(f"expected a mapping of axes to values, found {describe_value(value)}")
+        raise refusal(
+            f"expected a mapping of axes to values, found {describe_value(value)}; "
+            "for example: {protocol: pbft}"
+        )
     for axis, wanted in value.items():
         entries = wanted if isinstance(wanted, (list, tuple)) else [wanted]
         if not entries or not all(isinstance(each, (str, int, float)) for each in entries):

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from typing import Final, get_args
 
 from tclearn.config.errors import sanitise_input
-from tclearn.config.parsing.hints import find_fitting, offer, suggest_known, suggestion
+from tclearn.config.parsing.hints import explain, find_fitting, offer, suggest_known, suggestion
 
 from ..measures import FAILURES, MEASURES, Fidelity, measures_of
 from .source import StudyFile, list_asked
@@ -31,14 +31,17 @@ _WITHOUT_TRAINING: Final = {
 
 def find_meant(typed: str) -> list[str]:
     """The metrics and failures that an unknown name may stand for."""
-    return find_fitting(typed, _MEANINGS)
+    return [] if explain("of", typed) else find_fitting(typed, _MEANINGS)
 
 
 def describe_unknown(typed: str, fidelity: Fidelity) -> str:
     """Word the refusal of a name that is no metric."""
+    problem = f"unknown metric: '{sanitise_input(typed)}'"
+    if explanation := explain("of", typed):
+        return f"{problem}; {explanation}"
     known = suggest_known(typed, [*FAILURES, *measures_of(fidelity)], _MEANINGS)
     advice = suggestion(typed, _MEANINGS, _MEANINGS) or f"; {known}"
-    return f"unknown metric: '{sanitise_input(typed)}'{advice}"
+    return problem + advice
 
 
 def describe_unmeasured(name: str, file: StudyFile) -> str:

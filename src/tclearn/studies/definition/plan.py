@@ -4,6 +4,7 @@ Nothing runs before everything is checked. A combination of all axes but the num
 hospitals is a *family*; its cells differ in that number only.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -174,9 +175,12 @@ def _resolve_references(grid: Grid) -> dict[str, str]:
     references: dict[str, str] = {}
     for families in comparing.values():
         against = families[0].question.against
-        for cell, other in grid.pair(Grid(families).cells, against):
-            # A difference has one reference, whereas an expectation may have several.
-            if FAULTY_AXIS in against or other.is_control or other.task.faulty == cell.task.faulty:
+        pairs = list(grid.pair(Grid(families).cells, against))
+        # A difference has one reference, whereas an expectation may have several.
+        candidates = Counter(cell.id for cell, _ in pairs)
+        for cell, other in pairs:
+            is_only = FAULTY_AXIS in against or other.is_control or candidates[cell.id] == 1
+            if is_only or other.task.faulty == cell.task.faulty:
                 references[cell.id] = other.id
     return references
 

@@ -8,7 +8,7 @@ from tclearn.config.errors import MisfitError
 from tclearn.config.parsing.hints import suggest_known
 
 from ..measures import FAILURES, MEASURES, SAFETY, find_measure, measures_of
-from .axes import FAULTY_AXIS
+from .axes import FAULTY_AXIS, format_label, resolve_axis
 from .family import Question
 from .metric_hints import describe_unknown, describe_unmeasured, find_meant
 from .schema import PrecisionSection, QuestionSection
@@ -52,6 +52,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
         needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
         raise MisfitError(("question", "spare_timeouts"), needs)
+    section = _resolve_against(section, file)
     compares = not _reference_was_removed(section, file)
     if compares:
         _check_against(section, file)
@@ -138,6 +139,14 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
         raise MisfitError(path, f"applies to the mean of a score, {actual}")
 
 
+def _resolve_against(section: QuestionSection, file: StudyFile) -> QuestionSection:
+    """Spell the keys under `against` as the study's axes."""
+    if section.against is None:
+        return section
+    against = {resolve_axis(key, value, file.axes): value for key, value in section.against.items()}
+    return section.model_copy(update={"against": against})
+
+
 def _reference_was_removed(section: QuestionSection, file: StudyFile) -> bool:
     """Whether `--set` has removed the cells with which a mean is compared."""
     labels = {each.name: each.labels for each in file.axes}
@@ -162,7 +171,7 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
         raise MisfitError(path, f"applies to a difference or a mean, found a {section.kind}")
     if section.against is None:
         wanted = "missing; give the axis and value that each cell is compared with"
-        raise MisfitError(path, wanted)
+        raise MisfitError(path, wanted + _show_against(file))
     if isinstance(file.study.replications, PrecisionSection):
         wanted = "expected a number: replications are paired"
         raise MisfitError(("replications",), wanted)
@@ -170,7 +179,18 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
         labels = next((each.labels for each in file.axes if each.name == axis), ())
         # Only the whole plan knows the numbers of faulty hospitals.
         if axis != FAULTY_AXIS and value not in labels:
-            raise MisfitError((*path, axis), describe_missing_value(value, labels))
+            problem = describe_missing_value(value, labels)
+            raise MisfitError((*path, axis), problem if labels else problem + _show_against(file))
+
+
+def _show_against(file: StudyFile) -> str:
+    """The end of a message that shows a reference on each axis of the study."""
+    points = [f"{{{axis.name}: {format_label(axis.labels[0])}}}" for axis in file.axes]
+    if file.study.faulty is not None:
+        points.append(f"{{{FAULTY_AXIS}: 0}}")
+    if not points:
+        return "; first add an axis under 'sweep'"
+    return f"; for example, against: {' or '.join(points)}"
 
 
 def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
