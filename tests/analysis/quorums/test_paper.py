@@ -13,6 +13,7 @@ from tclearn.analysis.quorums.report import analyse
 from tclearn.analysis.quorums.words import describe_analysis
 from tclearn.config.errors import ScenarioError
 from tclearn.consensus.quorums.analysis import never
+from tclearn.loading.scenario import parse
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
@@ -128,7 +129,11 @@ def test_a_scenario_without_hospitals_has_the_default_ones_if_they_fit(tmp_path,
         ("slices: {a: [a], 'a, b': [b]}", "a twice"),
         ("{slices: {a: [a]}, faulty: [a]}", "no other key"),
         ("quorum_slices: {a: [a]}", "or `slices"),
-        ("quorum_sets: {a: {threshold: 1, nodes: [a]}}", "only in 'validators'"),
+        ("quorum_sets: {a: {threshold: 1, nodes: [a]}}", "mean 'validators'"),
+        ("quorum_sets: {a: {threshold: 1, validators: [a], weight: 4}}", "once for each vote"),
+        ("quorum_sets: {a: {threshold: 1, inner_sets: [{weights: [4]}]}}", "once for each vote"),
+        ("{slices: {a: [a]}, stake: {a: 4}}", "once for each vote"),
+        ("quorums: [[a, b], [a, c]]", "slices: {default"),
     ],
 )
 def test_a_wrong_file_is_refused_with_its_cause(tmp_path, text, cause):
@@ -140,3 +145,18 @@ def test_overlapping_slices_are_not_written_as_a_scenario_that_would_be_refused(
     graph = read(tmp_path, "slices: {default: [[a, b], [a, c]]}")
     with pytest.raises(ScenarioError, match="not simulated"):
         core_scenario(analyse(graph, lambda: never))
+
+
+def test_a_slice_that_is_dropped_from_a_scenario_may_overlap(tmp_path):
+    graph = read(tmp_path, "slices: {'a, b': [[a, b], [a, unknown]]}")
+    assert parse(core_scenario(analyse(graph, lambda: never)), "core.yaml").hospitals == ("a", "b")
+
+
+def test_the_default_slices_are_the_quorums_of_the_fano_plane(tmp_path):
+    lines = [[str((start + step) % 7) for step in (0, 1, 3)] for start in range(7)]
+    report = analyse(read(tmp_path, f"slices: {{default: {lines}}}"), lambda: never)
+    assert set(report.quorums) == set(map(frozenset, lines))
+
+
+def test_an_analysed_scenario_needs_no_name(tmp_path):
+    assert analyse(read(tmp_path, "{hospitals: 5, quorum: 3}"), lambda: never).quorums.count == 10

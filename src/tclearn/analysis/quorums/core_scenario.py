@@ -12,7 +12,7 @@ from typing import Any, Final
 from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import HOSPITALS_MAX
-from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
 from .errors import TrustError
@@ -47,6 +47,13 @@ def core_scenario(report: QuorumAnalysis) -> str:
         )
     )
     sets = {names[node]: _convert_quorum_set(graph.quorum_sets[node], names) for node in names}
+    for named in map(_list_validators, sets.values()):
+        if len(set(named)) < len(named):
+            raise TrustError(
+                "--scenario: a quorum set of a scenario names each hospital once, so overlapping "
+                "slices and repeated validators can be analysed, but not simulated"
+            )
+
     alike = len({str(each) for each in sets.values()}) == 1
     tags = {
         tag: _group_by_value(
@@ -100,12 +107,6 @@ def _convert_quorum_set(
     """A quorum set in the syntax of a scenario, without validators outside the core."""
     if quorum_set is None:
         raise TrustError("expected a quorum set of each node in the core, found none")
-    named = [node for node in nodes_of(quorum_set) if node in names]
-    if len(set(named)) < len(named):
-        raise TrustError(
-            "--scenario: a quorum set of a scenario names each hospital once, so overlapping "
-            "slices and repeated validators can be analysed, but not simulated"
-        )
     inner = [_convert_quorum_set(each, names) for each in quorum_set.inner_sets]
     satisfiable = [each for each in inner if each["threshold"] <= _count_entries(each)]
     validators = [names[each] for each in quorum_set.validators if each in names]
@@ -119,3 +120,8 @@ def _convert_quorum_set(
 
 def _count_entries(quorum_set: Mapping[str, Any]) -> int:
     return len(quorum_set.get("validators", ())) + len(quorum_set.get("inner_sets", ()))
+
+
+def _list_validators(quorum_set: Mapping[str, Any]) -> list[str]:
+    below = (name for inner in quorum_set.get("inner_sets", ()) for name in _list_validators(inner))
+    return [*quorum_set.get("validators", ()), *below]

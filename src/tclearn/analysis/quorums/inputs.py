@@ -73,6 +73,8 @@ def document_trust(document: Document) -> TrustGraph:
     if holds_only_trust(document.tree):
         return read_yaml_trust(document)
     if not holds_only_protocol(document.tree):
+        if "study" not in document.tree:
+            document.tree.setdefault("scenario", "coalition")  # an analysis stores nothing by name
         return scenario_trust(scenario_from(document))
 
     # The sets may be about the default hospitals; otherwise they name their own nodes.

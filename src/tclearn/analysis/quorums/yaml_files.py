@@ -9,6 +9,7 @@ from typing import Any, Final
 from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.errors import sanitise_input
 from tclearn.config.parsing.document import Document, at
+from tclearn.config.parsing.hints import explain, suggest_known
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
@@ -22,6 +23,8 @@ from .quorum_sets import expect_list, expect_name, expect_object, read_nested_se
 _SET_KEYS: Final = ("quorum_sets", "slices")
 _LABELS: Final = ("scenario", "description")
 """The keys of a scenario that such a file may have too."""
+_FIELDS: Final = ("threshold", "validators", "inner_sets")
+"""The keys of a quorum set."""
 _KEYS_MAX: Final = 5
 _FORM: Final = (
     "a file that is no scenario has either `quorum_sets: {a: {threshold: 2, validators: [a, b]}}` "
@@ -82,6 +85,9 @@ def _find_path(tree: Mapping[str, Any], source: str) -> tuple[str, ...]:
         return "protocol", "quorum_sets"
     keys = [key for key in tree if key not in _LABELS]
     if len(keys) != 1 or keys[0] not in _SET_KEYS:
+        for key in keys:
+            if advice := explain("trust", key):
+                raise TrustError(f"{source}: unknown key '{sanitise_input(key)}'; {advice}")
         found = abbreviate_names([f"'{sanitise_input(key)}'" for key in keys], _KEYS_MAX)
         raise TrustError(f"{source}: {_FORM}; found {found or 'none'}")
     return (keys[0],)
@@ -90,6 +96,7 @@ def _find_path(tree: Mapping[str, Any], source: str) -> tuple[str, ...]:
 def _read_entry(value: object, place: str) -> QuorumSet:
     """Read a quorum set, a list of slices, or a single slice."""
     if isinstance(value, dict):
+        _refuse_unknown_keys(value, place)
         return read_nested_set(value, place)
     slices = expect_list(value, place)
     if not any(isinstance(nodes, list) for nodes in slices):
@@ -99,6 +106,17 @@ def _read_entry(value: object, place: str) -> QuorumSet:
     # A node is convinced by all the members of any one slice.
     unanimous = [{"threshold": len(nodes), "validators": nodes} for nodes in slices]
     return read_nested_set({"threshold": 1, "inner_sets": unanimous}, place)
+
+
+def _refuse_unknown_keys(fields: Mapping[str, Any], place: str) -> None:
+    """A crawler's JSON has fields to skip, but in a written file each key is meant to count."""
+    for key, value in fields.items():
+        if key not in (*_FIELDS, "innerQuorumSets"):
+            advice = explain("trust", key) or suggest_known(key, _FIELDS)
+            raise TrustError(f"{place}: unknown key '{sanitise_input(key)}'; {advice}")
+        for entry in value if isinstance(value, list) else ():
+            if isinstance(entry, dict):
+                _refuse_unknown_keys(entry, place)
 
 
 def _name_numbers(value: object) -> object:
