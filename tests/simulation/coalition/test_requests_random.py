@@ -12,6 +12,7 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.governance.agenda import Agenda
 from tclearn.simulation.coalition.governance.request_queue import RequestQueue
 from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.coalition.state import leadership
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.writing.measuring import summarise_outcome
@@ -87,6 +88,8 @@ UNDONE = {
 def test_the_oracle_notices_a_mechanism_that_is_switched_off(tmp_path, monkeypatch, mechanism):
     switch, seeds, failure = UNDONE[mechanism]
     monkeypatch.setattr(*switch)
+    # The rule for leaders would refuse the last of the false suspensions, and warn of a bug.
+    monkeypatch.setattr(leadership, "_follows_rule", answer(False))
 
     def find_kinds(seed):
         tree, faulty = draw_scenario(seed)
