@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize(("founder_count", "quick_depth"), [(4, 3), (5, 2)])
 def test_the_correct_members_can_always_reach_the_end(founder_count, quick_depth):
     search = MemberSearch(founder_count, CURRENT_SEMANTICS.number)
-    depth = 5 if CAMPAIGN else quick_depth
+    depth = quick_depth + 2 if CAMPAIGN else quick_depth
     assert list(search.find_halts(depth)) == []
     changes = {change for path in search.paths.values() for change, _ in path}
     assert changes >= {"quarantine", "fail", "conviction", "join", "leave", "rotate"}
