@@ -58,13 +58,15 @@ def run_output(
 
     Without `scenario`, that of the run's folder is read.
     """
-    scenario = scenario or result.scenario
+    if scenario is not None:
+        stored = result.path, result.summary, result.facts
+        result = RunResult(*stored, scenario, result.stopped_by, result.anchor)
     anchor = {} if result.anchor is None else {"anchor": str(result.anchor)}
     data = {**result.summary, "repeat": repeat, "run_dir": str(result.path), **anchor}
     if advice := advise(result, fault_origins):
         data["advice"] = [asdict(each) for each in advice]
-    details = _list_details(result, scenario, repeat) if verbose else ()
-    parts = chain(details, _summarise(result, scenario, advice))
+    details = _list_details(result, repeat) if verbose else ()
+    parts = chain(details, _summarise(result, advice))
     return Output(parts, data, exit_status(result))
 
 
@@ -82,9 +84,9 @@ def exit_status(result: RunResult) -> int:
     return 3 if verdicts == {Status.UNDECIDED} else 1
 
 
-def _summarise(result: RunResult, scenario: Scenario, advice: Sequence[Advice]) -> Iterator[Part]:
+def _summarise(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part]:
     """Yield the table of the sites, and then the answer to each question under its label."""
-    facts = result.facts
+    scenario, facts = result.scenario, result.facts
     if facts.gain is not None and facts.gain.sites:
         table = tabulate_gain(facts.gain)
         yield from ("", Paragraph(table.title), table, "", Paragraph(dim(table.about)))
@@ -141,9 +143,9 @@ def _describe_advice(advice: Sequence[Advice]) -> Iterator[Text]:
             yield "  try ", Span(step.options, code=True)
 
 
-def _list_details(result: RunResult, scenario: Scenario, repeat: str) -> Iterator[Part]:
+def _list_details(result: RunResult, repeat: str) -> Iterator[Part]:
     """Yield what ``--verbose`` adds: every invariant, the minor measurements and the digests."""
-    facts = result.facts
+    scenario, facts = result.scenario, result.facts
     rows = [
         (name, _colour_status(invariant.verdict), invariant.expected, invariant.reason)
         for name, invariant in facts.verdicts.items()
