@@ -79,7 +79,7 @@ def _exports(module: str) -> list[tuple[str, Any]]:
 
 def _entry(name: str, value: Any) -> Iterator[str]:
     if inspect.isfunction(value):
-        returned = inspect.signature(value).return_annotation
+        returned = str(inspect.signature(value).return_annotation).removeprefix("lazy.")
         arrow = f" → `{returned}`" if returned in RESULTS else ""
         yield f"- `{name}{_parameters(value)}`{arrow}: {_summary(value.__doc__)}"
     elif not inspect.isclass(value):

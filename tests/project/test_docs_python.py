@@ -34,7 +34,7 @@ def test_every_exported_name_is_described_with_its_arguments(module):
 def test_the_result_of_every_function_is_described():
     for function in filter(inspect.isfunction, (getattr(tclearn, x) for x in tclearn.__all__)):
         result = inspect.signature(function).return_annotation
-        assert result is Path or entry(result)
+        assert result is Path or entry(result.removeprefix("lazy."))
 
 
 def test_every_released_attribute_of_a_result_is_named():

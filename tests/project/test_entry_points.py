@@ -1,6 +1,8 @@
 """The command and the Python functions share their work, and read a file once."""
 
+from inspect import getmembers, isfunction
 from pathlib import Path
+from typing import get_type_hints
 
 import pytest
 
@@ -44,6 +46,11 @@ def test_a_file_is_read_and_parsed_once(tmp_path, monkeypatch, command, text, sa
     assert said in done.stdout + done.stderr
     assert read == ["x.yaml"]
     assert [each for each in parsed if "\n" in each] == [text]  # an override is one line
+
+
+def test_the_type_hints_of_the_public_functions_resolve():
+    hints = {name: get_type_hints(function) for name, function in getmembers(api, isfunction)}
+    assert hints["run"]["return"].__name__ == "RunResult"
 
 
 def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):

@@ -5,37 +5,24 @@
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
-if TYPE_CHECKING:
-    from pandas import DataFrame
-
-    from tclearn.analysis.quorums.report import QuorumAnalysis
-    from tclearn.analysis.replay import Replay
-    from tclearn.analysis.replay.comparison import Comparison
-    from tclearn.config.overrides.python_overrides import Settings
-    from tclearn.ledger.audit import AuditReport
-    from tclearn.reports.data.dictionary import DataDictionary
-    from tclearn.simulation.runs.reading.packing import PackedRun
-    from tclearn.simulation.runs.reading.results import RunResult
-    from tclearn.simulation.runs.reading.sharing import SharedCopy
-    from tclearn.studies.results import StudyResults
-    from tclearn.studies.threshold.result import FaultTolerance
+from . import lazy
 
 
 def run(
     scenario: "str | Path | Mapping[str, Any]",
     out: str | Path | None = None,
     *,
-    settings: "Settings" = (),
+    settings: "lazy.Settings" = (),
     seed: int | None = None,
-    data: "DataFrame | None" = None,
+    data: "lazy.DataFrame | None" = None,
     label: str | None = None,
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
     allow_code: bool = False,
-) -> "RunResult":
+) -> "lazy.RunResult":
     """Run a scenario, and return its results.
 
     Args:
@@ -80,12 +67,12 @@ def run(
 
 
 def check(
-    data: "DataFrame | str | Path",
+    data: "lazy.DataFrame | str | Path",
     *,
     label: str | None = None,
     site: str | None = None,
     patient: str | None = None,
-) -> "DataDictionary":
+) -> "lazy.DataDictionary":
     """Summarise each column of a data set, and flag suspicious values.
 
     Args:
@@ -118,16 +105,16 @@ def study(
     name: "str | Path | Mapping[str, Any]",
     out: str | Path | None = None,
     *,
-    settings: "Settings" = (),
+    settings: "lazy.Settings" = (),
     seed: int | None = None,
-    data: "DataFrame | None" = None,
+    data: "lazy.DataFrame | None" = None,
     label: str | None = None,
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
     quick: bool = False,
     allow_code: bool = False,
-) -> "StudyResults":
+) -> "lazy.StudyResults":
     """Run or resume a study, and return its results.
 
     Args:
@@ -172,15 +159,15 @@ def threshold(
     margin: float = 3,
     seeds: int | None = None,
     quick: bool = False,
-    settings: "Settings" = (),
+    settings: "lazy.Settings" = (),
     seed: int | None = None,
-    data: "DataFrame | None" = None,
+    data: "lazy.DataFrame | None" = None,
     label: str | None = None,
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
     allow_code: bool = False,
-) -> "FaultTolerance":
+) -> "lazy.FaultTolerance":
     """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
 
     Args:
@@ -230,7 +217,7 @@ def threshold(
         )
 
 
-def load_run(directory: str | Path) -> "RunResult":
+def load_run(directory: str | Path) -> "lazy.RunResult":
     """Open a run as tables, from its directory or its archive.
 
     Raises:
@@ -247,7 +234,7 @@ def load_run(directory: str | Path) -> "RunResult":
     return load(directory)
 
 
-def load_study(directory: str | Path) -> "StudyResults":
+def load_study(directory: str | Path) -> "lazy.StudyResults":
     """Open the results of a study as tables.
 
     Raises:
@@ -266,7 +253,7 @@ def load_study(directory: str | Path) -> "StudyResults":
 
 
 def audit(
-    directory: "RunResult | str | Path",
+    directory: "lazy.RunResult | str | Path",
     *,
     level: str = "L3",
     anchor: str | Path | None = None,
@@ -276,7 +263,7 @@ def audit(
     tolerance: str | float | None = None,
     workers: int | None = None,
     allow_code: bool = False,
-) -> "AuditReport":
+) -> "lazy.AuditReport":
     """Audit a run, as ``tclearn audit`` does.
 
     In a condition, the report is true only if its judgement is ``VALID``.
@@ -321,8 +308,11 @@ def audit(
 
 
 def replay(
-    directory: "RunResult | str | Path", *, data: str | Path | None = None, allow_code: bool = False
-) -> "Replay":
+    directory: "lazy.RunResult | str | Path",
+    *,
+    data: str | Path | None = None,
+    allow_code: bool = False,
+) -> "lazy.Replay":
     """Repeat a run from its inputs, and compare its blocks, models, trace, summary and tables.
 
     In a condition, the result is true only if its exit status is 0.
@@ -350,7 +340,7 @@ def replay(
 
 
 def report(
-    directory: "RunResult | StudyResults | str | Path",
+    directory: "lazy.RunResult | lazy.StudyResults | str | Path",
     out: str | Path | None = None,
     *,
     slots: Sequence[int] = (),
@@ -386,13 +376,13 @@ def report(
 
 
 def share(
-    directory: "RunResult | str | Path",
+    directory: "lazy.RunResult | str | Path",
     out: str | Path,
     *,
     consent: bool = False,
     files_key: bool = False,
     force: bool = False,
-) -> "SharedCopy":
+) -> "lazy.SharedCopy":
     """Copy the public files of a run for an outsider, and audit the copy.
 
     Args:
@@ -422,7 +412,9 @@ def share(
         )
 
 
-def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> "PackedRun":
+def pack(
+    directory: "lazy.RunResult | str | Path", out: str | Path | None = None
+) -> "lazy.PackedRun":
     """Compress a run into one archive, which is as sensitive as the run.
 
     Args:
@@ -448,7 +440,7 @@ def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> 
         return pack_directory(directory, None if out is None else Path(out))
 
 
-def compare(*runs: "RunResult | str | Path") -> "Comparison":
+def compare(*runs: "lazy.RunResult | str | Path") -> "lazy.Comparison":
     """Compare 2 to 10 runs: their settings, results and costs.
 
     Raises:
@@ -474,7 +466,7 @@ def quorums(
     merge_by: str | None = None,
     without: Sequence[str] = (),
     limit: str | float = "30 s",
-) -> "QuorumAnalysis":
+) -> "lazy.QuorumAnalysis":
     """Find the nodes that can halt a network by crashing, or fork it if they are Byzantine.
 
     Args:
