@@ -288,18 +288,19 @@ def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iter
     ]
     sets = context.members.quorum_sets
     check = check_blocking if rejected else check_quorum
-    refusal: CertificateError | None = None
     for node in (context.owner, *(seal.node for seal in block.seal.votes)):
         if node is None or node not in sets:
             continue
         try:
             check(judges, node, sets)
-        except CertificateError as error:
-            refusal = refusal or error
-        else:
-            return
+        except CertificateError:
+            continue
+        return
+
     expected = f"verdicts that justify a block of type {block.core.type}"
-    yield Violation(Code.UNJUSTIFIED, expected, str(refusal))
+    verdict, needed = ("rejection", "blocking set") if rejected else ("acceptance", "quorum")
+    found = f"{verdict} by {', '.join(judges)}, which is no {needed}" if judges else f"no {verdict}"
+    yield Violation(Code.UNJUSTIFIED, expected, found)
 
 
 def check_votes(
@@ -329,16 +330,17 @@ def _check_certificate(
     """Check that the votes contain a quorum, and are of a kind that decides in the protocol."""
     owner = context.owner
     quorum_sets = context.members.quorum_sets
+    voters = [seal.node for seal in block.seal.votes]
     try:
-        check_voters([seal.node for seal in block.seal.votes], quorum_sets)
+        check_voters(voters, quorum_sets)
         if owner is not None and owner in quorum_sets:
             check_decision(votes, owner, quorum_sets)
         else:  # a non-member that only reads the ledger trusts any quorum of members
             decided_quorum(votes, quorum_sets)
-    except CertificateError as error:
-        yield Violation(
-            Code.NO_QUORUM, f"votes that form a quorum for {owner or 'any member'}", str(error)
-        )
+    except CertificateError:
+        quorum = f"votes that form a quorum for {owner or 'any member'}"
+        expected = f"{quorum}, by distinct members in sorted order"
+        yield Violation(Code.NO_QUORUM, expected, f"votes by {', '.join(voters) or 'nobody'}")
     for seal in block.seal.votes:
         try:
             check_vote_kind(seal, context.genesis.protocol)

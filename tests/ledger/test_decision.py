@@ -335,6 +335,13 @@ def test_the_certificate_of_one_slot_is_none_in_another(tmp_path: Path, protocol
     assert codes(tmp_path, protocol, first, moved) == [("BAD_VOTE_SIGNATURE", "L2", 2)] * 3
 
 
+def test_a_finding_on_too_few_signers_names_them_once(tmp_path: Path) -> None:
+    by = forge("authority")
+    report = audit_run(by.write(tmp_path, [by.genesis(), by.decided(1, (H2, H3))]))
+    found = [finding.found for finding in report.findings]
+    assert found == ["acceptance by h2, h3, which is no quorum", "votes by h2, h3"]
+
+
 def test_an_authority_that_did_not_vote_is_not_replaced_by_all_the_others(tmp_path: Path) -> None:
     block = forge("authority").decided(1, (H2, H3, H4))
     found = codes(tmp_path, "authority", block)
