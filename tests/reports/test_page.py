@@ -166,7 +166,7 @@ def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Op
     assert "nobody" in page.page.locator("#table-facts tr", has_text="proven faulty").inner_text()
     votes = header.locator(".votes").bounding_box()
     assert votes["y"] + votes["height"] < 720
-    assert header.bounding_box()["height"] - votes["height"] < 800
+    assert header.bounding_box()["height"] - votes["height"] < 720
 
 
 def test_a_page_shades_its_partition_and_folds_what_is_secondary(browser, tmp_path):
