@@ -25,7 +25,7 @@ def run(folder, scenario, settings, *words):
     ("edits", "cause"),
     [
         (["training.scheme=fedavg", "faults.0.from_round=2"], "contains the update of hospital-5"),
-        ([CRASHES], "without hospital-4, hospital-5, the other 3 of 5 hospitals lack a quorum"),
+        ([CRASHES], "a quorum is lost without hospital-4, hospital-5;"),
         ([f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"], "never heals"),
         ([*NO_FAULT, "time_limit=1 s"], "time ran out"),
         ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "proposal was late"),

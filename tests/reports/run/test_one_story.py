@@ -9,7 +9,10 @@ from functools import cache
 import pytest
 
 from tclearn import compare, load_run
+from tclearn.analysis.ending import own_audit
+from tclearn.analysis.ending.chain_facts import read_chain_facts
 from tclearn.analysis.ending.run_ending import LedgerFate, RoundCounts, read_ending
+from tclearn.analysis.ending.tables import read_tables
 from tclearn.analysis.run_measurements import measure
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
@@ -19,6 +22,7 @@ from tclearn.reports.chain.picture import draw_chain
 from tclearn.reports.console.run import run_output
 from tclearn.reports.page.parts import collect_diagrams
 from tclearn.reports.run.advice import advise
+from tclearn.reports.run.ending_text import describe_fate
 from tclearn.reports.run.principles import principles
 from tclearn.reports.run.report import run_page
 from tests.support.program import tclearn
@@ -36,6 +40,13 @@ RUNS = {
     ],
     "colluder": [f"faults=[{{kind: collude, hospitals: [2]}}, {{{POISON}, factor: 50}}]"],
     "rejecter": ["faults=[{kind: bias, hospital: 4, verdict: reject}]"],
+    "accepter": ["faults=[{kind: bias, hospital: 1, verdict: accept}]"],
+    "shrunk": [
+        "hospitals=7",
+        "rounds=6",
+        "notices=[{kind: leave, hospital: 7, from_round: 1}]",
+        "faults=[{kind: silence, hospital: [1, 2], from_round: 4}]",
+    ],
     "fork": ["faults=[{kind: split}]"],
     "weak": [f"faults=[{{{POISON}, factor: 0.001}}]"],
     "rollback": [
@@ -90,6 +101,46 @@ def test_the_ending_is_that_of_the_audit(get_run, name, fate, left_behind, convi
     assert (ending.fate, ending.left_behind) == (fate, left_behind)
     assert len(ending.convicted) == convicted_count
     assert ending == read_ending(run, audit_run(run.path))
+
+
+def test_a_run_audits_itself_only_if_other_replicas_can_tell_more(get_run):
+    run = get_run("accepter")
+    chain = read_chain_facts(run)
+
+    def is_audited(**changes):
+        known = replace(chain, **changes)
+        return own_audit.audit_if_needed(run, read_tables(run.path), known, set()) is not None
+
+    assert not is_audited()
+    assert is_audited(has_rival=True)
+    assert is_audited(verdict_slots={"hospital-1": chain.verdict_slots["hospital-1"][1:]})
+
+
+def test_the_advice_on_a_halt_counts_the_last_members(get_run):
+    run = get_run("shrunk")  # the seven founders would survive two silent hospitals
+    assert "5 of 6" in read_terminal(run)
+    assert "quorum is lost without hospital-1, hospital-2;" in advise(run)[0].why
+
+
+def test_a_halt_after_the_last_round_says_what_is_missing(get_run):
+    ending = replace(read_ending(get_run("halt")), rounds=RoundCounts(2, 2, 2, 0))
+    assert "end block" in describe_fate(ending)
+
+
+@pytest.mark.parametrize(
+    ("name", "invariant", "slot"),
+    [("fork", "agreement", 1), ("weak", "containment", 2), ("halt", "termination", None)],
+)
+def test_a_violation_knows_its_slot(get_run, name, invariant, slot):
+    assert get_run(name).facts.verdicts[invariant].slot == slot
+
+
+def test_a_violation_that_names_no_slot_is_drawn_by_its_time(get_run, tmp_path):
+    run = get_run("weak")
+    summary = shutil.copytree(run.path, tmp_path / "run") / "run.json"
+    summary.write_text(summary.read_text().replace(" at height 2 ", " "))
+    diagrams = collect_diagrams(run_page(load_run(summary.parent)))
+    assert [each.slot for each in diagrams if "violation of containment" in each.title] == [2]
 
 
 def test_a_halt_counts_the_planned_rounds_and_names_the_missing(get_run):

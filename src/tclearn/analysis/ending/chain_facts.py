@@ -24,6 +24,10 @@ class ChainFacts:
     """The slots that held something other than a round."""
     false_voters: set[str] = field(default_factory=set)
     """The hospitals that have signed a verdict which contradicts its own scores."""
+    verdict_slots: dict[str, list[int]] = field(default_factory=dict)
+    """By hospital, the slots of its verdicts that were checked for such a contradiction."""
+    has_rival: bool = False
+    """Whether another replica holds another certified branch."""
 
 
 def read_chain_facts(run: RunResult) -> ChainFacts:
@@ -33,6 +37,7 @@ def read_chain_facts(run: RunResult) -> ChainFacts:
     if reference is None:
         return facts
 
+    facts.has_rival = bool(reference.rivals)
     for step in walk(reference.directory):
         if not isinstance(step, ChainStep):
             break
@@ -43,7 +48,11 @@ def read_chain_facts(run: RunResult) -> ChainFacts:
             facts.postponed.add(core.slot)
         if core.type is RecordType.ROLL_BACK and isinstance(core.body, RollBackNotice):
             facts.withdrawn.update(range(core.body.height + 1, core.height))
-        if reference.is_intact:  # otherwise its verdicts may be forged
-            verdicts = step.block.seal.verdicts
-            facts.false_voters |= {seal.node for seal in verdicts if find_contradiction(seal, core)}
+
+        if not reference.is_intact:
+            continue  # its verdicts may be forged
+        for verdict in step.block.seal.verdicts:
+            facts.verdict_slots.setdefault(verdict.node, []).append(core.slot)
+            if find_contradiction(verdict, core):
+                facts.false_voters.add(verdict.node)
     return facts

@@ -1,15 +1,12 @@
 """Decides how a run ended: the fate of its ledger, its rounds, its poison and its convictions."""
 
-from collections.abc import Set
 from dataclasses import dataclass
 from enum import StrEnum
 
-from tclearn.config.faults.base import hospital_of
 from tclearn.crypto.keys.identity import natural_sort_key
-from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
+from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.causes import list_causes, list_convicted
 from tclearn.ledger.codes import Cause
-from tclearn.ledger.errors import LedgerError
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.storage.folder_names import owner_of
 from tclearn.simulation.adversaries.fault_model import lying_hospitals, stopping_hospitals
@@ -19,6 +16,7 @@ from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
 
 from .chain_facts import ChainFacts, read_chain_facts
+from .own_audit import audit_if_needed, find_liars
 from .poison import PoisonOutcome, trace_poison
 from .tables import RunTables, read_tables
 
@@ -83,7 +81,7 @@ def read_ending(run: RunResult, audit: AuditReport | None = None) -> RunEnding:
 
     convicted = {*(run.facts.accused or ()), *chain.false_voters}
     if audit is None:
-        audit = _audit_if_needed(run, tables, convicted)
+        audit = audit_if_needed(run, tables, chain, convicted)
     if audit is not None:
         convicted = set(list_convicted(audit))
 
@@ -105,7 +103,7 @@ def _needs_chain(facts: Summary, tables: RunTables) -> bool:
         return False  # the tables mix the branches, so no single chain fits them
     has_poison = any(update["poisoned"] for update in tables.updates)
     has_rollback = any(row["type"] == RecordType.ROLL_BACK for row in tables.rounds)
-    return has_poison or has_rollback or bool(_find_liars(facts))
+    return has_poison or has_rollback or bool(find_liars(facts))
 
 
 def _find_fate(facts: Summary, *, has_left_behind: bool) -> LedgerFate:
@@ -160,23 +158,3 @@ def _count_rounds(run: RunResult, tables: RunTables, chain: ChainFacts) -> Round
     models = {row["height"] for row in tables.rounds if row["type"] == RecordType.ACCEPTED}
     withdrawn = len(models & chain.withdrawn)
     return RoundCounts(run.scenario.rounds, accepted + rejected, accepted, withdrawn)
-
-
-def _find_liars(facts: Summary) -> set[str]:
-    """The Byzantine hospitals, and their twins."""
-    accounts = facts.accounts.hospitals if facts.accounts else {}
-    return {name for name, account in accounts.items() if account.byzantine}
-
-
-def _audit_if_needed(run: RunResult, tables: RunTables, convicted: Set[str]) -> AuditReport | None:
-    """Audit a run if its other replicas may convict a further hospital, or hold another branch."""
-    forgers = {hospital_of(update["hospital"]) for update in tables.updates if update["forged"]}
-    # A twin stays a suspect, because convictions name its hospital. It may hold another branch.
-    suspects = (_find_liars(run.facts) | forgers) - convicted
-    if not suspects and not run.facts.has_fork:
-        return None
-    level = Level.L3 if suspects & forgers else Level.L2  # only L3 verifies proofs
-    try:
-        return audit_run(run.path, AuditOptions(level))
-    except LedgerError:
-        return None

@@ -15,14 +15,14 @@ from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poi
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.schema.units import format_duration
-from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.coalition.accounts import BLOCKED, LATE, SPLIT, Accounts, Cause, LossAccount
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
-from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult, find_chain
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 
 from ..chain.fork import list_names
@@ -118,16 +118,19 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
 
 def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
     """Yield advice if hospitals that stop for good leave a running one without a quorum."""
-    scenario = run.scenario
     stops = {index: each for index, each in find_acted_faults(run).items() if each.stops}
     stopped = {node for each in stops.values() for node in each.subjects}
-    running = frozenset(scenario.founders) - stopped
-    sets = declared_quorum_sets(scenario.protocol, scenario.founders)
-    if not stopped or (running and greatest_quorum(running, sets) == running):
+    if not stopped:
         return
+    sets = _find_last_quorum_sets(run)
+    running = frozenset(sets) - stopped
+    if running and greatest_quorum(running, sets) == running:
+        return
+
+    # Who waits, and for whom, is told with the ending; some others may still have a quorum.
     why = (
-        f"without {list_names(stopped)}, the other {len(running)} of {len(scenario.founders)}"
-        " hospitals lack a quorum; tclearn quorums shows how many may fail, and"
+        f"a quorum is lost without {list_names(stopped & sets.keys())};"
+        " tclearn quorums shows how many may fail, and"
         " tclearn quorums suggest proposes quorums that survive more"
     )
     recoveries = (
@@ -136,6 +139,14 @@ def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
         if isinstance(each, Crash)
     )
     yield Advice(why, tuple(dict.fromkeys(recoveries)))
+
+
+def _find_last_quorum_sets(run: RunResult) -> QuorumSets:
+    """The members' quorum sets when the run stopped; notices may have changed the founders'."""
+    chain = find_chain(run)
+    if chain is None or chain.state is None:
+        return declared_quorum_sets(run.scenario.protocol, run.scenario.founders)
+    return chain.state.members.quorum_sets
 
 
 def _failed_relays(run: RunResult) -> Iterator[Advice]:

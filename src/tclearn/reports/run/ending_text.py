@@ -37,6 +37,8 @@ def describe_fate(ending: RunEnding) -> str:
     if ending.left_behind:
         return f"a quorum finished and left {name_or_count(ending.left_behind, 'hospital')} behind"
     if rounds is not None and ending.fate in (LedgerFate.HALTED, LedgerFate.UNFINISHED):
+        if rounds.decided == rounds.planned:
+            return f"{words} after the last round, before the end block"
         return f"{words} after {rounds.decided} of {plural(rounds.planned, 'round')}"
     return words
 

@@ -141,6 +141,9 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
     for name, invariant in run.facts.verdicts.items():
         if invariant.slot is not None:
             yield invariant.slot, f"{name} violated"
+        elif invariant.time_us is not None:
+            earlier = (core.slot for core in cores if core.time_us <= invariant.time_us)
+            yield max(earlier, default=1), f"around the violation of {name}"
     for fault in tree.faults:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
     for each in blocks:

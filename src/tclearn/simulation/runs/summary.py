@@ -99,9 +99,10 @@ class InvariantResult:
 
     @property
     def slot(self) -> int | None:
-        """The slot of the violation, which every release names in the reason; None if it has none.
+        """The slot of the violation; None if its reason names none.
 
-        The time does not tell it, because hospitals may be in different slots at once.
+        Summaries store it only there. The time does not tell it, because hospitals may be in
+        different slots at once.
         """
         named = re.search(r"\b(?:height|slot) (\d{1,9})\b", self.reason)
         return None if named is None or self.time_us is None else int(named[1])
