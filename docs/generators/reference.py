@@ -27,6 +27,7 @@ Variant = tuple[Schema, dict[str, str]]
 HEADER = ("| key | value | default | meaning |", "|---|---|---|---|")
 TYPES = {"string": "text", "boolean": "`true`, `false`", "object": "mapping", "array": "list"}
 QUANTITIES = {"ms": "duration", "%": "fraction", "Mbit/s": "bandwidth"}
+EDGE_KEYS = ("graph", "links")
 FOLDER = ROOT / "docs" / "reference"
 SHARED_MIN = 3
 """A key that this many variants describe in the same words is listed once."""
@@ -96,7 +97,7 @@ def _sections(
     yield path, variants
     for variant in variants:
         # An edge of a graph contains a latency, which belongs under the key of that name.
-        fields = sorted(variant["properties"].items(), key=lambda pair: pair[0] == "graph")
+        fields = sorted(variant["properties"].items(), key=lambda pair: pair[0] in EDGE_KEYS)
         for key, value in fields:
             names = [name for name in _references(value, definitions) if name not in links]
             if not names:

@@ -37,6 +37,9 @@ NUMBERED = (
 """Every place that names hospitals; `#` stands for nothing, or for `hospital-`."""
 
 FORMS = {
+    "quorum: 4": "protocol: {quorum: 4}",
+    "network.loss: 0.1": "network: {loss: 0.1}",
+    "network: {latency: 2 ms}": "network: {latency: {distribution: constant, value: 2 ms}}",
     "data: breast-cancer": "data: {source: breast-cancer}",
     "data: ageing": "data: {source: ageing}",
     "model: logistic": "model: {kind: logistic}",
@@ -79,7 +82,9 @@ def test_the_schemas_allow_a_short_form(short):
     assert Draft202012Validator(studies.grammar()).is_valid(study)
 
 
-@pytest.mark.parametrize("line", ["protocol: fba", "model: 3", "recall: {trust: [0]}"])
+@pytest.mark.parametrize(
+    "line", ["protocol: fba", "model: 3", "net.loss: 0", "quorums: 3", "recall: {trust: [0]}"]
+)
 def test_the_schema_refuses_a_wrong_short_form(line):
     assert not Draft202012Validator(grammar()).is_valid(values(SEVEN + line))
 

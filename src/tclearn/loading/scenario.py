@@ -47,6 +47,7 @@ from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.schema.learning_sections import CLASSIFICATION
 from tclearn.config.schema.notices import ANSWER_SUFFIXES
 from tclearn.config.schema.removal import drop_removed
+from tclearn.config.schema.short_forms import allow_paths
 from tclearn.config.schema.timeouts import list_held_defaults
 from tclearn.config.schema.withdrawals import LIST_SUFFIXES
 from tclearn.config.user_code.permission import code_is_allowed
@@ -345,9 +346,11 @@ def _drop_ids(fields: dict[str, Any], scenario: Scenario) -> None:
 
 def json_schema() -> dict[str, Any]:
     """Return the JSON Schema of a scenario file, for editors."""
+    schema = Scenario.model_json_schema(schema_generator=SchemaWithoutNull)
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        **Scenario.model_json_schema(schema_generator=SchemaWithoutNull),
+        **schema,
+        **allow_paths(schema["properties"]),
     }
 
 

@@ -23,6 +23,7 @@ from ..schema.fields import (
     refusal,
     yaml_default,
 )
+from ..schema.short_forms import OrName, expand_latency
 
 EDGES_MAX: Final = 100_000
 """The most links in a list of edges or a file."""
@@ -120,6 +121,8 @@ class Empirical(Section):
 Latency: TypeAlias = Annotated[
     Constant | Uniform | Normal | Lognormal | Gamma | Empirical,
     Field(discriminator="distribution"),
+    BeforeValidator(expand_latency),
+    OrName(DurationUs),
 ]
 
 

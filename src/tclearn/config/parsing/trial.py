@@ -6,7 +6,7 @@ from pydantic import ValidationError
 
 from ..errors import ScenarioError
 from ..scenario import Scenario
-from ..schema.short_forms import expand_latency, expand_path, insert
+from ..schema.short_forms import expand_path, insert
 from .yaml_loader import read_yaml
 
 _HOSPITAL_COUNT: Final = 10
@@ -28,9 +28,6 @@ def _is_accepted(*lines: str) -> bool:
         tree: dict[str, Any] = {}
         for key, value in written.items():
             insert(tree, tuple(expand_path(key, value).split(".")), value)
-        network = tree.get("network")
-        if isinstance(network, dict) and "latency" in network:
-            network["latency"] = expand_latency(network["latency"])
         Scenario.model_validate({"scenario": "plain", "hospitals": _HOSPITAL_COUNT, **tree})
     except (ScenarioError, ValidationError):
         return False

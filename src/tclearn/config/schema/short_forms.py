@@ -6,7 +6,7 @@ an override changes a part of it, so that it cannot overrule the override afterw
 """
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -141,6 +141,11 @@ def fit_steps(path: str, value: object, steps: list[str]) -> list[str]:
         return ["0", *steps] if len(value) == 1 and steps[0].isidentifier() else steps
     is_entry = not (isinstance(value, dict) and all(map(str.isdigit, value)))  # not a study's edits
     return steps[1:] if is_entry and steps[0] == "0" else steps
+
+
+def allow_paths(roots: Iterable[str]) -> JsonSchemaValue:
+    """Return the part of a JSON Schema that lets an editor pass keys such as `network.loss`."""
+    return {"patternProperties": {rf"^({'|'.join((*roots, *_OF_PROTOCOL))})(\.|$)": {}}}
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,6 +34,7 @@ from tclearn.config.schema.fields import (
     refusal,
     yaml_default,
 )
+from tclearn.config.schema.short_forms import allow_paths
 from tclearn.config.user_code.plugin_refs import or_plugin
 
 from ..faults.corruption import CorruptionSection
@@ -420,8 +421,9 @@ def json_schema() -> dict[str, Any]:
         "default": {},
         "additionalProperties": False,
         "properties": keys,
-        "patternProperties": {r"\.": {}},
+        **allow_paths(keys),
     }
+    schema |= allow_paths(schema["properties"] | keys)
     schema["$defs"] = {**definitions, **schema.get("$defs", {})}
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
