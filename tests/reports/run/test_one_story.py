@@ -41,6 +41,13 @@ RUNS = {
     "colluder": [f"faults=[{{kind: collude, hospitals: [2]}}, {{{POISON}, factor: 50}}]"],
     "rejecter": ["faults=[{kind: bias, hospital: 4, verdict: reject}]"],
     "accepter": ["faults=[{kind: bias, hospital: 1, verdict: accept}]"],
+    "unheard": [
+        "protocol.name=pbft",
+        (
+            "faults=[{kind: bias, hospital: 4, verdict: reject},"
+            " {kind: firewall, senders: [4], receivers: [1]}]"
+        ),
+    ],
     "shrunk": [
         "hospitals=7",
         "rounds=6",
@@ -92,6 +99,7 @@ def read_votes(tree):
         ("halt", LedgerFate.HALTED, (), 0),
         ("minority", LedgerFate.COMPLETE, ("hospital-4",), 0),
         ("colluder", LedgerFate.COMPLETE, (), 1),
+        ("unheard", LedgerFate.COMPLETE, (), 1),
         ("fork", LedgerFate.FORKED, (), 2),
     ],
 )
