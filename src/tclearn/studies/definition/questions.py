@@ -26,6 +26,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         MisfitError: It cannot be answered.
     """
     section = _resolve_short_forms(section, file)
+    section = _resolve_against(section, file)
     fidelity = file.study.fidelity
     if section.of is None:
         measure_names = ", ".join(measures_of(fidelity))
@@ -52,7 +53,6 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
         needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
         raise MisfitError(("question", "spare_timeouts"), needs)
-    section = _resolve_against(section, file)
     compares = not _reference_was_removed(section, file)
     if compares:
         _check_against(section, file)
