@@ -61,6 +61,13 @@ def test_the_view_of_a_decision_ignores_liars_other_values_and_later_commits() -
     assert watch.views == {1: 2}
 
 
+def test_a_confirmation_counts_as_the_lowest_ballot_that_it_commits() -> None:
+    watch, _ = checker()
+    watch.said("h01", Confirm(1, SET, Ballot(5, A), 4, 2, 3), 0)
+    watch.decided("h01", 1, A, 0)
+    assert watch.views == {1: 2}
+
+
 @pytest.mark.parametrize("ballot_ms", [1000, 60, 15])
 def test_scp_takes_ballots_until_one_outlasts_a_message(ballot_ms: int) -> None:
     latency = {"distribution": "constant", "value": "100 ms"}
