@@ -115,3 +115,13 @@ def test_an_attack_that_ignores_a_crash_says_so(settings, keys):
 def test_theory_promises_nothing_once_no_correct_hospital_is_left():
     family = planned(STUDY, "question.of=agreement").families[0]
     assert [predict_cell(family.cell(count)) for count in (5, 6)] == [1, None]
+
+
+@pytest.mark.parametrize(("adversaries", "heeds"), [("portfolio", True), ("[exploration]", False)])
+def test_no_fork_is_said_to_happen_beside_a_crash_that_it_ignored(adversaries, heeds, tmp_path):
+    # Quorums of four among five overlap in three, but four running hospitals cannot fork.
+    five = "hospitals=5", "faults=[{kind: crash, hospital: 5, at: 0 s}]", "faulty.count=[3]"
+    question = f"question={{kind: threshold, of: fork, adversaries: {adversaries}, budget: 8}}"
+    (cell,) = run(planned(STUDY, *five, question), Here(), tmp_path)["cells"]
+    assert ("own_faults" in cell) == heeds
+    assert not (heeds and cell["violations"]["agreement"]["count"])

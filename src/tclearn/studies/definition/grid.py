@@ -30,6 +30,7 @@ from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import percent_of_one
 from tclearn.loading.scenario import FILES, check, read_plugin_sources, recover_scenario
 from tclearn.loading.scenario import grammar as scenario_grammar
+from tclearn.simulation.adversaries.expansion import find_unusable
 
 from ..errors import StudyError
 from ..estimation.theory import family_theory, verdicts_hide_forks
@@ -50,6 +51,7 @@ from .questions import build_question
 from .schema import (
     OWN_KEYS,
     SCENARIO_KEYS,
+    SEARCHES,
     CountRange,
     FaultySection,
     QuestionSection,
@@ -320,7 +322,7 @@ class AxisCombination:
             good_ppm=good_ppm,
             poisoned_ppm=poisoned_ppm,
             budget=(question.budget or most) if question.adversaries else 0,
-            adversaries=_able(question.adversaries, len(scenario.hospitals)),
+            adversaries=_able(question.adversaries, scenario),
             judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
             chance=None
             if faulty is None or faulty.chance_ppm is None
@@ -537,9 +539,13 @@ def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
     return isinstance(value, list) and bool(value) and all(isinstance(each, kind) for each in value)
 
 
-def _able(adversaries: tuple[str, ...], hospitals: int) -> tuple[str, ...]:
-    """Keep the adversaries that suit a coalition's size; `exploration` needs a small one."""
-    small = hospitals <= HOSPITALS_MAX
+def _able(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[str, ...]:
+    """Keep the adversaries that suit a coalition; `exploration` needs a small one."""
+    # A search would fork the ledger with the votes of hospitals that are down.
+    heeding = tuple(each for each in adversaries if each not in SEARCHES)
+    if heeding and find_unusable(scenario):
+        return heeding
+    small = len(scenario.hospitals) <= HOSPITALS_MAX
     return tuple(each for each in adversaries if small or each != "exploration")
 
 

@@ -28,6 +28,12 @@ def list_unheeded(study: Study, families: Sequence[Family]) -> Iterator[Problem]
             "hospitals, and may make them lie; the other adversaries heed those faults"
         )
         yield ("question", "adversaries"), problem
+    if any(map(_omits_searches, families)):
+        problem = (
+            "the searches 'guided' and 'exploration' are left out where a hospital is down, "
+            "because they would ignore that; name them alone to search with all hospitals"
+        )
+        yield ("question", "adversaries"), problem
     if any(_splits(task) and _find_outages(task) - find_unusable(task.scenario) for task in tasks):
         problem = (
             "a split ignores a crash or silence that lasts only part of the run, "
@@ -43,6 +49,12 @@ def _judges_poison(family: Family) -> bool:
     if task.fault and (task.chance or any(family.counts or ())):
         kinds.add(task.fault.get("kind", ""))
     return task.judged and not kinds.isdisjoint({"poison", "frame"})
+
+
+def _omits_searches(family: Family) -> bool:
+    is_asked = not SEARCHES.isdisjoint(family.question.adversaries)
+    is_omitted = is_asked and SEARCHES.isdisjoint(family.task.adversaries)
+    return is_omitted and bool(find_unusable(family.task.scenario))
 
 
 def _find_outages(task: CellTask) -> set[NodeId]:

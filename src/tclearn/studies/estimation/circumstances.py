@@ -6,6 +6,7 @@ from tclearn.config.faults import Delay, Poison
 from tclearn.config.schema.units import PPM
 
 from ..definition.family import Cell
+from ..definition.schema import SEARCHES
 from ..execution.cell import build_scenario, parse_roles
 from ..execution.task import CellTask
 from ..faults.placement import target_groups
@@ -66,6 +67,8 @@ def _is_any_placement_alike(result: CellResult, cell: Cell) -> bool:
 
 def _list_own_faults(task: CellTask) -> dict[str, list[str]]:
     """The scenario's faults by kind, without hospitals that are merely slow, or counted anyway."""
+    if task.adversaries and SEARCHES.issuperset(task.adversaries):
+        return {}  # the searches run without them
     faults = [fault for fault in task.scenario.faults if not isinstance(fault, Delay)]
     counted = _find_counted(task) if faults else set()
     by_kind: dict[str, list[str]] = {}
