@@ -10,6 +10,8 @@ from tclearn.studies.definition.source import resolved_yaml
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.measures import MEASURES, SAFETY
+from tclearn.studies.presentation.captions import name_statistics
+from tclearn.studies.presentation.conditions import list_conditions
 from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
@@ -89,6 +91,7 @@ def test_random_poisoners_need_a_quorum_and_the_lead():
     settings = POISON, "faulty.placement=random", "question={of: judgement, is: violated}"
     results = ask(simulate(*settings), *settings, "expect=[{rates: theory}]")
     assert [cell.estimate.theory for cell in results.cells] == [0, 0, 0, 3 / 4]
+    assert any("may understate" in note for note in results.notes)
     assert results.as_expected
 
 
@@ -115,3 +118,27 @@ def test_the_rate_of_a_share_is_its_mean():
 def test_verdicts_on_poison_need_a_poisoner(settings, is_idle):
     notes = planned(STUDY, "verdicts.poisoned=30 %", *settings).notes
     assert any(note.startswith("verdicts.poisoned") for note in notes) == is_idle
+
+
+@pytest.mark.parametrize(
+    ("of", "counted"), [("judgement", "a failure of judgement"), ("fork", "neither held")]
+)
+def test_runs_that_show_no_wrong_decision_are_told_apart(of, counted):
+    settings = "protocol.name=pbft", "faulty.count=[0, 1, 2, 3, 4]"
+    said = " ".join(list_conditions(ask(simulate(*settings), *settings, f"question.of={of}")))
+    assert "In 12 runs, no correct hospital" in said
+    assert counted in said
+    assert ("In 24 of 36 failures of judgement" in said) == (of == "judgement")
+
+
+def test_a_rate_of_forks_is_not_labelled_as_one_of_agreement():
+    rows = simulate("protocol.name=scp", "faulty.fault.kind=silence")
+    results = ask(rows, "sweep={question.of: [fork, validity]}")
+    assert set(name_statistics(results).values()) == {"agreement violated", "validity"}
+
+
+@pytest.mark.parametrize(("placement", "is_worst"), [("first", True), ("last", False)])
+def test_only_a_placement_that_others_may_outdo_is_named(placement, is_worst):
+    settings = POISON, f"faulty.placement={placement}", "question.of=judgement"
+    said = " ".join(list_conditions(ask(simulate(*settings), *settings)))
+    assert ("more harm" in said) != is_worst

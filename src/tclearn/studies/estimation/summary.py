@@ -143,8 +143,8 @@ def summarise_rows(
     if plan.left_out:
         facts = facts.model_copy(update={"left_out": list(plan.left_out)})
     notes = [*plan.notes, *note_unchanging_axes(facts)]
-    notes += [*tallies.notes(), *_note_idle(idle_remarks), *_describe_full_runs(full_run_counts)]
-    notes += [*_note_untrained(facts), *metrics.notes()]
+    notes += [*tallies.notes(), *_note_idle(idle_remarks, plan)]
+    notes += [*_describe_full_runs(full_run_counts), *_note_untrained(facts), *metrics.notes()]
     notes += _note_random_poisoners(facts, plan)
     if failures:
         notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
@@ -174,12 +174,15 @@ def _describe_full_runs(counts: Counter[str]) -> list[str]:
     ]
 
 
-def _note_idle(remarks: Sequence[str]) -> Iterator[str]:
+def _note_idle(remarks: Sequence[str], plan: StudyPlan) -> Iterator[str]:
     """Yield one note on all faults that never acted, from a description for each cell."""
     if remarks:
         others = f", and in runs of {plural(len(remarks) - 1, 'more cell')}" if remarks[1:] else ""
         remedy = "try more rounds, or another faulty.placement"
-        yield f"Not every fault was tested: {remarks[0]}{others}; {remedy}"
+        effect = "Not every fault was tested"
+        if plan.kind == "rate":
+            effect = "The rates include runs with idle faults, and may understate the harm"
+        yield f"{effect}: {remarks[0]}{others}; {remedy}"
 
 
 def _note_random_poisoners(results: StudyFacts, plan: StudyPlan) -> Iterator[str]:

@@ -161,11 +161,20 @@ def _identify_statistic(results: StudyFacts, cell: CellResult) -> str:
 def name_statistics(results: StudyFacts) -> dict[str, str]:
     """What tells each cell's estimate from the others, by its id; empty if all are alike."""
     parts = split_by_statistic(results)
-    names = [name_measure(part, part.question.of) for part in parts]
+    names = list(map(_name_briefly, parts))
     if len(set(names)) < len(parts):
         names = list(map(name_statistic, parts))
     named = zip(parts, names, strict=True)
     return {cell.id: name for part, name in named for cell in part.cells} if parts[1:] else {}
+
+
+def _name_briefly(results: StudyFacts) -> str:
+    """Name a measure; a property alone would read as the rate at which it holds."""
+    question = results.question
+    name = name_measure(results, question.of)
+    if find_measure(question.of).kind != "status" or question.status == "held":
+        return name
+    return f"{name} {question.status}"
 
 
 def name_confidence(results: StudyFacts) -> str:

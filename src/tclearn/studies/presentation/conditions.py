@@ -5,7 +5,7 @@ from typing import Final
 from tclearn.formatting.humanize import abbreviate_names, join_names, plural
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
-from ..measures import SCORE, find_measure
+from ..measures import SCORE, find_measure, is_failure
 from ..measures.notation import format_level
 from ..results_schema import CellResult, StudyFacts
 from .captions import NAMED_MAX, name_cases, name_ties
@@ -25,6 +25,8 @@ def list_conditions(results: StudyFacts) -> tuple[str, ...]:
     sentences = (
         _state_uncounted_failures(results),
         describe_failures(results),
+        _state_unjudged(results),
+        _state_halted_judgements(results),
         _state_level(results),
         _state_margin(results),
         _state_own_faults(results),
@@ -53,6 +55,39 @@ def _state_uncounted_failures(results: StudyFacts) -> str:
         f"The stored rates leave out {plural(count, 'failed run')}, which an earlier release did "
         "not count; repeat the study."
     )
+
+
+def _state_unjudged(results: StudyFacts) -> str:
+    cells = list(filter(_count_unjudged, results.cells))
+    if not cells:
+        return ""
+    runs = plural(sum(map(_count_unjudged, cells)), "run")
+    properties = dict.fromkeys(cell.estimate.of for cell in cells)
+    failed = [of for of in properties if is_failure(of, "undecided")]
+    counted = f"a failure of {join_names(failed)}" if failed else "neither held nor violated"
+    return f"In {runs}, no correct hospital was left to check; that counts as {counted}."
+
+
+def _count_unjudged(cell: CellResult) -> int:
+    """The runs that say nothing on a cell's property, because no hospital was correct."""
+    # Nothing else leaves these two undecided, and each fidelity has one of them.
+    without_correct = max(_count_undecided(cell, of) for of in ("agreement", "containment"))
+    return min(without_correct, _count_undecided(cell, cell.estimate.of))
+
+
+def _count_undecided(cell: CellResult, of: str) -> int:
+    return cell.measures.get(of, {}).get("undecided", 0)
+
+
+def _state_halted_judgements(results: StudyFacts) -> str:
+    cells = [cell for cell in results.cells if cell.estimate.of == "judgement"]
+    if any(cell.count_missing("messages") for cell in cells):
+        return ""  # a search of schedules counts no messages, and leaves judgement unchecked
+    halted = sum(_count_undecided(cell, "judgement") - _count_unjudged(cell) for cell in cells)
+    if not halted:
+        return ""
+    failed = plural(sum(cell.count_failures("judgement") for cell in cells), "failure")
+    return f"In {halted} of {failed} of judgement, the run halted without a wrong decision."
 
 
 def _state_level(results: StudyFacts) -> str:

@@ -58,7 +58,13 @@ def _name_of_threshold(threshold: ThresholdResult) -> str:
 
 def _name_of_family(cells: list[CellResult]) -> str:
     placed = [cell for cell in cells if cell.placement and cell.placement_matters]
-    return _name_placement(placed[0].placement, placed[0].unit) if placed else ""
+    if not placed:
+        return ""
+    is_partly_general = any(not cell.placement_matters for cell in cells)
+    is_worst = all(cell.count_failures(cell.estimate.of) == cell.replications for cell in placed)
+    if is_partly_general and is_worst:
+        return ""  # wherever the choice matters, no other could make more runs fail
+    return _name_placement(placed[0].placement, placed[0].unit)
 
 
 def _name_placement(placement: str | list[str] | None, unit: str) -> str:
