@@ -154,10 +154,11 @@ def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
 
 
 @pytest.mark.usefixtures("few_runs")
-def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(tmp_path):
+def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(capsys):
     scenario = SMALL + "withdraw: [{from_round: 2, patients: 5 %}]"
     result = api.threshold(scenario, settings={"protection.rekey_every": 2}, seeds=1)
     assert result.fork_run.forked
+    assert "see tclearn audit" not in capsys.readouterr().err  # the fork was wanted
     for text in (*result.notes, str(result), (result.path / "threshold.html").read_text("utf-8")):
         assert "protection.rekey_every has no effect" in " ".join(text.split())
 

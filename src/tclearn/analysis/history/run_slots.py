@@ -6,6 +6,7 @@ from itertools import islice
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Firewall, Silence
 from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.ledger.audit.reference import Reference
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult, find_chain
@@ -19,12 +20,12 @@ from .steps import History
 class RunSlots:
     """Reads collected slots with the faults and the quorum sets that were in force in each."""
 
-    def __init__(self, run: RunResult, lines: SlotLines) -> None:
+    def __init__(self, run: RunResult, lines: SlotLines, chain: Reference | None = None) -> None:
         self._lines = lines
         self._scenario = run.scenario
         with suppress(SimulationError):
             self._scenario = expand_faults(run.scenario)
-        chain = find_chain(run)
+        chain = chain or find_chain(run)
         self._state = None if chain is None else chain.state
         self._rounds: dict[int, int] = {}
         """By slot, its round of learning; read only if a fault depends on it."""

@@ -11,6 +11,7 @@ from tclearn.analysis.history.run_trace import collect_lines
 from tclearn.analysis.history.steps import History
 from tclearn.config.faults import Crash
 from tclearn.formatting.humanize import join_names
+from tclearn.ledger.audit.reference import Reference
 from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
@@ -48,11 +49,17 @@ def sequence_section(
 
 
 def draw_slots(
-    run: RunResult, tree: ChainTree | None, asked: Sequence[int] = (), *, others: bool = True
+    run: RunResult,
+    tree: ChainTree | None,
+    asked: Sequence[int] = (),
+    *,
+    others: bool = True,
+    chain: Reference | None = None,
 ) -> Diagrams:
     """Make the diagrams of the `asked` slots and, with `others`, of as many more as fit.
 
-    If that leaves none, the most notable slot is drawn.
+    If that leaves none, the most notable slot is drawn. `chain` is the run's reference replica,
+    if the caller has chosen it already.
 
     Raises:
         ReportError: The trace is damaged, has no slot, or lacks one that is asked for.
@@ -64,7 +71,7 @@ def draw_slots(
     if missing := [slot for slot in asked if slot not in lines.seen]:
         last = max(lines.seen, default=0)
         raise ReportError(f"the trace has no slot {missing[0]}; its slots are 1 to {last}")
-    slots = RunSlots(run, lines)
+    slots = RunSlots(run, lines, chain)
     diagrams: dict[int, Diagram] = {}
     room = MARKS_MAX if others else 0
     for slot in dict.fromkeys((*asked, *chosen)):

@@ -165,10 +165,11 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
     )
     try:
         result = load_run(run)
-        replica = read_replica(choose_reference(run))  # this fork is no news, so nothing is said
+        chain = choose_reference(run)  # this fork is no news, so nothing is said
+        replica = read_replica(chain)
         audit = None if replica is None else audit_run(run)
         tree = None if replica is None else read_tree(run, replica, audit)
-        diagrams = draw_slots(result, tree, others=False)
+        diagrams = draw_slots(result, tree, others=False, chain=chain)
     except (ReportError, LedgerError) as error:
         yield replace(section, parts=(Absent("The messages", str(error)),))
         return
