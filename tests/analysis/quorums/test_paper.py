@@ -10,7 +10,7 @@ from tclearn.analysis.quorums.core_scenario import core_scenario
 from tclearn.analysis.quorums.faulty import analyse_faulty
 from tclearn.analysis.quorums.inputs import load_trust_graph
 from tclearn.analysis.quorums.report import analyse
-from tclearn.analysis.quorums.words import describe_analysis
+from tclearn.analysis.quorums.words import describe_analysis, describe_intactness
 from tclearn.config.errors import ScenarioError
 from tclearn.consensus.quorums.analysis import never
 from tclearn.loading.scenario import parse
@@ -132,6 +132,7 @@ def test_a_scenario_without_hospitals_has_the_default_ones_if_they_fit(tmp_path,
         ("quorum_sets: {a: {threshold: 1, nodes: [a]}}", "mean 'validators'"),
         ("quorum_sets: {a: {threshold: 1, validators: [a], weight: 4}}", "once for each vote"),
         ("quorum_sets: {a: {threshold: 1, inner_sets: [{weights: [4]}]}}", "once for each vote"),
+        ("quorum_sets: {default: {threshold: 2, validators: {a: 2}}}", "once for each vote"),
         ("{slices: {a: [a]}, stake: {a: 4}}", "once for each vote"),
         ("quorums: [[a, b], [a, c]]", "slices: {default"),
     ],
@@ -160,3 +161,14 @@ def test_the_default_slices_are_the_quorums_of_the_fano_plane(tmp_path):
 
 def test_an_analysed_scenario_needs_no_name(tmp_path):
     assert analyse(read(tmp_path, "{hospitals: 5, quorum: 3}"), lambda: never).quorums.count == 10
+
+
+@pytest.mark.parametrize("faulty", [{"v5"}, {"v5", "v6", "v7"}])
+def test_nodes_that_never_had_a_quorum_are_not_named_as_victims(tmp_path, faulty):
+    graph = read(tmp_path, TIERS + "  watcher: {threshold: 1, validators: [gone]}")
+    answer = analyse_faulty(graph, frozenset(faulty), never)
+    lines = describe_intactness(answer, graph.names())
+    assert "watcher" in answer.befouled
+    assert "watcher" not in "".join(lines)
+    assert "also 1 node" in lines[1]
+    assert ("v9, v10" in lines[-1]) == (len(faulty) == 3)

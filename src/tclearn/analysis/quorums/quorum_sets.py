@@ -87,6 +87,11 @@ def _read_nested(value: object, place: str, depth: int, count: _Count) -> Quorum
         _refuse_unread(fields, ("v",), place)
     else:
         threshold = _read_threshold(fields, "threshold", place)
+        if isinstance(fields.get("validators"), dict):
+            raise TrustError(
+                f"{place}.validators: expected a list, found an object; for weighted votes, "
+                "name a node once for each vote, as in [a, a, b, c]"
+            )
         validators = expect_list(fields.get("validators", []), f"{place}.validators")
         inner_key = find_key(fields, _INNER_KEYS)
         below = f"{place}.{sanitise_input(inner_key)}"

@@ -82,22 +82,23 @@ def describe_answer(answer: QuorumAnswer, names: Names) -> str:
 
 def describe_intactness(answer: Intactness, names: Names) -> list[str]:
     """Name the intact and the befouled nodes, and say what the faulty ones can do."""
+    # Most nodes of a real network only listen, and their names would hide those of the victims.
     befouled = f"the faulty {_join_names(answer.faulty, names)}"
-    if victims := answer.befouled - answer.faulty:
+    if victims := answer.befouled - answer.faulty - answer.unsatisfiable:
         befouled += f", and the well-behaved {_join_names(victims, names)}"
+    if answer.unsatisfiable:
+        outsiders = plural(len(answer.unsatisfiable), "node")
+        befouled += f"; also {outsiders} that no quorum contains anyway (see --json)"
     lines = [
         f"Intact ({len(answer.intact)}): {_join_names(answer.intact, names)}.",
         f"Befouled ({len(answer.befouled)}): {befouled}.",
     ]
-    if answer.unsatisfiable:
-        count = len(answer.unsatisfiable)
-        lines.append(f"{count} of these would be in no quorum even if the faulty ones behaved.")
     if answer.failed:
         lines.append(f"Assumed failed, without lying: {_join_names(answer.failed, names)}.")
 
     if not answer.is_dset:
         lines.append("The network has disjoint quorums, so even intact nodes may disagree.")
-    elif victims:
+    elif answer.befouled != answer.faulty:
         lines.append("The befouled nodes are the smallest DSet that holds the faulty ones.")
     else:
         lines.append("The faulty nodes are a DSet.")
@@ -107,10 +108,10 @@ def describe_intactness(answer: Intactness, names: Names) -> list[str]:
     else:
         first, second = (_join_names(side, names) for side in answer.disjoint)
         lines.append(f"Lies can cause a fork, such as between {{{first}}} and {{{second}}}.")
-    if answer.blocked:
-        lines.append(
-            f"No quorum without faulty nodes contains {_join_names(answer.blocked, names)}."
-        )
+    if blocked := answer.blocked - answer.unsatisfiable:
+        lines.append(f"No quorum without faulty nodes contains {_join_names(blocked, names)}.")
+    elif answer.unsatisfiable:
+        lines.append("No well-behaved node loses its last quorum to the faulty ones.")
     else:
         lines.append("Every well-behaved node has a quorum without faulty ones.")
     return lines
