@@ -214,7 +214,7 @@ def advise_on_word(path: Path, value: object, words: Sequence[str], grammar: Gra
     if path in (("question", "kind"), ("faulty", "count")) or path[-1] == "thresholds":
         return Advice(advise_on_section(path, value, grammar))
     siblings = [(*path[:-1], key) for key in list_keys(list_schemas(path[:-1], grammar))]
-    line = next(_advise_by_value(value, siblings, grammar), "")
+    line = next(_advise_by_value(_find_kind(value), siblings, grammar), "")
     return Advice(f"; {line}" if line else suggestion(typed, words))
 
 

@@ -59,7 +59,7 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "by": "tag group",
     "population": "pool",
     "good": "accept_good accept honest clean valid true_accept",
-    "poisoned": "accept_bad accept_poisoned bad poison invalid false_accept",
+    "poisoned": "accept_poisoned poison",
     "asked": "enabled",
     "quantile": "p q percentile",
     "against": "baseline versus reference between",
@@ -131,6 +131,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "two-thirds": "supermajority",
     "authority": "central dictator poa",
     "leaders": "leader primary primaries proposer",
+    "last": "follower followers backup backups",
     "targeted": "worst worst-case adversarial",
     "random": "uniform",
     "rate": "probability chance frequency fraction share",
@@ -143,7 +144,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "held": "true yes ok holds hold",
     "violated": "false no broken fails failed",
     "agreement": "safety",
-    "termination": "liveness progress availability decided decision success",
+    "termination": "liveness progress availability decision success",
     "fork": "disagreement",
     "halt": "stall deadlock",
     "latency_us": "time delay decision-time time-to-decide finality duration",
@@ -197,6 +198,7 @@ LATENCY_EXAMPLE: Final = "{distribution: lognormal, mean: 40 ms, deviation: 10 m
 """A latency that varies."""
 
 _FAULTY_EXAMPLE: Final = "{count: [1, 2], fault: {kind: silence}}"
+_EXAMPLE_PROTOCOL: Final = "run 'tclearn examples', then write 'examples/{}' and add --allow-code"
 
 EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
     ("", "weight weights weighted stake stakes voting_power vote_weights", WEIGHTS_ADVICE),
@@ -224,9 +226,11 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
         "raft paxos multi_paxos zab",
         "'pbft' with 'quorum: 1/2' has a leader and the same majority quorums",
     ),
+    ("protocol", "tendermint", _EXAMPLE_PROTOCOL.format("tendermint.py")),
+    ("protocol", "hotstuff hot_stuff", _EXAMPLE_PROTOCOL.format("hotstuff.py:Linear")),
     (
         "protocol",
-        "tendermint hotstuff hot_stuff ibft casper",
+        "ibft casper",
         "'pbft' has the same quorums and thresholds, but other messages",
     ),
     (
@@ -360,6 +364,36 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
             "'accepted_rate' is the share of adopted models. For a model that all correct "
             "hospitals reject, add 'verdicts.good: 0'"
         ),
+    ),
+    (
+        "of",
+        "decided deciders decided_share decided_count",
+        (
+            "no metric counts the hospitals that decide. The rate of 'termination' tells whether "
+            "all correct ones do, and the means of 'first_us' and 'two_thirds_us' tell when one "
+            "and when more than two thirds have decided"
+        ),
+    ),
+    (
+        "verdicts",
+        "bad accept_bad invalid false_accept",
+        (
+            "'poisoned' is the probability of accepting a model that a fault of the kind poison "
+            "has spoilt; without such a fault, write 'good', which then applies to every model"
+        ),
+    ),
+    (
+        "privacy of",
+        "noise noise_multiplier sigma",
+        (
+            "the noise is neither set nor measured; it follows from the budget 'privacy.epsilon', "
+            "and the metric 'epsilon' is the part that a run has spent"
+        ),
+    ),
+    (
+        "data",
+        "ignore exclude ignore_columns exclude_columns drop_columns",
+        "to leave columns out, write a line such as 'data.columns.drop: [id]'",
     ),
     ("scheme", "fedprox fed_prox", "write 'fedavg', and give μ as in 'training.prox: 0.01'"),
     (
