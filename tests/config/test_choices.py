@@ -24,6 +24,7 @@ from tclearn.loading.scenario import (
     scenario_from,
 )
 from tclearn.simulation.consensus_only.trial import build_trial
+from tests.support.studies import planned
 
 TESTS = Path(__file__).parents[1]
 CASES = TESTS / "cases" / "settings"
@@ -160,7 +161,8 @@ def test_the_example_scenarios_have_no_notes():
     texts = [file.read_text("utf-8") for file in (TESTS.parent / "examples").glob("*.yaml")]
     scenarios = [text for text in texts if "study" not in yaml.safe_load(text)]
     # Their tables are not here, so they cannot name the hospitals.
-    numbered = [text.replace("hospitals: by-site", "hospitals: 6") for text in scenarios]
+    six_sites = "hospitals: 6\ndata.partition: by-site"
+    numbered = [text.replace("\nhospitals: by-site", f"\n{six_sites}") for text in scenarios]
     assert set(map(notes_without_files, numbered)) == {()}
 
 
@@ -190,3 +192,14 @@ def test_agreement_alone_holds_a_written_timeout_too():
     written = "protocol.proposal_timeout=5 s"
     assert waits(written).proposal_us == 5_000_000 < waits().proposal_us
     assert waits(written, "data.semantics=5") == waits()
+
+
+@pytest.mark.parametrize("setting", ["hospitals=2", "hospitals=by-site", "data.partition=iid"])
+def test_sites_that_are_mixed_by_default_are_noted(tmp_path, setting):
+    table = tmp_path / "patients.csv"
+    rows = (f"{row},{row % 2},{'abc'[row % 3]}\n" for row in range(300))
+    table.write_text("age,ill,clinic\n" + "".join(rows), "utf-8")
+    data = f"data: {{source: '{table}', label: ill, site: clinic}}"
+    study = planned(f"study: x\nquestion: {{kind: mean, of: test_score}}\n{data}", setting)
+    for found in (notes(f"scenario: x\n{data}", setting), study.notes):
+        assert any("by-site" in note for note in found) == (setting == "hospitals=2")

@@ -149,3 +149,28 @@ def test_the_weak_baselines_of_earlier_releases_are_noted_once(measure, keys, co
     text = f"study: x\nscenario: {{{keys}}}\nsweep: {{hospitals: [4, 5]}}\n"
     study = planned(text + f"question: {{kind: mean, of: {measure}}}")
     assert sum("baselines" in note for note in study.notes) == count
+
+
+RING = "network.graph: ring\n"
+CRASHES = "faulty: {count: 1, fault: crash}\n"
+FEDSGD = "fidelity: full\ntraining: {scheme: fedavg, steps: 1, batch_size: all}\n"
+SPLITS = "sweep: {data.partition: [iid, by-label]}\n"
+
+
+@pytest.mark.parametrize(
+    ("lines", "keys"),
+    [
+        (RING + CRASHES, ["network.relays_when_crashed"]),
+        (RING + "faults: [{kind: crash, hospital: 1}]", ["network.relays_when_crashed"]),
+        (RING + CRASHES + "sweep: {network.relays_when_crashed: [true, false]}", []),
+        (RING + "faulty: {count: 1, fault: silence}", ["network.graph"]),
+        (RING + "faults: [{kind: partition, groups: [[1, 3], [2, 4, 5]]}]", ["network.graph"]),
+        (RING + "faulty: {count: 1, fault: split}", []),
+        (CRASHES, []),
+        (FEDSGD + SPLITS, ["data.local_fraction"]),
+        (FEDSGD + SPLITS + "data.local_fraction: 0", []),
+        (FEDSGD, []),
+    ],
+)
+def test_a_default_that_departs_from_the_textbook_is_noted(lines, keys):
+    assert [note.partition(":")[0] for note in planned(STUDY + lines).notes] == keys

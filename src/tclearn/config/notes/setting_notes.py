@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from tclearn.fl.aggregation.tolerance import list_tolerances
 from tclearn.formatting.humanize import join_names
 
-from ..parsing.document import Document
+from ..parsing.document import Document, find
 from ..parsing.grammar import Grammar
 from ..scenario import Scenario
 from .choices import describe_dropped, list_chosen, list_dropped
@@ -14,12 +14,23 @@ from .conditions import CONDITIONS, Condition
 
 def note_settings(document: Document, scenario: Scenario, grammar: Grammar) -> tuple[str, ...]:
     """Return the notes on a document, from which `scenario` was loaded."""
-    idle = find_idle(scenario, list_chosen(document, grammar))
+    idle = describe_idle(find_idle(scenario, list_chosen(document, grammar)))
     losses = list_dropped(document, grammar)
     # Below semantics 6 this is a warning of the run, which a replay compares with the stored one.
     outdated = note_weak_baselines(scenario) if scenario.data.behaviour.has_fair_baselines else ()
+    mixed = note_mixed_sites(document, scenario)
     weakened = note_few_buckets(scenario)
-    return (*document.notes, *describe_dropped(losses), *describe_idle(idle), *weakened, *outdated)
+    return (*document.notes, *describe_dropped(losses), *idle, *mixed, *weakened, *outdated)
+
+
+def note_mixed_sites(document: Document, scenario: Scenario) -> Iterator[str]:
+    """Yield a sentence if only the default split keeps the named sites from being hospitals."""
+    is_stated = find(document.tree, ("data", "partition")) is not None
+    if scenario.data.site and scenario.data.partition == "iid" and not is_stated:
+        yield (
+            "the patients of all sites are mixed; write 'hospitals: by-site' for one hospital "
+            "per site, or 'data.partition: iid' to confirm"
+        )
 
 
 def note_few_buckets(scenario: Scenario) -> Iterator[str]:

@@ -21,6 +21,7 @@ from tclearn.config.notes.setting_notes import (
     find_idle,
     is_within,
     note_few_buckets,
+    note_mixed_sites,
     note_weak_baselines,
 )
 from tclearn.config.parsing.document import Assignment, Document, find
@@ -71,6 +72,7 @@ class SettingNotes:
         if self._trains:
             self._notes |= dict.fromkeys(note_weak_baselines(scenario))
             self._notes |= dict.fromkeys(note_few_buckets(scenario))
+            self._notes |= dict.fromkeys(note_mixed_sites(values, scenario))
             self._reports.add(scenario.validation.report)
         if len(self._reports) > 1:
             self._notes[_MIXED_REPORTS] = None

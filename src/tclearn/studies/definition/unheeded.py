@@ -1,13 +1,13 @@
-"""Finds the verdicts and outages that a study states, but that its runs do not heed."""
+"""Finds what a study states, but its runs do not heed as its author may expect."""
 
 from collections.abc import Iterator, Sequence
 
 from tclearn.config.constraints.checks import Problem
-from tclearn.config.faults import Crash, Silence
+from tclearn.config.faults import Crash, Firewall, Partition, Silence
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.expansion import find_unusable
 
-from ..execution.cell import SPLIT
+from ..execution.cell import SPLIT, parse_roles
 from ..execution.task import CellTask
 from .family import Family
 from .schema import SEARCHES, Study
@@ -40,6 +40,49 @@ def list_unheeded(study: Study, families: Sequence[Family]) -> Iterator[Problem]
             "so it may miss a fork by other hospitals"
         )
         yield ("scenario", "faults"), problem
+
+    yield from _list_relayed(tasks)
+    if _resplits_full_batches(tasks):
+        problem = (
+            "each hospital sets patients aside for validation, so different splits train on "
+            "different patients; with 0 %, their full batches add up to the same data"
+        )
+        yield ("data", "local_fraction"), problem
+
+
+def _list_relayed(tasks: Sequence[CellTask]) -> Iterator[Problem]:
+    """Yield the faults that leave the routes of a graph open, where a textbook would cut them."""
+    routed = [task for task in tasks if task.scenario.network.graph != "complete"]
+    # Whoever compares both settings knows the difference.
+    always_relays = all(task.scenario.network.relays_when_crashed for task in routed)
+    if always_relays and any(_has_fault(task, Crash) for task in routed):
+        problem = "crashed hospitals still relay messages; with false, a crash can cut the graph"
+        yield ("network", "relays_when_crashed"), problem
+    if any(_has_fault(task, Silence, Partition, Firewall) for task in routed):
+        problem = (
+            "a silence, partition or firewall stops messages by their sender and receiver, "
+            "and not at the hospitals that relay them"
+        )
+        yield ("network", "graph"), problem
+
+
+def _has_fault(task: CellTask, *kinds: type) -> bool:
+    faults = task.scenario.faults
+    if task.fault and not task.finds_own_hospitals:
+        faults += parse_roles(task.fault, task.scenario)
+    return any(isinstance(fault, kinds) for fault in faults)
+
+
+def _resplits_full_batches(tasks: Sequence[CellTask]) -> bool:
+    """Whether FedSGD, which in theory ignores the split, meets splits with other training rows."""
+    scenarios = [task.scenario for task in tasks if task.fidelity != "protocol"]
+    splits = {
+        (len(each.hospitals), each.data.partition, each.data.alpha)
+        for each in scenarios
+        if each.training.batch_size == "all" and (each.training.steps or each.training.epochs) == 1
+        if each.data.local_fraction_ppm
+    }
+    return len(splits) > 1
 
 
 def _judges_poison(family: Family) -> bool:
