@@ -90,6 +90,14 @@ def test_an_overdue_hospital_asks_although_no_fault_loses_messages(tmp_path, key
     assert play(tmp_path / "new", **keys).verdicts["termination"] == "held"
 
 
+def test_a_hospital_answers_once_its_silence_is_over(tmp_path):
+    """From the last slot on, hospital 4 reaches only the one that was silent in round 1."""
+    silence = {"kind": "silence", "hospital": 3, "until_round": 1}
+    cut = {"kind": "partition", "groups": [[4], [1, 2]], "start": "3200 ms", "heal": "never"}
+    keys = {"protocol": "scp", "network": MISSED_END["network"], "faults": [silence, cut]}
+    assert play(tmp_path, rounds=2, **keys).verdicts["termination"] == "held"
+
+
 def test_a_halt_is_found_once_all_have_asked_in_vain(tmp_path):
     played = play(tmp_path, faults=[crash(H3, 0), crash(H4, 0)], time_limit="15 s")
     assert played.outcome.ending is Ending.FINISHED

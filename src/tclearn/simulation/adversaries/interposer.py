@@ -72,6 +72,11 @@ class Interposer:
             self.log.acted(fault)
         return fault is not None
 
+    @property
+    def is_byzantine(self) -> bool:
+        """Whether the hospital lies; one that only falls silent does not."""
+        return any(fault.byzantine for fault in self.timeline.faults_of(self.hospital))
+
     def withholds(self, slot: int) -> bool:
         """Whether the instance withholds a message that it is about to send in a slot."""
         return self._carry_out(Silence, slot)

@@ -60,9 +60,11 @@ class Broadcaster:
         return self._supporting if self._context.proves_votes else {}
 
     @property
-    def is_faulty(self) -> bool:
-        """Whether a fault or an adversary stands between the node and its peers."""
-        return self._interposer is not None or self.adversary is not None
+    def is_attacker(self) -> bool:
+        """Whether a Byzantine fault or an adversary stands between the node and its peers."""
+        if self.adversary is not None:
+            return True
+        return self._interposer is not None and self._interposer.is_byzantine
 
     def forget(self) -> None:
         """Forget the supporting statements and receivers when another slot opens."""

@@ -177,7 +177,7 @@ class Synchroniser:
 
     def serve(self, asker: str, request: SyncRequest, own_slot: int) -> None:
         """Answer a request, unless this host is silent in its open slot."""
-        if request.is_overdue and self._broadcaster.is_faulty:
+        if request.is_overdue and self._broadcaster.is_attacker:
             return  # its true statements would undo its attack
         if request.node != hospital_of(asker):  # the channel authenticates the asker
             request = replace(request, node=NodeId(hospital_of(asker)))
