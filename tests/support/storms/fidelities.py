@@ -87,9 +87,9 @@ class LightStorm(Storm):
     def run(self, swap):
         start_hosts = trials._start_hosts
 
-        def start(trial, run_plan, clock, *rest):
+        def start(shared, clock, *rest):
             self.clock = clock
-            network, hosts = start_hosts(trial, run_plan, clock, *rest)
+            network, hosts = start_hosts(shared, clock, *rest)
             self.start({host.instance: host for host, _ in hosts}, clock)
             for _, payload in hosts:
                 payload._shared.may_flood = True
