@@ -89,6 +89,7 @@ def test_an_audit_with_the_data_needs_the_true_list_of_patients(folder):
         ("withdraw.patients=[PAT-0000, PAT-9999]", "entry 2 names no patient of the data"),
         ("withdraw.patients=[PAT-0001]", "names no patient of this hospital's site"),
         ("withdraw.patients=PAT-0000", "expected a percentage"),
+        ("withdraw={hospital: north, patients: PAT-0000}", "expected a percentage"),
         ("withdraw.patients=[]", "the list has no id"),
         ("withdraw.patients=5", "expected a percentage"),
         ("withdraw.patients=absent.txt", "absent.txt"),

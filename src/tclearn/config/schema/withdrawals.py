@@ -80,8 +80,11 @@ Withdrawals: TypeAlias = Annotated[
 def without_ids(setting: str) -> str:
     """A setting of the command line, without its value if that may list patients."""
     match = _SETTING_WITH_IDS.fullmatch(setting)
-    return (
-        f"{match[1]}=..."
-        if match and re.search(r"patients\W*?(\[|- |\.\d+=)", setting)
-        else setting
-    )
+    if match is None:
+        return setting
+
+    has_list = re.search(r"patients\W*?(\[|- |\.\d+=)", setting)
+    # What is neither a share nor a file may be an id that lacks its brackets.
+    values = re.findall(r"patients\s*[=:]([^,}]*)", setting.lower())
+    has_bare_id = not all(value.strip(" '\"").endswith(("%", *LIST_SUFFIXES)) for value in values)
+    return f"{match[1]}=..." if has_list or has_bare_id else setting
