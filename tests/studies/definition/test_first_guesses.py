@@ -48,6 +48,7 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
         (RATE + "seeds: 5", "'replications'"),
         (RATE + "seeds: [1, 2, 3]", "'replications'"),
         (RATE + "sweep: {seeds: [1, 2]}", "replications: 20"),
+        ("question: {kind: mean, of: test_loss}", "'final_loss'.* G"),
         ("question: {kind: mean, of: accuracy}", "'test_score'"),
         ("question: {kind: accuracy}", "of: test_score"),
         ("question: accuracy", "of: test_score"),

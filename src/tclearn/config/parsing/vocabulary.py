@@ -115,7 +115,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "complete": "full mesh fully-connected",
     "test_score": "accuracy acc test-accuracy score model",
     "test_auroc": "auc auroc roc-auc",
-    "final_loss": "loss",
+    "final_loss": "loss test-loss validation-loss",
     "silence": "silent mute omission send-omission withhold abstain unresponsive byzantine",
     "firewall": "omission receive-omission cut block one-way censor",
     "twin": "clone",
