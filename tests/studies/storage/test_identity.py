@@ -78,6 +78,8 @@ SCENARIOS = {
     "network.graph": {"network": {"graph": "links.gml"}},
     "network.graph.0.2.file": {"network": link(MEASURED)},
     "network.graph.0.2.latency.file": {"network": link({"latency": MEASURED})},
+    "network.links.0.2.file": {"network": {"links": [[1, 2, MEASURED]]}},
+    "network.links.0.2.latency.file": {"network": {"links": [[1, 2, {"latency": MEASURED}]]}},
     "network.latencies": {"network": {"latencies": "pairs.csv"}},
     "network.latency.file": {"network": {"latency": MEASURED}},
     "network.before_gst.latency.file": {
