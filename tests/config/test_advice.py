@@ -8,7 +8,7 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.grammar import list_choices, list_paths
+from tclearn.config.parsing.grammar import list_paths, list_schemas, list_words
 from tclearn.config.parsing.vocabulary import SECTION_EXAMPLES, TOPICS
 from tclearn.config.schema.removal import REMOVABLE
 from tclearn.loading.scenario import grammar, parse
@@ -50,7 +50,7 @@ def list_guesses():
     paths = list_paths(grammar())
     keys = {path[-1] for path in paths} - {*grammar()["properties"]}
     places = [*paths, *((*path, 0) for path in paths)]
-    words = {word for path in places for word in list_choices(path, grammar())}
+    words = {word for path in places for word in list_words(list_schemas(path, grammar()))}
     words.remove("by-site")  # it depends on the data
     topics = [*SECTION_EXAMPLES, *(topic.split()[0] for topic in TOPICS.values())]
     yield from map(": ".join, product(sorted(keys), ("3", "2/3", "true")))

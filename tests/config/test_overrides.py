@@ -8,7 +8,7 @@ import pytest
 
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.parsing.document import find
-from tclearn.config.parsing.grammar import list_choices, list_keys, list_paths, list_schemas
+from tclearn.config.parsing.grammar import list_keys, list_paths, list_schemas, list_words
 from tclearn.config.parsing.selectors import select_hospital
 from tclearn.loading.scenario import grammar, load, parse, resolve_scenario
 from tclearn.studies.definition import source as studies
@@ -56,7 +56,9 @@ def list_overrides(section):
         path = (*section, key)
         names = ["Big", "b.py:Big"] if key in ("kind", "attack", "name", "file") else []
         files = ["b.py"] if key == "file" else []
-        yield from product([path], [*(list_choices(path, grammar()) or [3]), *names, *files])
+        yield from product(
+            [path], [*(list_words(list_schemas(path, grammar())) or [3]), *names, *files]
+        )
 
 
 def try_override(text, folder, setting):

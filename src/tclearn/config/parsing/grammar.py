@@ -32,11 +32,6 @@ def list_keys(schemas: list[Grammar]) -> list[str]:
     return list(dict.fromkeys(key for each in schemas for key in each.get("properties", ())))
 
 
-def list_choices(path: Path, grammar: Grammar) -> list[str]:
-    """Return the fixed words that the field at a YAML path accepts."""
-    return list_words(list_schemas(path, grammar))
-
-
 def list_words(schemas: list[Grammar]) -> list[str]:
     """Return the fixed words that any of some alternative schemas accepts."""
     words = (word for each in schemas for word in each.get("enum", [each.get("const")]))
