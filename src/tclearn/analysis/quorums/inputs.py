@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError, sanitise_input
-from tclearn.config.faults import Crash, Silence
 from tclearn.config.parsing.document import Document
 from tclearn.config.parsing.site_names import hospital_name
 from tclearn.config.parsing.source import open_document
@@ -25,6 +24,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.readers.text import normalise_text
 from tclearn.formatting.humanize import abbreviate_names, plural
 from tclearn.loading.scenario import library, load, scenario_from
+from tclearn.simulation.adversaries.fault_model import crashing_hospitals
 
 from .errors import TrustError
 from .files import read_trust_file
@@ -192,7 +192,7 @@ def scenario_trust(scenario: Scenario) -> TrustGraph:
         for value, names in values.items():
             for name in names:
                 attributes[name][tag] = value
-    crashing = {fault.hospital for fault in scenario.faults if isinstance(fault, Crash | Silence)}
+    crashing = crashing_hospitals(scenario.faults)
     return TrustGraph(
         scenario.name,
         tuple(TrustNode(name, name, attributes[name]) for name in scenario.founders),

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence, Set
 
-from tclearn.config.faults import Crash, Fault, hospital_of
+from tclearn.config.faults import Crash, Fault, Silence, hospital_of
 from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
@@ -16,6 +16,11 @@ def lying_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
 def stopping_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
     """Return the hospitals that stop sending for good."""
     return frozenset(hospital for fault in faults if fault.stops for hospital in fault.subjects)
+
+
+def crashing_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
+    """Return the hospitals that crash or fall silent at any time, even if they return."""
+    return frozenset(fault.hospital for fault in faults if isinstance(fault, Crash | Silence))
 
 
 def is_down_throughout(fault: Fault) -> bool:

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from tclearn.config.constraints.checks import Problem
 from tclearn.config.faults import Crash, Firewall, Partition, Silence
-from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.expansion import find_unusable
+from tclearn.simulation.adversaries.fault_model import crashing_hospitals
 
 from ..execution.cell import SPLIT, parse_roles
 from ..execution.task import CellTask
@@ -22,7 +22,8 @@ def list_unheeded(study: Study, families: Sequence[Family]) -> Iterator[Problem]
         yield ("verdicts", "poisoned"), f"has no effect, as no poisoned model is judged; {advice}"
 
     tasks = [family.task for family in families]
-    if any(SEARCHES.intersection(task.adversaries) and _find_outages(task) for task in tasks):
+    searched = [task.scenario for task in tasks if SEARCHES.intersection(task.adversaries)]
+    if any(crashing_hospitals(scenario.faults) for scenario in searched):
         problem = (
             "the searches 'guided' and 'exploration' ignore the scenario's crashed and silent "
             "hospitals, and may make them lie; the other adversaries heed those faults"
@@ -34,7 +35,8 @@ def list_unheeded(study: Study, families: Sequence[Family]) -> Iterator[Problem]
             "because they would ignore that; name them alone to search with all hospitals"
         )
         yield ("question", "adversaries"), problem
-    if any(_splits(task) and _find_outages(task) - find_unusable(task.scenario) for task in tasks):
+    split = [task.scenario for task in tasks if _splits(task)]
+    if any(crashing_hospitals(scenario.faults) - find_unusable(scenario) for scenario in split):
         problem = (
             "a split ignores a crash or silence that lasts only part of the run, "
             "so it may miss a fork by other hospitals"
@@ -98,10 +100,6 @@ def _omits_searches(family: Family) -> bool:
     is_asked = not SEARCHES.isdisjoint(family.question.adversaries)
     is_omitted = is_asked and SEARCHES.isdisjoint(family.task.adversaries)
     return is_omitted and bool(find_unusable(family.task.scenario))
-
-
-def _find_outages(task: CellTask) -> set[NodeId]:
-    return {fault.hospital for fault in task.scenario.faults if isinstance(fault, Crash | Silence)}
 
 
 def _splits(task: CellTask) -> bool:
