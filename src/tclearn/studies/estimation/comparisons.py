@@ -16,7 +16,7 @@ from ..statistics import Interval
 from .estimates import Rows, difference, summarise_mean
 from .means import Mean, estimate_mean
 from .sides import IDENTICAL_SEEDS_MIN
-from .unlike_scores import name_metric
+from .unlike_scores import find_metric
 
 
 class Comparisons:
@@ -35,8 +35,8 @@ class Comparisons:
         if reference_id is None or not rows or not (others := self.read(reference_id)):
             return ()
         of = cell.question.of
-        metric = name_metric(of, cell, rows[0].get(METRIC))
-        other_metric = name_metric(of, self._cells[reference_id], others[0].get(METRIC))
+        metric = find_metric(of, cell, rows[0].get(METRIC))
+        other_metric = find_metric(of, self._cells[reference_id], others[0].get(METRIC))
         return others if metric == other_metric else ()
 
     def mean(self, of: str, cell_id: str) -> Mean:

@@ -15,7 +15,7 @@ from ..definition.claims import Label
 from ..definition.family import Cell
 from ..measures import find_measure
 from ..results_schema import CellEstimate, CellResult, StudyFacts
-from .unlike_scores import name_metric
+from .unlike_scores import find_metric
 
 _CHOSEN_WITH_METHOD: Final[dict[str, Any]] = {
     "arrivals": {"used"},
@@ -104,7 +104,7 @@ def _describe_condition(cell: Cell, test_metric: str | None) -> str:
     """A text that two cells share if their means can be ranked."""
     scenario, question = cell.task.scenario, cell.question
     data = scenario.data.model_dump_json(exclude=_CHOSEN_WITH_METHOD)
-    asked = question.of, question.confidence, name_metric(question.of, cell, test_metric)
+    asked = question.of, question.confidence, find_metric(question.of, cell, test_metric)
     return repr([data, scenario.task, len(scenario.hospitals), asked])
 
 

@@ -9,12 +9,9 @@ from ..measures import MEASURES, METRIC
 from .means import Rows
 
 
-def name_metric(of: str, cell: Cell, test_metric: str | None) -> str | None:
+def find_metric(of: str, cell: Cell, test_metric: str | None) -> str | None:
     """The metric of a measure in a cell; None unless the scenario chooses it."""
-    measure = MEASURES[of]
-    if not measure.follows_metric:
-        return None
-    return cell.task.scenario.validation.score if measure.measured_on == "G" else test_metric
+    return MEASURES[of].choose_metric(cell.task.scenario.validation.score, test_metric)
 
 
 class CellMetrics:
@@ -32,7 +29,7 @@ class CellMetrics:
     def list_unlike(self, *scores: tuple[str, str]) -> list[str]:
         """The metrics of some scores, each given by measure and cell; empty unless they differ."""
         metrics = {
-            name_metric(of, self._cells[cell_id], self._test_metrics[cell_id])
+            find_metric(of, self._cells[cell_id], self._test_metrics[cell_id])
             for of, cell_id in scores
             if cell_id in self._cells
         }

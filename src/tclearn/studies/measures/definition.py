@@ -95,6 +95,12 @@ class Measure:
         """The factor that makes a better value the larger one: -1 if lower is better, else 1."""
         return -1 if self.better == "lower" else 1
 
+    def choose_metric(self, validation_metric: str | None, test_metric: str | None) -> str | None:
+        """Which of a cell's metrics on G and on T it has; None unless the scenario chooses it."""
+        if not self.follows_metric:
+            return None
+        return validation_metric if self.measured_on == "G" else test_metric
+
     @property
     def missing_rank(self) -> float | None:
         """What a missing value counts as in a quantile; None if it is left out.

@@ -216,8 +216,4 @@ def _state_floor(results: StudyFacts) -> str:
 
 def _find_metric(cell: CellResult) -> str:
     """The metric of a cell's estimate; empty unless the scenario chooses it."""
-    measure = find_measure(cell.estimate.of)
-    if not measure.follows_metric:
-        return ""
-    metric = cell.validation_metric if measure.measured_on == "G" else cell.metric
-    return metric or ""
+    return find_measure(cell.estimate.of).choose_metric(cell.validation_metric, cell.metric) or ""
