@@ -58,6 +58,7 @@ HINTS = {
     "protection: {aggregation: homomorphic}": "'he-threshold'? That also needs 'training.",
     "aggregation: he-single-key": "and 'proof.guide: root', write protection.",
     "guide: root": "beside 'training.scheme: fedavg', write proof.",
+    "protection: homomorphic": "did you mean 'he-threshold'?",
     "privacy: false": "write privacy: none",
     "network: false": "leave the key out",
     "faults: [{kind: outage, hospital: 3}]": "did you mean 'crash'?",
@@ -112,6 +113,22 @@ def test_a_guess_gets_one_message_with_its_hint(guess, hint):
     assert hint in message
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("guess", "hint", "further_key"),
+    [
+        ("data: {partition: non-iid}", "did you mean 'dirichlet'?", "data.alpha"),
+        ("epochs: many", "the key is training.epochs", "training.epochs"),
+        ("training: {clients_per_round: 3}", "did you mean 'fraction'?", "training.fraction"),
+        ("clients_per_round: 3", "the key is training.fraction", "training.fraction"),
+    ],
+)
+def test_a_guess_gets_its_hint_and_then_the_mistake_behind_it(guess, hint, further_key):
+    first, second = refuse(SEVEN + guess)
+    assert hint in first
+    assert second.startswith(f"guess.yaml:3: {further_key}: ")
+
+
 @pytest.mark.parametrize("keys", ["missed-class, missed: 1, called: a", "backdoor, called: a"])
 def test_a_faulty_attack_gets_an_example_of_the_same_attack(keys):
     (message,) = refuse(SEVEN + f"faults: [{{kind: poison, hospital: 1, attack: {keys}}}]")
@@ -153,8 +170,9 @@ def test_quorum_sets_choose_their_rule():
 
 
 def test_a_misnamed_key_is_not_also_missing():
-    (message,) = refuse("name: mine")
-    assert "did you mean 'scenario'?" in message
+    hint = "guess.yaml:1: name: unknown key; did you mean 'scenario'?"
+    meaning = "'scenario': The id of the scenario: lower-case letters, digits and hyphens."
+    assert refuse("name: mine") == [f"{hint} {meaning}"]
 
 
 def test_hospitals_with_properties_are_sent_to_tags_and_faults():

@@ -19,9 +19,10 @@ def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) 
     """And not on their collection, which all accept."""
     settings = ["rounds=3", "signature=Ed25519", "training.baselines=none"]
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=settings)
-    story = summarise_run(found, read_ending(found))
-    assert story.startswith("hospital-4 poisoned round 3")
-    assert "it was rejected by 5 of 5 hospitals" in story
+    assert summarise_run(found, read_ending(found)) == (
+        "hospital-4 poisoned round 3, but had to clip the poison to the norm bound; "
+        "it was rejected by 5 of 5 hospitals (stated by the run)."
+    )
 
 
 def test_a_backdoor_stands_beside_its_control():

@@ -69,7 +69,7 @@ question: {kind: threshold, of: test_score, margin: 3 %}
     ("kind", "claim", "words"),
     [
         ("threshold", "{thresholds: {located: 1}}", "2 faulty groups of 4"),
-        ("rate", "{where: {faulty: 1}, at_least: 1}", "Fewest faulty groups"),
+        ("rate", "{where: {faulty: 1}, at_least: 1}", "Fewest faulty groups with a failure"),
     ],
 )
 def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
@@ -79,6 +79,7 @@ def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
         text = " ".join(plain(parts(results, tmp_path)).split())
         assert words in text
         assert "faulty hospital" not in text
+    assert "with 2 faulty groups" in describe_finding(results)
 
 
 def test_a_small_group_that_halts_is_taken_before_a_large_one_that_does_not(tmp_path):
@@ -120,6 +121,7 @@ def test_attackers_build_on_the_crashes_of_the_scenario(tmp_path, protocol, cras
     results = measure(tmp_path, NESTED, crash, *protocol)
     assert results.thresholds[0].broken == broken
     assert results.thresholds[0].theory_interval == [broken - 1, broken]
+    assert "more harm" not in describe_finding(results)  # theory rules out a smaller set
 
 
 def test_of_equal_hospitals_the_first_leader_is_taken(tmp_path):
