@@ -19,6 +19,7 @@ from ..errors import DataError
 from ..readers.rules import ColumnRule
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Targets, Task
+from .images.profile import ImageProfile
 from .lazy_features import AnyFeatures, concatenate_features, take_features
 from .mapped import row_blocks
 
@@ -169,6 +170,8 @@ class Dataset:
     """The name of each channel of an image, if the files give them; some say how it is scaled."""
     image_names: Sequence[str] = ()
     """The file of each row's image, if it has one."""
+    image_profile: ImageProfile = field(default_factory=ImageProfile)
+    """What the files of the images and masks were like."""
     originals: Rows | None = None
     """int64[n], the first row with the same image; None if the images were not compared."""
     has_doubtful_ids: bool = False

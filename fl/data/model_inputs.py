@@ -6,7 +6,7 @@ A run stores it, so that predictions and exports need no training data, and deci
 import itertools
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import numpy as np
@@ -14,6 +14,7 @@ import numpy as np
 from ..readers.missing_values import as_number
 from ..readers.rules import ColumnRule
 from ..tasks import Task
+from .images.profile import ImageProfile
 from .normalisation import ImageScaling
 from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing
 
@@ -43,6 +44,8 @@ class ModelInputs:
     """Whether the run read image files. Nothing says how a file would become another array."""
     image_column: str | None = None
     """The column with the paths of those files, if a table listed them."""
+    image_profile: ImageProfile = field(default_factory=ImageProfile)
+    """What the files of the images and masks were like."""
 
     @property
     def feature_count(self) -> int:
@@ -86,6 +89,7 @@ def describe_inputs(
         categories=data.categories,
         disclosed=fitted.disclosed,
         task=task,
+        image_profile=data.image_profile,
     )
 
 

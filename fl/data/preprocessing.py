@@ -134,6 +134,7 @@ class FittedPreprocessing:
             self.restricted_to(np.zeros(0, np.int64)).dataset,
             targets=None if whole.targets is None else whole.targets[:0].copy(),
             target_names=whole.target_names,
+            image_profile=whole.image_profile,
             categories=whole.categories,
             rules=whole.rules,
             file_options=whole.file_options,

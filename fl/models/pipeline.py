@@ -1,6 +1,7 @@
 """A trained model together with its preprocessing: it takes patients as they were measured."""
 
 import math
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
 from pathlib import Path
@@ -15,7 +16,9 @@ from torch import nn
 from ..data import FittedPreprocessing
 from ..data.images.new_images import list_images, read_new_image, restore_mask
 from ..data.images.pixels import Channels
+from ..data.images.profile import ImageProfile
 from ..data.images.sources import read_paths
+from ..data.images.unlike_images import describe_mask_values, describe_unlike
 from ..data.model_inputs import ModelInputs, extract_inputs
 from ..data.normalisation import CONSTANT_BELOW
 from ..data.sources import read_new_table
@@ -91,6 +94,7 @@ class PreprocessingModel(nn.Module):
     _file_options: Mapping[str, str] = MappingProxyType({})  # earlier releases pickled none
     _has_image_files = False
     _image_column: str | None = None
+    _image_profile = ImageProfile()
 
     def __init__(self, fitted: ModelInputs | FittedPreprocessing, model: nn.Module) -> None:
         super().__init__()
@@ -119,6 +123,7 @@ class PreprocessingModel(nn.Module):
         self._file_options = inputs.file_options
         self._has_image_files = inputs.has_image_files
         self._image_column = inputs.image_column
+        self._image_profile = inputs.image_profile
         self._rules, self._all_categories = inputs.rules, inputs.categories
         codes = [columns[feature["column"]].get("missing", []) for feature in features]
         most = max([1, *map(len, codes)])
@@ -167,8 +172,11 @@ class PreprocessingModel(nn.Module):
         row for each patient. The mask of an image file has that file's size and orientation, so
         masks of different sizes come as a list of tensors.
         """
+        for remark in describe_mask_values(self._image_profile):
+            warnings.warn(remark, stacklevel=2)
         if images := self._list_images(measured):
             rows = [self._predict_image(files) for files in images]
+            self._warn_of_unlike(images)
             return torch.stack(rows) if len({row.shape for row in rows}) == 1 else rows
         # A data frame is not registered as a Mapping.
         if isinstance(measured, str | PathLike) or hasattr(measured, "keys"):
@@ -180,6 +188,9 @@ class PreprocessingModel(nn.Module):
         except (TypeError, ValueError, RuntimeError) as error:
             expected = "a data frame, one patient, a path or an array of numbers"
             raise DataError(f"expected {expected}: {error}") from None
+        return self._predict_rows(values)
+
+    def _predict_rows(self, values: torch.Tensor) -> torch.Tensor:
         with torch.no_grad():
             return self._task.predict(self(values))
 
@@ -205,9 +216,21 @@ class PreprocessingModel(nn.Module):
         shape, pixel_max = self.preprocessing["image_shape"], self.preprocessing["divide_by"]
         return torch.from_numpy(read_new_image(files, shape, pixel_max).astype(np.float32))
 
+    def _warn_of_unlike(self, images: Sequence[Channels]) -> None:
+        shape = self.preprocessing["image_shape"]
+        remarks = describe_unlike(
+            images,
+            self._image_profile,
+            shape,
+            self.preprocessing["divide_by"],
+            predicts_masks=self.preprocessing["outputs"]["shape"][1:] == shape[1:],
+        )
+        for remark in remarks:
+            warnings.warn(remark, stacklevel=3)
+
     def _predict_image(self, files: Channels) -> torch.Tensor:
         image = self._read_image(files)
-        prediction: torch.Tensor = self.predict(image[None])[0]
+        prediction = self._predict_rows(image[None])[0]
         if prediction.shape != image.shape[1:]:
             return prediction
         return torch.from_numpy(restore_mask(prediction.numpy(), files[0]))
@@ -279,7 +302,9 @@ class PreprocessingModel(nn.Module):
         from ..readers.frames import NewRows, read_new_categories, read_new_numbers  # loads Arrow
 
         if images := self._list_images(frame):
-            return torch.stack([self._read_image(files) for files in images])
+            pixels = torch.stack([self._read_image(files) for files in images])
+            self._warn_of_unlike(images)
+            return pixels
         if isinstance(frame, str | PathLike):
             rows = NewRows.of_table(self._read_table(Path(frame)))
         else:

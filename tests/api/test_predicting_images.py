@@ -1,6 +1,7 @@
 """`predict` reads image files as the run did."""
 
 import itertools
+import warnings
 
 import nibabel
 import numpy as np
@@ -10,6 +11,8 @@ from PIL import Image
 
 import tclearn
 from tclearn.fl.data.images.new_images import read_new_image, restore_mask
+from tclearn.fl.data.images.profile import ImageProfile
+from tclearn.fl.data.images.unlike_images import describe_mask_values, describe_unlike
 from tests.support.image_files import read, refused, save_picture, save_volume, scan
 from tests.support.program import called, one_object
 
@@ -110,3 +113,79 @@ def test_a_mask_returns_to_each_of_the_48_orientations(tmp_path):
     with pytest.warns(UserWarning, match="background"):
         cropped = restore_mask(read_new_image((path,), (1, 3, 2, 1), 1)[0], path)
     assert (cropped == voxels).sum() == np.count_nonzero(cropped) == 6
+
+
+def list_warnings(function, given):
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        function(given)
+    return [str(warning.message) for warning in caught]
+
+
+def save_scan(path, spacing, size=(6, 6, 4), turn=None):
+    voxels = np.random.default_rng(list(path.name.encode())).random(size, np.float32)
+    affine = np.diag([*spacing, 1.0])
+    return save_volume(path, voxels, affine if turn is None else affine @ turn)
+
+
+def test_volumes_with_other_voxels_or_more_of_them_get_one_warning(tmp_path):
+    for number in range(COUNT):
+        save_scan(tmp_path / f"scans/{number % 2}/{number}.nii", (1, 1, 2 + number % 3))
+    data = {"source": str(tmp_path / "scans"), "image_size": [4, 4, 4]}
+    model, _ = train(tmp_path, data, model="logistic")
+    alike = [
+        save_scan(tmp_path / "near.nii", (0.95, 1.05, 3.5)),
+        save_scan(tmp_path / "turned.nii", (1, 1, 4), (4, 6, 6), TURNED),
+    ]
+    finer = save_scan(tmp_path / "finer.nii", (0.5, 1, 2), (12, 6, 4))
+    coarser = save_scan(tmp_path / "coarser.nii", (1, 1, 5))
+    larger = save_scan(tmp_path / "larger.nii", (1, 1, 2), (7, 6, 3))
+
+    assert list_warnings(model.predict, alike) == []
+    for function in (model.predict, model.tensor):
+        spacing, size = list_warnings(function, [*alike, finer, coarser, larger])
+        for part in ("finer.nii", "0.5 x 1 x 2", "1 x 1 x 2 to 1 x 1 x 4", "2 of 5"):
+            assert part in spacing
+        for part in ("larger.nii", "4 x 4 x 3", "7 x 6 x 3", "1 of 5"):
+            assert part in size
+
+    # The model of an earlier release knows only its own size.
+    (size,) = describe_unlike([(finer,)], ImageProfile(), (1, 4, 4, 4), 1, predicts_masks=False)
+    assert "12 x 6 x 4" in size
+
+
+def test_pictures_of_another_depth_get_a_warning(tmp_path):
+    rng = np.random.default_rng(0)
+
+    def save(name, bits):
+        pixels = rng.integers(0, 2**bits, (8, 8), np.uint8 if bits == 8 else np.uint16)
+        return save_picture(tmp_path / f"{name}.png", pixels)
+
+    for number in range(COUNT):
+        save(f"scans/{number % 2}/{number}", 12)
+    model, _ = train(tmp_path, str(tmp_path / "scans"), model="logistic")
+    for bits in (11, 12, 13):
+        assert list_warnings(model.predict, save("new", bits)) == []
+    for bits in (8, 10, 14, 16):
+        (warning,) = list_warnings(model.predict, save("new", bits))
+        assert f" {bits} bits" in warning
+
+
+def test_predicted_labels_count_from_zero_and_come_with_their_mapping(tmp_path):
+    rng = np.random.default_rng(0)
+    for number in range(COUNT):
+        mask = rng.choice(np.array([0, 1, 4], np.uint8), (8, 8, 4))
+        save_volume(tmp_path / f"scans/masks/{number}.nii", mask)
+        image = save_volume(tmp_path / f"scans/images/{number}.nii", mask + rng.random(mask.shape))
+    unet = {"kind": "unet", "channels": [8]}
+    model, _ = train(tmp_path, str(tmp_path / "scans"), task="segmentation", model=unet)
+
+    with pytest.warns(UserWarning, match=": 2 stands for 4$") as caught:
+        assert model.predict([image, image]).max() == 2
+    assert len(caught) == 1
+    larger = save_scan(tmp_path / "larger.nii", (1, 1, 1), (9, 8, 4))
+    assert sum("9 x 8 x 4" in text for text in list_warnings(model.predict, larger)) == 1
+
+
+def test_the_mapping_of_masks_names_colours_and_united_values():
+    (text,) = describe_mask_values(ImageProfile(mask_values=[[], ["1", "3"], ["#ff0000"]]))
+    assert text.endswith(": 1 stands for 1 or 3, 2 stands for #ff0000")

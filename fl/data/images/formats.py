@@ -103,6 +103,11 @@ def format_size(size: tuple[int, ...]) -> str:
     return " x ".join(map(str, size))
 
 
+def format_spacing(spacing: Sequence[float]) -> str:
+    """Write the edges of a voxel as `0.8 x 0.8 x 2.5`."""
+    return " x ".join(f"{edge:.3g}" for edge in spacing)
+
+
 def read_picture(path: Path, wanted: Header) -> npt.NDArray[Any]:
     """Return a picture with the wanted channels, size and type, as [channels, height, width]."""
     from PIL.Image import Resampling

@@ -65,6 +65,14 @@ class _Labels:
     of_values: Mapping[int, int]
     """The label of each value that occurs, or `IGNORED`."""
 
+    @property
+    def values(self) -> list[list[str]]:
+        """By label, the numbers or colours that stand for it."""
+        return [
+            [_name_value(value) for value, own in self.of_values.items() if own == label]
+            for label in range(len(self.names))
+        ]
+
 
 def with_masks(
     dataset: Dataset,
@@ -113,6 +121,7 @@ def with_masks(
         dataset,
         targets=targets,
         target_names=labels.names,
+        image_profile=replace(dataset.image_profile, mask_values=labels.values),
         task=_declare_task(labels, description),
         remarks=(*dataset.remarks, *remarks),
     )
@@ -302,10 +311,9 @@ def _remark_on_names(labels: _Labels, description: Description) -> Iterator[str]
     unnamed = [_name_value(value) for value in labels.of_values if value and value not in declared]
     if declared and unnamed:
         yield f"the masks contain {format_names(unnamed)}, which {DESCRIPTION} does not name"
-    for label, name in enumerate(labels.names):
-        values = [value for value, own in labels.of_values.items() if own == label]
+    for name, values in zip(labels.names, labels.values, strict=True):
         if len(values) > 1:
-            listing = ", ".join(map(_name_value, values))
+            listing = ", ".join(values)
             yield f"the values {listing} are one label, {name!r}, as {DESCRIPTION} has it"
 
 

@@ -25,11 +25,13 @@ from .formats import (
     VALUE_COUNT_MAX,
     Header,
     format_size,
+    format_spacing,
     read_header,
     read_picture,
     read_volume,
 )
 from .grids import Size, centre, check_padding, check_same_grid
+from .profile import ImageProfile
 
 SPACING_RATIO_MAX: Final = 1.1
 """Voxels whose edges differ by more get a remark."""
@@ -99,9 +101,12 @@ def with_images(
     shape = (common.channels, *common.size)
     of_file = replace(common, channels=common.channels // len(images[0]))
     pixels = (read_pixels(path, of_file) for files in images for path in files)
+    measurements = gather(pixels, (len(paths), math.prod(shape)), common.dtype)
+    profile = _profile_volumes(headers) if are_volumes else _profile_pictures(headers, measurements)
     return replace(
         dataset,
-        measurements=gather(pixels, (len(paths), math.prod(shape)), common.dtype),
+        measurements=measurements,
+        image_profile=profile,
         feature_names=PixelNames(math.prod(shape)),
         image_shape=shape,
         pixel_max=1 if are_volumes else 256 ** np.dtype(common.dtype).itemsize - 1,
@@ -109,6 +114,27 @@ def with_images(
         image_names=_name_files(paths),
         remarks=(*dataset.remarks, *_describe_changes(paths, headers, common)),
     )
+
+
+def _profile_volumes(headers: Sequence[Header]) -> ImageProfile:
+    # The last digits of a spacing depend on the processor.
+    spacings = np.array([header.spacing for header in headers], np.float32)
+    return ImageProfile(
+        spacing_min=spacings.min(axis=0).tolist(),
+        spacing_max=spacings.max(axis=0).tolist(),
+        size_max=np.max([header.size for header in headers], axis=0).tolist(),
+    )
+
+
+def _profile_pictures(headers: Sequence[Header], rows: npt.NDArray[Any]) -> ImageProfile:
+    stored_bits = {8 * np.dtype(header.dtype).itemsize for header in headers}
+    used_bits = set(map(count_used_bits, rows)) if 16 in stored_bits else set()
+    return ImageProfile(stored_bits=sorted(stored_bits), used_bits=sorted(used_bits))
+
+
+def count_used_bits(pixels: npt.NDArray[Any]) -> int:
+    """Return the number of bits that the brightest pixel needs."""
+    return int(pixels.max()).bit_length()
 
 
 def read_pixels(path: Path, wanted: Header) -> npt.NDArray[Any]:
@@ -188,5 +214,5 @@ def _describe_changes(
     spacings = np.array([each.spacing for each in headers])
     finest, coarsest = spacings.min(axis=0), spacings.max(axis=0)
     if (coarsest > SPACING_RATIO_MAX * finest).any():
-        least, most = (" x ".join(f"{edge:.3g}" for edge in each) for each in (finest, coarsest))
+        least, most = map(format_spacing, (finest, coarsest))
         yield f"the voxels measure {least} to {most}, and are not resampled"

@@ -8,11 +8,13 @@ signature: whoever can write to the run can also compute it.
 
 import json
 from collections.abc import Callable, Mapping
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data.dataset import PixelNames
+from tclearn.fl.data.images.profile import ImageProfile
 from tclearn.fl.data.model_inputs import ModelInputs
 from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.rules import ColumnRule, Separators
@@ -54,6 +56,8 @@ def write_preprocessing(
         "target_scale": [task.means, task.deviations] if isinstance(task, Regression) else None,
         "cut_offs": {sha256(model).hex(): each for model, each in (cut_offs or {}).items()},
     }
+    if inputs.image_profile != ImageProfile():
+        content["image_profile"] = asdict(inputs.image_profile)
     document = {"sha256": _digest(content, genesis), "content": content}
     with directory.writing():
         write_private(directory.path / PREPROCESSING_FILE, json.dumps(document).encode())
@@ -149,4 +153,5 @@ def _decode(content: Mapping[str, Any]) -> ModelInputs:
         categories={int(index): tuple(texts) for index, texts in content["categories"].items()},
         disclosed=content["disclosed"],
         task=task,
+        image_profile=ImageProfile(**content.get("image_profile", {})),
     )
