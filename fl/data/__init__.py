@@ -1,6 +1,8 @@
 """Hospital data: read, split into sets without leakage, and preprocessed.
 
-Nothing here needs torch.
+Start with `dataset`, the rows as they were measured. `sources` reads them, `splits` divides them,
+and `preprocessing` makes the features of a `cohort`. `images/` reads pictures and volumes, and
+`advice/` finds likely mistakes. Nothing here needs torch.
 """
 
 from .builtin_datasets import breast_cancer

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from tclearn.analysis.design_facts import list_design_facts
-from tclearn.analysis.run_measurements import measure
-from tclearn.analysis.security_comparison import compare_with_security
+from tclearn.analysis.assessment.design_facts import list_design_facts
+from tclearn.analysis.assessment.run_measurements import measure
+from tclearn.analysis.assessment.security_comparison import compare_with_security
 from tclearn.loading.scenario import parse
 from tclearn.reports.console.compare import describe_failures
 from tclearn.reports.run.advice import advise

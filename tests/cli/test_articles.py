@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 
 from tclearn import load_run
-from tclearn.analysis.run_measurements import measure
-from tclearn.analysis.security_scores import score_security
+from tclearn.analysis.assessment.run_measurements import measure
+from tclearn.analysis.assessment.security_scores import score_security
 from tclearn.crypto.pki import ClassicalSuite
 from tclearn.fl.training.numerics import pin
 from tclearn.simulation.runs.summary_parts.part import WireBytes

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from tclearn import load_run
+from tclearn.analysis.assessment.security_comparison import compare_with_security
 from tclearn.analysis.replay.comparison import RUNS_MAX, ComparisonRow, compare
-from tclearn.analysis.security_comparison import compare_with_security
 from tclearn.cli.commands.reports import compare as compare_command
 from tclearn.cli.output import show
 from tclearn.config.errors import ScenarioError

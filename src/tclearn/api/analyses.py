@@ -6,6 +6,7 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from tclearn.analysis.assessment.security_comparison import compare_with_security
 from tclearn.analysis.auditing import plan_audit
 from tclearn.analysis.quorums.inputs import (
     document_trust,
@@ -16,7 +17,6 @@ from tclearn.analysis.quorums.inputs import (
 from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
 from tclearn.analysis.replay import Replay, replay
 from tclearn.analysis.replay.comparison import Comparison
-from tclearn.analysis.security_comparison import compare_with_security
 from tclearn.config.parsing.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold

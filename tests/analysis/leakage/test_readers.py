@@ -3,11 +3,11 @@
 import pytest
 
 import tclearn
-from tclearn.analysis.design_facts import list_design_facts
+from tclearn.analysis.assessment.design_facts import list_design_facts
+from tclearn.analysis.assessment.run_measurements import measure
+from tclearn.analysis.assessment.security_scores import score_security
 from tclearn.analysis.leakage.matrix import observe
 from tclearn.analysis.leakage.readers import Reader, find_readers
-from tclearn.analysis.run_measurements import measure
-from tclearn.analysis.security_scores import score_security
 from tclearn.reports.run.principles import principles
 from tests.support.readers import list_denied_readers
 

@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 
 from tclearn import load_run
-from tclearn.analysis.run_measurements import (
+from tclearn.analysis.assessment.run_measurements import (
     LedgerCounts,
     RunMeasurements,
     TrafficTotals,
     measure,
     tolerated_count,
 )
-from tclearn.analysis.security_scores import SecurityScore, score_security
+from tclearn.analysis.assessment.security_scores import SecurityScore, score_security
 from tclearn.ledger.audit.finding import Finding as AuditFinding
 from tclearn.loading.scenario import load
 from tclearn.reports.run.principles import principles

@@ -9,11 +9,11 @@ from functools import cache
 import pytest
 
 from tclearn import compare, load_run
+from tclearn.analysis.assessment.run_measurements import measure
 from tclearn.analysis.ending import own_audit
 from tclearn.analysis.ending.chain_facts import read_chain_facts
 from tclearn.analysis.ending.run_ending import LedgerFate, RoundCounts, read_ending
 from tclearn.analysis.ending.tables import read_tables
-from tclearn.analysis.run_measurements import measure
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.storage.blobs import BlobStore

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from tclearn.analysis.run_measurements import RunMeasurements
-from tclearn.analysis.security_scores import SecurityScore, score_security
+from tclearn.analysis.assessment.run_measurements import RunMeasurements
+from tclearn.analysis.assessment.security_scores import SecurityScore, score_security
 from tclearn.formatting.parts import Role, Span, Table
 
 from ..charts.chart import Bars, RadarChart

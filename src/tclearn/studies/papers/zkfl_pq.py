@@ -9,7 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from tclearn.analysis.security_comparison import measure_security
+from tclearn.analysis.assessment.security_comparison import measure_security
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap

@@ -33,8 +33,8 @@ from tclearn.simulation.runs.stored.walk import ChainStep, walk
 from tclearn.simulation.runs.summary_parts.part import WireBytes
 from tclearn.simulation.runs.summary_parts.public_rows import PublicRows
 
-from .ending.run_ending import RunEnding, read_ending
-from .leakage.readers import Readers, find_readers
+from ..ending.run_ending import RunEnding, read_ending
+from ..leakage.readers import Readers, find_readers
 
 STEPS_MAX = 200_000
 """The step limit of each question about quorum sets, so that results are deterministic."""

@@ -8,9 +8,9 @@ from tclearn.ledger.errors import LedgerError
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 
+from ..ending.run_ending import read_ending
+from ..replay.comparison import Comparison, ComparisonRow, compare
 from .design_facts import list_design_facts
-from .ending.run_ending import read_ending
-from .replay.comparison import Comparison, ComparisonRow, compare
 from .run_measurements import RunMeasurements, measure
 from .security_scores import score_security
 

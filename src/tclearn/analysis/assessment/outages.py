@@ -13,7 +13,7 @@ from tclearn.ledger.selection import count_authors_min
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.coalition.learning.combination.sum_sizes import count_summed_min
 
-from .quorums.graph import list_group_members
+from ..quorums.graph import list_group_members
 
 
 def count_absences_to_stop(

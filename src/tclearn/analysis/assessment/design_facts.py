@@ -18,10 +18,10 @@ from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.stored.walk import ChainStep, walk
 
+from ..quorums.inputs import scenario_trust
+from ..replay.comparison import Unit, Value
+from ..replay.score_basis import name_test_metric
 from .outages import count_absences_to_stop
-from .quorums.inputs import scenario_trust
-from .replay.comparison import Unit, Value
-from .replay.score_basis import name_test_metric
 from .run_measurements import STEPS_MAX, RunMeasurements, find_smallest_failures
 
 Fact = tuple[str, Unit, Value]
