@@ -12,7 +12,7 @@ from ..estimation.margins import MarginSearch, group_rivals
 from ..estimation.theory import family_theory
 from ..statistics import Decision, Probe, next_probe
 from .job import Job
-from .stopping import CONTROL_ATTACKS, choose_stopping_rule, decision, limit_rule
+from .stopping import CONTROL_ATTACKS, FixedCountStop, choose_stopping_rule, decision, limit_rule
 
 
 class Source(Protocol):
@@ -153,4 +153,7 @@ def start_job(source: Source, cell: Cell, size: int, runs_max: int | None = None
         theory = family_theory(family)
         if theory is not None and theory.held and theory.held in (family.counts or ()):
             rule = limit_rule(rule, CONTROL_ATTACKS)
+    # A fixed count ignores the ends of batches, and a training far outweighs the cost of a task.
+    if isinstance(rule, FixedCountStop) and cell.task.fidelity != "protocol":
+        return Job(cell, rule, 1)
     return Job(cell, rule, size)
