@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final, TypeVar
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from tclearn.config.parsing.pinning import pinned_inputs
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.formatting.parts import Output
 
@@ -100,6 +101,7 @@ def command(
         def invoke(*, json: bool = False, allow_code: bool = False, **options: Any) -> None:
             with (
                 code_allowed(allow_code),
+                pinned_inputs({}),
                 _eof_is_a_bug(),
                 open_archives(function, options) as call,
             ):

@@ -36,6 +36,13 @@ class MisfitError(ScenarioError):
         return f"{'.'.join(map(str, path))}: {sentence}"
 
 
+class InputChangedError(Error):
+    """An input differs from the version with which the command began.
+
+    It is no `ScenarioError`, because a search skips the variants of a scenario that raise one.
+    """
+
+
 class DroppedSettingWarning(UserWarning):
     """An override has dropped a part of the scenario."""
 

@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 from tclearn.config.errors import sanitise_input
+from tclearn.config.parsing.pinning import file_input
 from tclearn.config.schema.units import PPM
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.delimited import read_delimited
@@ -19,7 +20,8 @@ def read_answers(path: Path) -> dict[int, int]:
     Raises:
         DataError: The file cannot be read, or a cell is invalid.
     """
-    table = read_delimited(path, "")
+    with file_input(path).unchanged():
+        table = read_delimited(path, "")
     answers: dict[int, int] = {}
     pairs = zip(_cells(table, "height"), _cells(table, "rating"), strict=True)
     for row, (height, rating) in enumerate(pairs):

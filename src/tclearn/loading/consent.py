@@ -9,6 +9,7 @@ import numpy as np
 
 from tclearn.config.constraints.checks import Path
 from tclearn.config.errors import MisfitError
+from tclearn.config.parsing.pinning import file_input
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import PPM
@@ -80,7 +81,9 @@ def listed_ids(withdrawal: Withdrawal, column: str | None) -> Iterator[tuple[str
         DataError: Its file cannot be read.
     """
     if (file := withdrawal.file) is not None:
-        for line, patient in ids_in_list(file, column):
+        with file_input(file).unchanged():
+            entries = list(ids_in_list(file, column))
+        for line, patient in entries:
             yield f"line {line} of {file}", patient
     elif isinstance(withdrawal.patients, tuple):
         for number, patient in enumerate(withdrawal.patients, 1):

@@ -4,7 +4,7 @@ Error messages name the scenario's keys.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -55,7 +55,7 @@ from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
 from tclearn.fl.watermarking.signed_files import check_signed
 
-from .data_digest import source_digest
+from .data_digest import describe_reading, source_digest, source_input
 from .table_spec import build_table_spec, optional_table_spec
 from .timeline import assign_blocks, build_timeline, remark_on_late_rows
 
@@ -71,13 +71,6 @@ _KEYS: Final[Mapping[str, YamlPath]] = {
     "partition": ("data", "partition"),
 }
 """The scenario's keys for those parameters of `fl.data.divide` that may need too many rows."""
-
-_OF_THE_DIVISION: Final = frozenset(
-    {"partition", "alpha", "wards", "prepare", "random_salts"}
-    | {f"{each}_fraction_ppm" for each in ("global", "test", "root", "local", "expert")}
-)
-"""The keys that do not affect reading."""
-
 
 _BY_NAME: Final[Mapping[str, Callable[..., Dataset]]] = {
     "ageing": ageing,
@@ -104,6 +97,7 @@ def read_data(data: DataSection) -> Dataset:
 
     Raises:
         DataError: A file cannot be read, or a cell in it is invalid.
+        InputChangedError: A file differs from its pin.
         SealError: A file was changed since its signer sealed it.
     """
     key = _content_key(data)
@@ -123,7 +117,7 @@ def _content_key(data: DataSection) -> tuple[object, ...] | None:
         digests = [source_digest(data, path) for path in data.files.values()]
     except (DataError, ScenarioError):
         return None  # the reader reports it
-    return data.model_dump_json(exclude={*_OF_THE_DIVISION, "sha256"}), *digests
+    return describe_reading(data), *digests
 
 
 def data_warnings(data: DataSection, task: str = CLASSIFICATION.name) -> list[str]:
@@ -199,16 +193,18 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
     """Read the data together with their source tables and column rules."""
     if isinstance(data.source, str) and data.source in _BY_NAME:
         return _BY_NAME[data.source](), (), None
-    if data.signer is not None and not data.digests:  # a stated digest makes the seal unnecessary
+    with ExitStack() as stack:
         for file in data.files.values():
-            check_signed(file, data.signer)
-    dataset, tables, spec = files_described(
-        data.files,
-        optional_table_spec(data),
-        data.image_size,
-        semantics=data.behaviour,
-        time_series=data.time_series,
-    )
+            stack.enter_context(source_input(data, file).unchanged())
+            if data.signer is not None and not data.digests:  # a stated digest replaces the seal
+                check_signed(file, data.signer)
+        dataset, tables, spec = files_described(
+            data.files,
+            optional_table_spec(data),
+            data.image_size,
+            semantics=data.behaviour,
+            time_series=data.time_series,
+        )
     if data.positive_class is not None:
         dataset = with_positive_class(dataset, data.positive_class)
     return with_doubts(dataset, tables, spec), tables, spec
@@ -216,10 +212,10 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
 
 def make_caching_reader() -> Read:
     """Return a reader that caches every data set."""
-    datasets: dict[str, Dataset] = {}
+    datasets: dict[tuple[str, bool], Dataset] = {}
 
     def read(data: DataSection) -> Dataset:
-        name = data.model_dump_json(exclude=set(_OF_THE_DIVISION))
+        name = describe_reading(data), bool(data.digests)  # a stated digest replaces the seal
         if name not in datasets:
             datasets[name] = read_data(data)
         return datasets[name]

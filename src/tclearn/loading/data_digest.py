@@ -1,31 +1,74 @@
 """The digest that identifies a source of data: a file, a folder, or a table with its images."""
 
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import Final
 
-from tclearn.config.parsing.input_files import read_bytes
+from tclearn.config.parsing.input_files import hash_file
+from tclearn.config.parsing.pinning import Input, InputKey, file_input
 from tclearn.config.schema.data_section import DataSection
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 
-FILE_SIZE_MAX: Final = 2**30
-"""The largest data file or cost profile, in bytes."""
+_OF_THE_DIVISION: Final = frozenset(
+    {"partition", "alpha", "wards", "prepare", "random_salts"}
+    | {f"{each}_fraction_ppm" for each in ("global", "test", "root", "local", "expert")}
+)
+"""The keys that do not affect reading."""
+
+
+def describe_reading(data: DataSection) -> str:
+    """Return a text that is equal for sections which read the same data in the same way."""
+    return data.model_dump_json(exclude={*_OF_THE_DIVISION, "sha256"})
 
 
 def source_digest(data: DataSection, path: Path) -> Digest:
     """Return the digest of one of `data.files`, wherever it lies now: of a file, its SHA-256.
 
-    A table of images is identified together with the files that it names.
+    A table of images is identified together with the files that it names. A command gets the
+    digest that it saw first.
 
     Raises:
         DataError: A folder has no known layout, or a table names a missing image.
         ScenarioError: A file cannot be read, or is too large.
     """
+    return source_input(data, path).pin()
+
+
+def source_input(data: DataSection, path: Path) -> Input:
+    """Describe one of `data.files` with all that belongs to it."""
     if data.folders:
-        return folder_digest(path, data.behaviour)
+        return folder_input(path, data.behaviour)
     if data.image is None:
-        return _hash_file(path)
+        return file_input(path)
+    list_files = partial(_list_table, data, path)
+    return Input(
+        InputKey(str(path), describe_reading(data)),
+        list_files,
+        lambda: digest("tclearn/image-table/v1", _hash_files(list_files())),
+    )
+
+
+def folder_input(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Input:
+    """Describe a folder by the names and contents of the files that are read, without strays."""
+    from tclearn.fl.data.images.folders import list_folder, relative_name  # loads numpy
+
+    def list_paths() -> list[Path]:
+        files = list_folder(folder, semantics).files
+        # Only its folder shows that a file was added and removed again.
+        return [*files, *dict.fromkeys(file.parent for file in files)]
+
+    def compute_digest() -> Digest:
+        files = list_folder(folder, semantics).files
+        names = "\0".join(relative_name(folder, file) for file in files)
+        return digest("tclearn/image-folder/v1", [sha256(names.encode()), _hash_files(files)])
+
+    return Input(InputKey(str(folder), f"semantics {semantics.number}"), list_paths, compute_digest)
+
+
+def _list_table(data: DataSection, path: Path) -> list[Path]:
+    """The file of a table, and the images and masks that it names."""
     from tclearn.fl.data.images.sources import read_paths  # loads numpy
     from tclearn.fl.data.sources import read_table
 
@@ -33,25 +76,8 @@ def source_digest(data: DataSection, path: Path) -> Digest:
 
     spec = build_table_spec(data)
     table, columns = read_table(path, spec), filter(None, (data.image, data.mask))
-    files = [path, *(file for column in columns for file in read_paths(table, column, spec))]
-    return digest("tclearn/image-table/v1", _hash_files(files))
-
-
-def folder_digest(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Digest:
-    """Return the digest of the names and contents of the files that are read from a folder.
-
-    Stray files do not change it. Raises like `source_digest`.
-    """
-    from tclearn.fl.data.images.folders import list_folder, relative_name  # loads numpy
-
-    files = list_folder(folder, semantics).files
-    names = "\0".join(relative_name(folder, file) for file in files)
-    return digest("tclearn/image-folder/v1", [sha256(names.encode()), _hash_files(files)])
+    return [path, *(file for column in columns for file in read_paths(table, column, spec))]
 
 
 def _hash_files(files: Iterable[Path]) -> Digest:
-    return sha256(b"".join(map(_hash_file, files)))
-
-
-def _hash_file(file: Path) -> Digest:
-    return sha256(read_bytes(file, str(file), FILE_SIZE_MAX))
+    return sha256(b"".join(map(hash_file, files)))

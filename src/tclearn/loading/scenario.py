@@ -33,7 +33,7 @@ from tclearn.config.parsing.document import (
     without_none,
 )
 from tclearn.config.parsing.hints import suggest_known
-from tclearn.config.parsing.input_files import is_file, is_folder
+from tclearn.config.parsing.input_files import FILE_SIZE_MAX, is_file, is_folder
 from tclearn.config.parsing.recovery import Recovery, recover
 from tclearn.config.parsing.selectors import resolve_selectors
 from tclearn.config.parsing.site_names import hospital_name, name_hospitals_by_site
@@ -63,7 +63,7 @@ from tclearn.config.user_code.plugins import (
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.readers.suffixes import SOURCE_SUFFIXES
 
-from .data_digest import FILE_SIZE_MAX, source_digest
+from .data_digest import source_digest
 from .token_ids import keep_token_ids
 
 DIGEST_LABEL: Final = "tclearn/scenario/v1"

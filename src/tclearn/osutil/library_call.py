@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tclearn import system
+from tclearn.config.parsing.pinning import pinned_inputs
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.config.user_code.plugins import seeded_for_code
 from tclearn.fl.training.process_settings import borrowed_settings
@@ -16,6 +17,7 @@ def library_call(*, allow_code: bool = False) -> Iterator[None]:
     """Set the permission for code, threads and determinism, and report what a file system lacks."""
     with (
         code_allowed(allow_code),
+        pinned_inputs({}),
         seeded_for_code(0),
         borrowed_settings(),
         system.reporting_unsupported(write_stderr),

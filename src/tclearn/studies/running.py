@@ -11,13 +11,15 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.errors import sanitise_input
+from tclearn.config.errors import InputChangedError, sanitise_input
+from tclearn.config.parsing.pinning import current_pins, pinned_inputs
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.errors import is_out_of_memory, raise_if_out_of_memory
 from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
+from tclearn.loading.pinned_files import checkpoints_unchanged
 from tclearn.osutil.directories import iter_numbered_paths
 from tclearn.osutil.engines.engine import Engine, EngineName, WorkersLost
 from tclearn.osutil.portable_names import default_path
@@ -26,21 +28,22 @@ from .definition.plan import StudyPlan
 from .definition.source import parse, resolved
 from .errors import StudyError
 from .estimation.summary import summarise
-from .execution.cell import versions
+from .execution.cell import software_versions
 from .execution.checking import check_cells
 from .execution.engine import open_engine
 from .execution.passes import list_passes, run_pass
 from .execution.scheduler import Progress, execute_plan
+from .execution.task import merge_inputs
 from .presentation.exports import write_exports
 from .results import StudyResults
 from .results_schema import StudyFacts
 from .storage.identity import compute_identity, differences, digest_tasks
 from .storage.kept_inputs import collect_inputs
+from .storage.kernels import KernelRecord, KernelsDifferError
 from .storage.revision import read_task_digests, revise
 from .storage.store import (
     RESULTS_FILE,
     STUDY_FILE,
-    SUMMARY_FILE,
     StudyDirectory,
     as_json,
     find_study_directories,
@@ -49,7 +52,7 @@ from .storage.store import (
 
 STUDIES_FOLDER = Path("studies")
 """Where studies go unless ``--out`` says otherwise."""
-_TRANSIENT = (OSError, StoreError, WorkersLost)
+_TRANSIENT = (OSError, StoreError, WorkersLost, InputChangedError, KernelsDifferError)
 """Failures after which resuming may succeed, as it may after a lack of memory."""
 
 
@@ -59,7 +62,7 @@ class StudyInterruptedError(StudyError):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StudyRecord:
-    """The content of ``study.json``, apart from the status."""
+    """The content of ``study.json``, apart from the status and the kernels."""
 
     study: str
     seed: int
@@ -78,7 +81,8 @@ class StudyRecord:
 
     def write(self, directory: StudyDirectory, status: str, **more: str) -> None:
         """Replace ``study.json``."""
-        directory.write(SUMMARY_FILE, as_json({"status": status, **asdict(self), **more}))
+        kernels = KernelRecord(self.environment, directory)
+        kernels.write(directory, {"status": status, **asdict(self), **more})
 
 
 def run_study(
@@ -111,6 +115,7 @@ def run_study(
     Raises:
         StudyInterruptedError: `stopped` returned True. Finished replications are kept.
         StudyError: The directory holds another study, or a replication failed.
+        InputChangedError: A file differs from that of the plan, here or on a worker.
         StoreError: The directory cannot be written, or another process is writing it.
     """
     if quick and not planned.searches:
@@ -120,28 +125,35 @@ def run_study(
         )
     StudyDirectory(out or STUDIES_FOLDER).check_writable()
     study, progress = planned.study, progress or Progress()
-    task_digests = digest_tasks(planned)
-    identity = compute_identity(planned, task_digests)
+    pins = current_pins() | merge_inputs([family.task for family in planned.families])
+    with pinned_inputs(pins), checkpoints_unchanged():
+        task_digests = digest_tasks(planned)
+        identity = compute_identity(planned, task_digests)
+        # They are read now, because a revision moves the copies that a stored study names.
+        stored_study, copies = collect_inputs(planned)
     record = StudyRecord(
         study=study.name,
         seed=study.seed,
         identity=identity,
-        environment=dict(versions(study.fidelity)),
+        environment=software_versions(study.fidelity),
         started=datetime.now(UTC).isoformat(timespec="seconds"),
         repeat=repeat,
         tasks=task_digests,
     )
-    # They are read now, because a revision moves the copies that a stored study names.
-    stored_study, copies = collect_inputs(planned)
-    with ExitStack() as stack:
+    with pinned_inputs(pins), ExitStack() as stack:
         if isinstance(engine, str):
             engine = stack.enter_context(open_engine(engine, workers, scheduler, study.fidelity))
         # The directory is found first and changed last, so that a refused study leaves no trace.
         stored = stack.enter_context(_resumed(out, planned, record)) if resume else None
         if stored is None and out is not None:
             StudyDirectory(out).check_free()
-        is_same = stored is not None and (stored.summary() or {}).get("identity") == identity
-        if not is_same and not check_cells(planned, engine, stopped):
+        summary = (stored.summary() if stored else None) or {}
+        is_same = summary.get("identity") == identity
+        was_finished = is_same and summary.get("status") == "finished"
+        kernels = KernelRecord(record.environment, stored)
+        # Workers with the wrong kernels are refused before they have trained in vain.
+        needs_check = not is_same or (kernels.required and not was_finished)
+        if needs_check and not check_cells(planned, engine, kernels, stopped):
             raise StudyInterruptedError("stopped before the first replication")
         directory = stored or stack.enter_context(new_directory(out, STUDIES_FOLDER, study.name))
         if stored is not None and not is_same:
@@ -150,7 +162,6 @@ def run_study(
         for name, content in copies.items():
             directory.write(name, content)
         directory.write(STUDY_FILE, as_yaml(stored_study).encode())
-        was_finished = (directory.summary() or {}).get("status") == "finished"
         passes = () if was_finished else list_passes(planned, quick=quick)
         stops_early = quick and not was_finished
         work = planned, directory, identity, engine, progress, stopped
@@ -250,9 +261,10 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
 
 def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     """Describe the first difference between a stored study and this one."""
-    there, here = stored.get("environment"), versions(planned.study.fidelity)
+    there, here = stored.get("environment"), software_versions(planned.study.fidelity)
     for name, before, now in differences(there if isinstance(there, dict) else {}, here):
-        return f"another version: made with {name} {before}, and this is {now}"
+        if now is not None:  # the others are kernels
+            return f"another version: made with {name} {before}, and this is {now}"
     # A new value on an axis alone would keep the other cells, so it must not take all the blame.
     has_own_model = any(each.task.scenario.model.kind == "module" for each in planned.families)
     also = ", and no cell has the same settings, files and model weights" if has_own_model else ""

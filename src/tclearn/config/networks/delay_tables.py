@@ -12,6 +12,7 @@ from tclearn.fl.readers.text_rows import Row
 
 from ..errors import ScenarioError
 from ..parsing.input_files import read_bytes
+from ..parsing.pinning import file_input
 
 DELAYS_SIZE_MAX: Final = 4 * 2**20
 """The largest file of delays, in bytes."""
@@ -46,7 +47,8 @@ def read_lines(
     Raises:
         ScenarioError: The file cannot be read, is no table, or has more than `rows_max` rows.
     """
-    content = read_bytes(path, str(path), DELAYS_SIZE_MAX)
+    with file_input(path).unchanged():
+        content = read_bytes(path, str(path), DELAYS_SIZE_MAX)
     try:
         rows = read_rows(path, content, lambda rows: rate_header(_split_comments(rows)), rows_max)
     except DataError as error:

@@ -23,6 +23,7 @@ from ..constraints.checks import Path as YamlPath
 from ..errors import ScenarioError, sanitise_input
 from ..parsing.hints import suggestion
 from ..parsing.input_files import read_bytes, read_file
+from ..parsing.pinning import file_input
 from ..parsing.site_names import hospital_name
 from ..schema import units
 from .delay_files import read_delays, read_times
@@ -248,7 +249,9 @@ def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
 def _parse(path: Path) -> "nx.Graph[Any]":
     import networkx as nx  # heavy; most scenarios name no file
 
-    text, suffix = _text(path), path.suffix.lower()
+    with file_input(path).unchanged():
+        text = _text(path)
+    suffix = path.suffix.lower()
     part, count_max, name = _PARTS[suffix]
     if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
         raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")

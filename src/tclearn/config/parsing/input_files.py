@@ -4,12 +4,15 @@ from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from pathlib import Path
 from typing import Final
 
+from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.storage.durability import open_regular, read_up_to
 
 from ..errors import ScenarioError
 
 DOCUMENT_SIZE_MAX: Final = 4 * 2**20
 """The largest YAML file, in bytes."""
+FILE_SIZE_MAX: Final = 2**30
+"""The largest data file or cost profile, in bytes."""
 
 
 def exists(path: Path) -> bool:
@@ -52,6 +55,11 @@ def read_bytes(path: Path, name: str, size_max: int) -> bytes:
     if len(data) > size_max:
         raise ScenarioError(f"{name}: expected at most {size_max} bytes, found more")
     return data
+
+
+def hash_file(file: Path) -> Digest:
+    """Return the SHA-256 of a file; raises like `read_bytes`."""
+    return sha256(read_bytes(file, str(file), FILE_SIZE_MAX))
 
 
 def read_file(path: Path, name: str, size_max: int = DOCUMENT_SIZE_MAX) -> str:

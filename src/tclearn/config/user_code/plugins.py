@@ -31,6 +31,7 @@ from tclearn.fl.training.process_settings import pin_torch
 
 from ..errors import ScenarioError, sanitise_input
 from ..parsing.input_files import read_bytes
+from ..parsing.pinning import file_input
 from .permission import code_executed, code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
 from .plugin_refs import PluginReference, is_plugin, parse_reference
@@ -247,7 +248,8 @@ def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
         ScenarioError: It cannot be read.
     """
     if not is_plugin(file.name):
-        return read_bytes(file, str(file), size_max)
+        with file_input(file).unchanged():
+            return read_bytes(file, str(file), size_max)
     read, key = code_read(), str(file)
     if key not in read:
         read[key] = read_bytes(file, key, SOURCE_SIZE_MAX)

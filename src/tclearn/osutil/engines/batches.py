@@ -9,6 +9,7 @@ from functools import lru_cache, partial
 from time import process_time
 from typing import Any, Final, TypeVar
 
+from tclearn.config.parsing.pinning import Pins, current_pins, pinned_inputs
 from tclearn.config.user_code.permission import allow_code, code_is_allowed, code_read
 from tclearn.errors import Error
 
@@ -58,7 +59,8 @@ class BatchMapper:
                 yield from map(function, batch)
             return
 
-        submit = partial(engine.submit, _map_batch, code_read(), pickle.dumps(function))
+        pins = dict(current_pins())
+        submit = partial(engine.submit, _map_batch, code_read(), pins, pickle.dumps(function))
         calls = ((batch, submit(_load_once, batch)) for batch in batches)
         in_flight: deque[tuple[Sequence[_Case], Future[_Outcome]]] = deque()
         try:
@@ -92,15 +94,20 @@ def _read_ahead(
 
 
 def _map_batch(
-    code: Mapping[str, bytes], pickled: bytes, load: Callable[[bytes], Any], batch: Sequence[Any]
+    code: Mapping[str, bytes],
+    pins: Pins,
+    pickled: bytes,
+    load: Callable[[bytes], Any],
+    batch: Sequence[Any],
 ) -> _Outcome:
     allow_code(code_is_allowed(), code)
     began_s = process_time()
     results = []
     try:
-        function = load(pickled)
-        for case in batch:
-            results.append(function(case))  # noqa: PERF401 (an error keeps the earlier results)
+        with pinned_inputs(dict(pins)):
+            function = load(pickled)
+            for case in batch:
+                results.append(function(case))  # noqa: PERF401 (an error keeps earlier results)
     except Error as error:
         return results, error, process_time() - began_s
     return results, None, process_time() - began_s

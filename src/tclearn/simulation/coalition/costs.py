@@ -10,6 +10,7 @@ from pathlib import Path
 
 from tclearn.config.errors import ScenarioError, sanitise_input
 from tclearn.config.parsing.input_files import read_file
+from tclearn.config.parsing.pinning import file_input
 from tclearn.config.parsing.yaml_loader import read_yaml
 
 PROFILES = Path(__file__).parents[2] / "library" / "costs"
@@ -160,7 +161,8 @@ def load_profile(name_or_path: str) -> CostProfile:
         names = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
         raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {names}")
     try:
-        content = _parse_profile(read_file(path, str(path)), path)
+        with file_input(path).unchanged():
+            content = _parse_profile(read_file(path, str(path)), path)
     except ScenarioError as error:
         raise ScenarioError(f"costs: {error}") from None
     return _read_profile(content, path)

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import wait
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import closing
+from functools import partial
 from itertools import takewhile
 from typing import Final
 
@@ -20,11 +21,14 @@ from tclearn.config.faults import (
     SignFlip,
     hospital_of,
 )
+from tclearn.config.parsing.pinning import Pins, pinned_inputs
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import format_fraction
+from tclearn.config.user_code.permission import code_read
 from tclearn.consensus.statements import REASON_DEADLINE
-from tclearn.loading.scenario import scenario_digest
+from tclearn.loading.pinned_files import pin_files
+from tclearn.loading.scenario import read_plugin_sources, scenario_digest
 from tclearn.osutil.workers import POLL_S, WorkerPool
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.outcome import Outcome
@@ -84,12 +88,14 @@ def _counted(
     scenarios: Sequence[Scenario], workers: int, stopped: Callable[[], bool]
 ) -> Iterator[Counts]:
     """Yield the counts of each scenario in order, until stopped."""
+    code = read_plugin_sources(scenarios[0])
+    count = partial(_count_on_inputs, code, pin_files(scenarios[0], code))
     if workers == 1:
-        yield from map(counted_verdicts, takewhile(lambda _: not stopped(), scenarios))
+        yield from map(count, takewhile(lambda _: not stopped(), scenarios))
         return
     try:
         with closing(WorkerPool(workers)) as pool:
-            for future in [pool.submit(counted_verdicts, each) for each in scenarios]:
+            for future in [pool.submit(count, each) for each in scenarios]:
                 while not wait([future], POLL_S).done and not stopped():
                     pass
                 if stopped():
@@ -99,6 +105,13 @@ def _counted(
         raise StudyError(
             "a worker process died, perhaps out of memory; use fewer with --workers"
         ) from None
+
+
+def _count_on_inputs(code: Mapping[str, bytes], pins: Pins, scenario: Scenario) -> Counts:
+    """Count the verdicts of a run on the files with which the calibration began."""
+    code_read().update(code)
+    with pinned_inputs(dict(pins)):
+        return counted_verdicts(scenario)
 
 
 def counted_verdicts(scenario: Scenario) -> Counts:

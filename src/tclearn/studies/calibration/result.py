@@ -11,6 +11,7 @@ from ruamel.yaml import YAML
 from tclearn.config.errors import ScenarioError, sanitise_input
 from tclearn.config.parsing.document import read_document
 from tclearn.config.parsing.input_files import read_file
+from tclearn.config.parsing.pinning import file_input
 from tclearn.config.schema.units import PPM
 from tclearn.simulation.consensus_only.trial import Verdicts
 
@@ -140,7 +141,8 @@ def _rate_to_data(acceptance: AcceptanceRate) -> dict[str, int]:
 
 def _read(path: Path) -> object:
     try:
-        return read_document(read_file(path, str(path)), str(path), "calibration").tree
+        with file_input(path).unchanged():
+            return read_document(read_file(path, str(path)), str(path), "calibration").tree
     except ScenarioError as error:
         raise StudyError(f"{error}; {_REMEDY}") from None
 

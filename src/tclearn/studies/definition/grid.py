@@ -28,6 +28,7 @@ from tclearn.config.schema.short_forms import find_root
 from tclearn.config.user_code.plugins import read_sources
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import percent_of_one
+from tclearn.loading.pinned_files import pin_files
 from tclearn.loading.scenario import FILES, check, read_plugin_sources, recover_scenario
 from tclearn.loading.scenario import grammar as scenario_grammar
 from tclearn.simulation.adversaries.expansion import find_unusable
@@ -314,6 +315,7 @@ class AxisCombination:
         stated = own.verdicts is not None or study.calibration is not None
         count = _replications(study, self.labels)
         most = count if isinstance(count, int) else count.at_most
+        code = self._code(scenario, faulty, question)
         task = CellTask(
             fidelity=study.fidelity,
             scenario=scenario,
@@ -327,7 +329,8 @@ class AxisCombination:
             chance=None
             if faulty is None or faulty.chance_ppm is None
             else RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by),
-            code=self._code(scenario, faulty, question),
+            code=code,
+            inputs=pin_files(scenario, code),
             spare_timeouts=own.question.spare_timeouts,
             by=None if faulty is None else faulty.by,
             corruption=None if faulty is None else faulty.corruption,

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 
 from tclearn.config.constraints.checks import Problem
 from tclearn.config.parsing.document import Document, join_errors
+from tclearn.config.parsing.pinning import current_pins, pinned_inputs
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.formatting.humanize import plural
 
@@ -85,6 +86,11 @@ def plan(file: StudyFile) -> StudyPlan:
     Raises:
         ScenarioError: A cell is invalid; the message has one line for each problem.
     """
+    with pinned_inputs(current_pins()):  # outside a command too, all cells get the same inputs
+        return _build_plan(file)
+
+
+def _build_plan(file: StudyFile) -> StudyPlan:
     # This check is cheap, whereas building a family may load its data.
     _check_size(file, count_of(file.axes), "combinations of axes")
 

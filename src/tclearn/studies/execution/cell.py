@@ -6,10 +6,12 @@ pairs.
 """
 
 import json
+import platform
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from importlib.metadata import version
 from itertools import cycle
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from pydantic import TypeAdapter
 
@@ -29,7 +31,7 @@ from ..faults.incentives import price_fork
 from ..faults.placement import place, place_groups
 from ..faults.random_faults import draw_faulty
 from ..measures import Fidelity
-from .task import CellTask, replication_seed
+from .task import CellTask, on_task_inputs, replication_seed
 
 if TYPE_CHECKING:
     from tclearn.simulation.consensus_only.trial import Trial
@@ -51,28 +53,45 @@ class BatchResult:
     lines: tuple[bytes, ...]
     """One line of JSON for each replication, in order."""
     versions: Mapping[str, str]
-    """The versions of the software that computed the batch."""
+    """The versions of the software and kernels that computed the batch."""
+    is_portable: bool = True
+    """Whether the lines are independent of the kernels."""
+    host: str = field(default_factory=platform.node, compare=False)
+    """The name of the worker's machine."""
 
 
+class _Computed(NamedTuple):
+    """A replication, before it is encoded."""
+
+    seed: int
+    row: Mapping[str, Any]
+    is_portable: bool = True
+
+
+@on_task_inputs
 def replications(task: CellTask, first: int, count: int) -> BatchResult:
     """Compute `count` replications of a cell, from index `first`: one worker's batch.
 
     A batch of no replications only checks that replication `first` can start.
     """
     restart_code(task.code)
+    is_portable = True
     if not count and task.fidelity != "protocol":
-        from .replication import found_coalition
+        from .replication import found_coalition, has_portable_results
 
-        found_coalition(build_scenario(task, replication_seed(task.seed, first)))
+        scenario = build_scenario(task, replication_seed(task.seed, first))
+        is_portable = has_portable_results(scenario, found_coalition(scenario))
+
     rows = _isolated_rows if task.code else _ROWS[task.fidelity]
     lines = []
-    for index, (seed, row) in enumerate(rows(task, first, count), first):
+    for index, (seed, row, is_row_portable) in enumerate(rows(task, first, count), first):
+        is_portable &= is_row_portable
         try:
             lines.append(encode_row({"replication": index, "seed": seed, **row}))
         except ValueError as error:  # NaN or infinity
             error.add_note(f"replication {index} of seed {seed}")
             raise
-    return BatchResult(tuple(lines), versions(task.fidelity))
+    return BatchResult(tuple(lines), versions(task.fidelity), is_portable)
 
 
 def encode_row(value: Mapping[str, Any]) -> bytes:
@@ -83,6 +102,12 @@ def encode_row(value: Mapping[str, Any]) -> bytes:
 def versions(fidelity: Fidelity) -> dict[str, str]:
     """Return the versions on which replications depend: libraries, kernels and our sources."""
     return describe_versions(learning=fidelity != "protocol")
+
+
+def software_versions(fidelity: Fidelity) -> dict[str, str]:
+    """Return `versions` without the kernels; this does not load torch."""
+    software = describe_versions(learning=False)
+    return software if fidelity == "protocol" else {**software, "torch": version("torch")}
 
 
 def fill_fault(
@@ -180,9 +205,7 @@ def trial_at(task: CellTask, scenario: Scenario) -> "Trial":
     return replace(trial, time_limit_us=deadline_us(trial, task.spare_timeouts))
 
 
-def _protocol_rows(
-    task: CellTask, first: int, count: int
-) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _protocol_rows(task: CellTask, first: int, count: int) -> Iterator[_Computed]:
     from .replication import protocol_row
 
     if task.adversaries:
@@ -197,7 +220,7 @@ def _protocol_rows(
         if trial is None or depends_on_seed:
             trial = trial_at(task, build_scenario(task, seed))
         trial = replace(trial, seed=seed)
-        yield seed, _with_prices(task, trial, protocol_row(trial))
+        yield _Computed(seed, _with_prices(task, trial, protocol_row(trial)))
 
 
 def _with_prices(task: CellTask, trial: "Trial", row: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -213,33 +236,27 @@ def _with_prices(task: CellTask, trial: "Trial", row: Mapping[str, Any]) -> Mapp
     return {**row, **prices}
 
 
-def _attacked_rows(
-    task: CellTask, first: int, count: int
-) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _attacked_rows(task: CellTask, first: int, count: int) -> Iterator[_Computed]:
     from ..portfolio.attacks import Portfolio
 
     portfolio = Portfolio(task)
     for index in range(first, first + count):
-        yield replication_seed(task.seed, index), portfolio.row(index)
+        yield _Computed(replication_seed(task.seed, index), portfolio.row(index))
 
 
-def _trained_rows(
-    task: CellTask, first: int, count: int
-) -> Iterator[tuple[int, Mapping[str, Any]]]:
-    from .replication import run_replication
+def _trained_rows(task: CellTask, first: int, count: int) -> Iterator[_Computed]:
+    from .replication import has_portable_results, run_replication
 
     for index in range(first, first + count):
         seed = replication_seed(task.seed, index)
         scenario = build_scenario(task, seed)
-        replication = run_replication(
+        coalition, _, row = run_replication(
             scenario, task.fidelity, task.tested_backdoors, scores_rounds=task.scores_rounds
         )
-        yield seed, replication.row
+        yield _Computed(seed, row, has_portable_results(scenario, coalition))
 
 
-def _isolated_rows(
-    task: CellTask, first: int, count: int
-) -> Iterator[tuple[int, Mapping[str, Any]]]:
+def _isolated_rows(task: CellTask, first: int, count: int) -> Iterator[_Computed]:
     """A user's code may keep values, so its replications share nothing with those before them."""
     for index in range(first, first + count):
         restart_code(task.code)

@@ -15,10 +15,13 @@ from ..definition.axes import name_cell
 from ..definition.family import Cell, Family
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
+from ..storage.kernels import KernelRecord
 from .cell import BatchResult, replications
 
 
-def check_cells(plan: StudyPlan, engine: Engine, stopped: Callable[[], bool]) -> bool:
+def check_cells(
+    plan: StudyPlan, engine: Engine, kernels: KernelRecord, stopped: Callable[[], bool]
+) -> bool:
     """Raise the error of the first cell that cannot start; return False if `stopped`."""
     if plan.study.fidelity == "protocol":
         return True  # `plan` has built these trials
@@ -38,6 +41,7 @@ def check_cells(plan: StudyPlan, engine: Engine, stopped: Callable[[], bool]) ->
             continue
         flights.popleft()
         if not future.cancelled() and future.exception() is None:
+            kernels.check(future.result())
             continue
         if engine.survives(future):
             flights.appendleft((cell, engine.submit(replications, cell.task, 0, 0)))

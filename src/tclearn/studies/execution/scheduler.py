@@ -6,10 +6,11 @@ makes all decisions; this module only schedules.
 
 from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
+from contextlib import suppress
 from dataclasses import dataclass
 
-from tclearn.osutil.engines.engine import Engine
-from tclearn.osutil.engines.versions import check_versions
+from tclearn.config.errors import InputChangedError
+from tclearn.osutil.engines.engine import Engine, EngineError
 from tclearn.osutil.workers import POLL_S
 
 from ..definition.axes import name_cell
@@ -17,8 +18,9 @@ from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
 from ..results_schema import StudyFacts
+from ..storage.kernels import KernelRecord
 from ..storage.store import StudyDirectory
-from .cell import BatchResult, replications, versions
+from .cell import BatchResult, replications, software_versions
 from .job import Batch, Job
 from .work import Source, list_sources, start_job
 
@@ -101,7 +103,7 @@ class _Coordinator:
         self._directory = directory
         self._identity = identity
         self._progress = progress
-        self._versions = versions(plan.study.fidelity)
+        self._kernels = KernelRecord(software_versions(plan.study.fidelity), directory)
         self._runs_max = runs_max
         self._sources = list_sources(plan.families, early=runs_max is not None)
         self._active_sources: list[_ActiveSource] = []
@@ -115,7 +117,11 @@ class _Coordinator:
             self._fill(engine)
             if not self._submissions:
                 return True
-            self._gather(engine, POLL_S)
+            try:
+                self._gather(engine, POLL_S)
+            except (EngineError, InputChangedError):
+                self._keep_finished()  # one unfit worker does not spoil the work of the others
+                raise
 
     def _fill(self, engine: Engine) -> None:
         """Keep the workers busy, first with batches that are needed, then with speculative ones."""
@@ -194,14 +200,17 @@ class _Coordinator:
         """Save the batches that have finished, before the study stops."""
         for future, submission in self._submissions.items():
             if future.done() and not future.cancelled() and future.exception() is None:
-                self._directory.keep(submission.job.cell, self._identity, future.result().lines)
+                with suppress(EngineError):  # it is computed again when the study resumes
+                    self._store(submission.job.cell, future.result())
+
+    def _store(self, cell: Cell, result: BatchResult) -> None:
+        self._kernels.admit(result, self._directory)  # a worker may have joined just now
+        self._directory.keep(cell, self._identity, result.lines)
 
     def _accept_result(self, submission: _Submission, result: BatchResult) -> None:
         """Store a batch, and move on to its source's next cell if this one is done."""
         job = submission.job
-        # A worker may have joined a cluster just now.
-        check_versions("a worker", result.versions, self._versions)
-        self._directory.keep(job.cell, self._identity, result.lines)
+        self._store(job.cell, result)
         self._progress.replications(job.cell, submission.batch.count)
         job.add_result(submission.batch.number, result.lines)
         if not job.done:

@@ -1,13 +1,17 @@
 """The description of a cell that a worker receives, and the seeds of its replications."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from functools import wraps
+from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from tclearn.config.faults import Backdoor
+from tclearn.config.parsing.pinning import InputKey, Pins, pinned_inputs
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.loading.pinned_files import checkpoints_unchanged
 
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection
@@ -17,6 +21,10 @@ from ..measures import Fidelity
 
 FULL_RUN_FAULTS: Final = frozenset({"crash", "silence", "miscount", "sabotage", "long-randomness"})
 """The kinds of fault for which a replication of the fidelity `learning` takes a full run."""
+
+_Tasks = TypeVar("_Tasks", bound="CellTask | Sequence[CellTask]")
+_Rest = ParamSpec("_Rest")
+_Result = TypeVar("_Result")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +55,8 @@ class CellTask:
     """The model of random faults, if their number is not fixed."""
     code: Mapping[str, bytes] = field(default_factory=dict)
     """The contents of the users' Python files that the cell needs, by path."""
+    inputs: Pins = field(default_factory=dict, repr=False, compare=False)
+    """The digests of all other files, as they were when the study was planned."""
     spare_timeouts: int | None = None
     """The spare timeouts in the deadline of a slot; None if the scenario's time limit applies."""
     by: str | None = None
@@ -81,6 +91,25 @@ class CellTask:
     def groups(self) -> Sequence[tuple[NodeId, ...]]:
         """The hospitals that are faulty together; without `by`, each is a group."""
         return group_hospitals(self.scenario.hospitals, self.scenario.tags, self.by)
+
+
+def on_task_inputs(
+    compute: Callable[Concatenate[_Tasks, _Rest], _Result],
+) -> Callable[Concatenate[_Tasks, _Rest], _Result]:
+    """Hold a worker's function to the inputs of its first argument: a task, or several."""
+
+    @wraps(compute)
+    def call(tasks: _Tasks, /, *arguments: _Rest.args, **options: _Rest.kwargs) -> _Result:
+        with pinned_inputs(merge_inputs(tasks)), checkpoints_unchanged():
+            return compute(tasks, *arguments, **options)
+
+    return call
+
+
+def merge_inputs(tasks: CellTask | Sequence[CellTask]) -> dict[InputKey, Digest]:
+    """Return a copy of the pins of a task, or of several."""
+    listed = [tasks] if isinstance(tasks, CellTask) else tasks
+    return {key: digest for task in listed for key, digest in task.inputs.items()}
 
 
 def replication_seed(seed: int, index: int) -> int:

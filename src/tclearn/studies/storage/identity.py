@@ -1,7 +1,8 @@
 """The identity of a study: the settings, files and versions that determine its cells.
 
 It derives from the digests of the study's tasks, so whatever changes a replication also changes the
-identity. Expectations and descriptions do not affect it.
+identity. Expectations and descriptions do not affect it. Neither do processors: `kernels` checks
+them where they matter.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -11,7 +12,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.parsing.input_files import is_file, is_folder
+from tclearn.config.parsing.input_files import FILE_SIZE_MAX, is_file, is_folder
+from tclearn.config.parsing.pinning import file_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_refs import file_part, is_plugin
@@ -19,11 +21,11 @@ from tclearn.config.user_code.plugins import content_digest
 from tclearn.crypto.digest import digest, sha256
 from tclearn.errors import Error
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
-from tclearn.loading.data_digest import FILE_SIZE_MAX, folder_digest, source_digest
+from tclearn.loading.data_digest import folder_input
 from tclearn.loading.scenario import FILES
 
 from ..definition.plan import StudyPlan
-from ..execution.cell import versions
+from ..execution.cell import software_versions
 from ..execution.task import replication_seed
 
 _LABEL: Final = "tclearn/study/v1"
@@ -75,15 +77,14 @@ def digest_tasks(plan: StudyPlan) -> list[str]:
         ScenarioError: A file of the study cannot be read.
     """
     digest_file = cache(_digest_file)
-    environment = versions(plan.study.fidelity)
+    environment = software_versions(plan.study.fidelity)
     digests = []
-    inputs = zip(plan.families, _digest_images(plan), _digest_own_models(plan), strict=True)
-    for family, images, weights in inputs:
+    for family, weights in zip(plan.families, _digest_own_models(plan), strict=True):
         task = family.task
         settings = _read_fields(task)
         settings["scenario"] = task.scenario.model_dump(mode="json", exclude=set(_APART))
         settings["code"] = sorted(sha256(content).hex() for content in task.code.values())
-        settings["images"] = images
+        settings["inputs"] = list(task.inputs.values())
         settings["weights"] = weights
         content = repr(_by_content(settings, digest_file))
         digests.append(digest(_TASK_LABEL, [content, environment]).hex())
@@ -103,21 +104,6 @@ def differences(
             yield from differences(one, other, here)
         elif one != other:
             yield here, one, other
-
-
-def _digest_images(plan: StudyPlan) -> list[list[str]]:
-    """For each family, the digests of its tables with the images that they name.
-
-    Raises:
-        DataError: A table names a missing image.
-    """
-    sections = [family.task.scenario.data for family in plan.families]
-    distinct = {repr(data): data for data in sections if data.image is not None}
-    digests = {
-        key: [source_digest(data, file).hex() for file in data.files.values()]
-        for key, data in distinct.items()
-    }
-    return [digests.get(repr(data), []) for data in sections]
 
 
 def _digest_own_models(plan: StudyPlan) -> list[str]:
@@ -178,5 +164,7 @@ def _digest_file(path: str) -> bytes | None:
     if not file.is_absolute():
         return None
     if path.endswith(FOLDER_SUFFIX) and is_folder(file):
-        return folder_digest(file)
-    return content_digest(file, FILE_SIZE_MAX) if is_file(file) else None
+        return folder_input(file).pin()
+    if not is_file(file):
+        return None
+    return content_digest(file, FILE_SIZE_MAX) if is_plugin(path) else file_input(file).pin()

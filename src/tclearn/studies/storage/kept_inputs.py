@@ -9,10 +9,10 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from tclearn.config.parsing.input_files import FILE_SIZE_MAX
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.config.user_code.plugins import read_content
 from tclearn.crypto.digest import sha256
-from tclearn.loading.data_digest import FILE_SIZE_MAX
 from tclearn.loading.scenario import is_data, iter_files
 from tclearn.osutil.portable_names import fold_name, make_portable
 

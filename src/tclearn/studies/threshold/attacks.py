@@ -12,6 +12,7 @@ from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.config.user_code.plugins import read_sources
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.format.versions import CURRENT
+from tclearn.loading.pinned_files import pin_checkpoints
 from tclearn.loading.scenario import resolve_scenario
 
 from ..execution.cell import ROLES, fill_fault
@@ -228,6 +229,7 @@ class AttackPlan:
             faulty=len(self.hospitals),
             placement="largest" if self.by_size else self.hospitals,
             code={**control.code, **read_sources(files)},
+            inputs={**control.inputs, **pin_checkpoints(read_sources(files))},
         )
 
 

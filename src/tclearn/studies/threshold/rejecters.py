@@ -14,7 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..execution.cell import build_scenario
 from ..execution.replication import found_coalition, full_outcome
-from ..execution.task import CellTask, replication_seed
+from ..execution.task import CellTask, on_task_inputs, replication_seed
 
 _RUNS: Final = 3
 """The honest runs whose verdicts choose the liars."""
@@ -44,6 +44,7 @@ def choose_rejecters(
     return tuple(liars)
 
 
+@on_task_inputs
 def _list_supporters(control: CellTask, index: int) -> list[set[NodeId]]:
     """The hospitals that accept each model of an honest run."""
     restart_code(control.code)

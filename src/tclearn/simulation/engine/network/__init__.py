@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from tclearn.config.faults import Fault, Partition
 from tclearn.config.networks.network import NetworkSection
 from tclearn.config.networks.network_files import files_in
+from tclearn.config.parsing.pinning import file_input
 from tclearn.config.scenario import Scenario
 
 from ..clock import Courier
@@ -144,8 +145,7 @@ def _resolve_graph(section: NetworkSection, hospitals: Sequence[str], seed: int)
     if section.graph == "random-regular":
         return build_graph(section, hospitals, seed)
     # A notebook may change a file between two runs.
-    stats = [file.stat() for file in files_in(section) if file.exists()]
-    versions = tuple((stat.st_mtime_ns, stat.st_size) for stat in stats)
+    versions = tuple(file_input(file).try_pin() for file in files_in(section))
     return _cached_graph(section, tuple(hospitals), versions)
 
 

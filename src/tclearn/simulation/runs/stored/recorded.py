@@ -14,7 +14,7 @@ from pathlib import Path
 from tclearn import system
 from tclearn.config.errors import ScenarioError
 from tclearn.config.parsing.document import at
-from tclearn.config.parsing.input_files import is_folder, read_file
+from tclearn.config.parsing.input_files import FILE_SIZE_MAX, is_folder, read_file
 from tclearn.config.parsing.yaml_loader import as_yaml, dotted
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection
@@ -32,7 +32,7 @@ from tclearn.fl.semantics import FIRST_SEMANTICS
 from tclearn.ledger.audit.target import LEDGER_FOLDER
 from tclearn.ledger.storage.folder_names import private_file
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
-from tclearn.loading.data_digest import FILE_SIZE_MAX, source_digest
+from tclearn.loading.data_digest import source_digest
 from tclearn.loading.scenario import (
     is_data,
     iter_files,

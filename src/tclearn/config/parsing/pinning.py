@@ -1,0 +1,143 @@
+"""Keeps a command on one version of each input, however often and wherever it is read.
+
+The first digest of an input is pinned until the command ends, and workers receive the pins with
+their tasks. Every reader works inside `Input.unchanged`, which compares the content with its pin
+before the reading, and the status of the files after it. So a file that was changed and changed
+back is noticed too, if anybody read it meanwhile.
+"""
+
+import os
+import platform
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from functools import partial
+from multiprocessing import parent_process
+from pathlib import Path
+from typing import Final, NamedTuple, TypeAlias
+
+from tclearn.crypto.digest import Digest
+from tclearn.errors import Error
+
+from ..errors import InputChangedError
+from .input_files import exists, hash_file
+
+
+class InputKey(NamedTuple):
+    """The name of an input in all processes."""
+
+    path: str
+    reading: str = ""
+    """How it is read, where that decides which files belong to it or who checks them."""
+
+
+Pins: TypeAlias = Mapping[InputKey, Digest]
+"""The digest that each input must have."""
+
+_UNREADABLE: Final = Digest(b"")
+"""Stands for the digest of an input that cannot be read; its reader reports the cause."""
+
+_PINS: Final[ContextVar[dict[InputKey, Digest]]] = ContextVar("tclearn-pins")
+_HASHED: Final[dict[InputKey, tuple[int | None, Digest]]] = {}
+"""The last status and digest of each input, so that an untouched one is not hashed again."""
+
+
+def current_pins() -> dict[InputKey, Digest]:
+    """The pins of the running command; outside one, a new and empty table."""
+    return _PINS.get({})
+
+
+@contextmanager
+def pinned_inputs(pins: dict[InputKey, Digest]) -> Iterator[None]:
+    """Hold all readers to some pins, and add those of the other inputs that they read."""
+    token = _PINS.set(pins)
+    try:
+        yield
+    finally:
+        _PINS.reset(token)
+
+
+@dataclass(frozen=True, slots=True)
+class Input:
+    """A file, a folder, or a table with its images."""
+
+    key: InputKey
+    list_paths: Callable[[], Sequence[Path]]
+    """Lists the files and folders that it consists of now."""
+    compute_digest: Callable[[], Digest]
+    """Hashes its present content."""
+
+    def pin(self) -> Digest:
+        """Return the digest that the command saw first; raises like `compute_digest`."""
+        pins = current_pins()
+        if self.key not in pins:
+            pins[self.key] = self._hash(self._read_status())
+        return pins[self.key]
+
+    def try_pin(self) -> Digest:
+        """Like `pin`, but an input that cannot be read gets a digest that says so."""
+        try:
+            return self.pin()
+        except Error:
+            return _UNREADABLE
+
+    @contextmanager
+    def unchanged(self) -> Iterator[None]:
+        """Let the body read the input, in its pinned version only.
+
+        Raises:
+            InputChangedError: It has another content, or was written during the body.
+        """
+        if _PINS.get(None) is None:
+            yield
+            return
+
+        pinned = self.try_pin()
+        status = self._read_status()
+        if _HASHED.get(self.key) != (status, pinned):
+            self._compare(status, pinned)
+        try:
+            yield
+        finally:  # a half-written file may have made the reader fail
+            if self._read_status() != status:
+                raise self._refuse("was written while it was read")
+
+    def _compare(self, status: int | None, pinned: Digest) -> None:
+        try:
+            if self._hash(status) == pinned:
+                return
+            problem = "has another content"
+        except Error as error:
+            if pinned == _UNREADABLE:
+                return
+            problem = f"is unusable ({error})" if exists(Path(self.key.path)) else "is missing"
+        raise self._refuse(problem)
+
+    def _hash(self, status: int | None) -> Digest:
+        content_digest = self.compute_digest()
+        _HASHED[self.key] = status, content_digest
+        return content_digest
+
+    def _read_status(self) -> int | None:
+        """A number that changes with every write to the input; None if a part is missing."""
+        try:
+            stats = map(os.stat, self.list_paths())
+            # A copy may preserve the time of modification, but not that of the change.
+            return hash(tuple((s.st_ino, s.st_size, s.st_mtime_ns, s.st_ctime_ns) for s in stats))
+        except (Error, OSError, ValueError):  # ValueError: a zero byte in the path
+            return None
+
+    def _refuse(self, problem: str) -> InputChangedError:
+        place = platform.node()
+        if parent_process() is not None:
+            place = f"the worker {place} (process {os.getpid()})"
+        return InputChangedError(
+            f"{self.key.path} {problem} on {place}; "
+            "put the version with which this command began at that path"
+        )
+
+
+def file_input(file: Path) -> Input:
+    """Describe a single file, whose digest is its SHA-256."""
+    return Input(InputKey(str(file)), lambda: [file], partial(hash_file, file))

@@ -1,0 +1,76 @@
+"""Pins all files of a scenario ahead, so that its workers read what this process has seen."""
+
+import hashlib
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.parsing.pinning import Input, InputKey, Pins, current_pins, file_input
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugin_checkpoints import find_anywhere
+from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.crypto.digest import Digest
+from tclearn.ledger.storage.durability import open_regular
+
+from .data_digest import source_input
+from .scenario import is_data, iter_files
+
+_CHECKPOINT: Final = "checkpoint"
+"""The reading of a file that a user's code opens itself."""
+
+
+def pin_files(scenario: Scenario, code: Iterable[str]) -> Pins:
+    """Pin the files that a scenario names, and the checkpoints of some Python files.
+
+    The code itself needs no pin, because workers receive its content.
+    """
+    inputs = [
+        source_input(scenario.data, file) if is_data(field) else file_input(file)
+        for field, file in iter_files(scenario)
+        if not is_plugin(file.name)
+    ]
+    inputs += [file_input(each.file) for each in scenario.withdraw if each.file is not None]
+    arguments = scenario.model.arguments if isinstance(scenario.model, ModuleModel) else {}
+    pins = {each.key: each.try_pin() for each in inputs}
+    return {**pins, **pin_checkpoints(code, *arguments.values())}
+
+
+def pin_checkpoints(code: Iterable[str], *arguments: object) -> Pins:
+    """Pin the checkpoints that some Python files, or the arguments of a model, name."""
+    paths = [path for file in code for path in find_anywhere(Path(file), arguments)]
+    # The string of `HERE / "body.pt"` also leads there from this working directory, if that is the
+    # code's folder. A worker has another one.
+    absolute = {path.resolve() for path in paths if path.is_absolute()}
+    paths = [path for path in paths if path.is_absolute() or path.resolve() not in absolute]
+    inputs = map(_checkpoint_input, paths)
+    return {each.key: each.try_pin() for each in inputs}
+
+
+@contextmanager
+def checkpoints_unchanged() -> Iterator[None]:
+    """Guard the pinned checkpoints during a whole computation, since code may read at any time."""
+    paths = [Path(key.path) for key in current_pins() if key.reading == _CHECKPOINT]
+    with ExitStack() as stack:
+        for path in paths:
+            stack.enter_context(_checkpoint_input(path).unchanged())
+        yield
+
+
+def _checkpoint_input(file: Path) -> Input:
+    return Input(InputKey(str(file), _CHECKPOINT), lambda: [file], partial(_hash_checkpoint, file))
+
+
+def _hash_checkpoint(file: Path) -> Digest:
+    """Hash a file piece by piece, because the size of a checkpoint has no limit."""
+    hasher = hashlib.sha256()
+    try:
+        with open_regular(file) as stream:
+            while piece := stream.read(2**20):
+                hasher.update(piece)
+    except OSError as error:
+        raise ScenarioError(f"{file}: cannot be read: {error.strerror}") from None
+    return Digest(hasher.digest())

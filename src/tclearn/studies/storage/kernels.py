@@ -1,0 +1,81 @@
+"""Decides whose results a study accepts, and records their kernels in ``study.json``.
+
+Every worker needs the software of the coordinator. A portable replication may come from any
+processor. All others need the kernels of the first of them, also after the study is resumed or
+corrected. The coordinator trains nothing, so its own kernels never count.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from tclearn.osutil.engines.engine import EngineError
+from tclearn.osutil.engines.versions import check_versions
+
+from ..execution.cell import BatchResult
+from .identity import differences
+from .store import SUMMARY_FILE, StudyDirectory, as_json
+
+_KEY: Final = "kernels"
+
+
+class KernelsDifferError(EngineError):
+    """A worker rounds differently from those whose replications are saved."""
+
+
+class KernelRecord:
+    """The kernels that have computed the replications in a study's directory."""
+
+    def __init__(self, software: dict[str, str], directory: StudyDirectory | None) -> None:
+        """Read the record of a directory; a study that has none yet starts empty."""
+        self._software = software
+        self.used: list[dict[str, str]] = []
+        """Each kind of kernels that took part."""
+        self.required: dict[str, str] = {}
+        """The kernels of all replications that are not portable; empty before the first."""
+        summary = None if directory is None else directory.summary()
+        match (summary or {}).get(_KEY):
+            case {"used": list(used), "required": dict(required)}:
+                self.used = [each for each in used if isinstance(each, dict)]
+                self.required = required
+            case _:
+                pass
+
+    def check(self, result: BatchResult) -> None:
+        """Check that a result fits those before it.
+
+        Raises:
+            EngineError: Its worker has other software, or other kernels where they matter.
+        """
+        check_versions("a worker", result.versions, self._software)
+        if result.is_portable or not self.required:
+            return
+        for name, before, now in differences(self.required, self._kernels_of(result)):
+            raise KernelsDifferError(
+                f"the worker {result.host} has {name} {now or 'unset'}, and the saved replications "
+                f"have {before or 'unset'}; only built-in code with training.precision float64 "
+                "runs on mixed processors, so use workers of the first kind"
+            )
+
+    def admit(self, result: BatchResult, directory: StudyDirectory) -> None:
+        """Check a result, and record its kernels before it is stored; raises like `check`."""
+        self.check(result)
+        kernels = self._kernels_of(result)
+        is_new = bool(kernels) and kernels not in self.used
+        is_binding = not result.is_portable and not self.required
+        if is_new:
+            self.used.append(kernels)
+        if is_binding:
+            self.required = kernels
+        if is_new or is_binding:
+            self.write(directory, directory.summary() or {})
+
+    def write(self, directory: StudyDirectory, summary: Mapping[str, Any]) -> None:
+        """Replace ``study.json`` with a summary, the environment and this record."""
+        first_kernels = self.required or next(iter(self.used), {})
+        content = {**summary, "environment": self._software | first_kernels}
+        if self.used:
+            content[_KEY] = {"used": self.used, "required": self.required}
+        directory.write(SUMMARY_FILE, as_json(content))
+
+    def _kernels_of(self, result: BatchResult) -> dict[str, str]:
+        return {name: each for name, each in result.versions.items() if name not in self._software}
