@@ -25,6 +25,7 @@ from tclearn.simulation.runs.reading.columns import read_columns
 from tclearn.simulation.runs.reading.history import entries
 from tclearn.simulation.runs.stored.tables import COLUMNS
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.summary_parts.performance import PREDICTION_COLUMNS
 from tests.support.documents import read_section
 from tests.support.places import ROOT
 from tests.support.recorded import END, recorded
@@ -257,3 +258,10 @@ def test_a_gap_in_a_count_or_a_time_is_damage(run: Path, table: str, column: str
     cells.to_csv(path, index=False)
     with pytest.raises(ReportError, match=f"{column} has an empty cell"):
         read_columns(path, COLUMNS[table])
+
+
+def test_a_prediction_without_its_row_is_damage(tmp_path: Path) -> None:
+    path = tmp_path / "predictions.csv"
+    path.write_text("row,label\n1,ill\n,well\n")
+    with pytest.raises(ReportError, match="row has an empty cell"):
+        read_columns(path, PREDICTION_COLUMNS, "number")

@@ -10,7 +10,7 @@ from tclearn.fl.readers.text import unescape_cell
 from tclearn.ledger.storage.durability import open_regular
 
 from ..errors import ReportError
-from ..stored.tables import LATER_COLUMNS, Kind, may_be_empty
+from ..stored.tables import LATER_COLUMNS, Kind
 
 TABLE_SIZE_MAX: Final = 2**30
 """The largest table, in bytes."""
@@ -56,7 +56,7 @@ def read_columns(
             raise _damage_error(
                 path, f"column {name} holds a value that is not of type {kind}"
             ) from None
-        if None in read[name] and not may_be_empty(name):
+        if kind == "whole" and None in read[name]:
             raise _damage_error(path, f"column {name} has an empty cell")
     return read
 
@@ -75,6 +75,7 @@ _PARSERS: Final[Mapping[Kind, Callable[[str], object]]] = {
     "truth": lambda cell: _TRUTH[cell],
     "number": lambda cell: float(cell or "nan"),
     "whole": _parse_integer,
+    "whole or empty": _parse_integer,
 }
 
 

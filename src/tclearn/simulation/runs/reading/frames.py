@@ -18,6 +18,7 @@ _DTYPES: Final[Mapping[Kind | None, str]] = {
     "truth": "bool",
     "number": "float64",
     "whole": "int64",
+    "whole or empty": "int64",
 }
 _PER_UNIT: Final = 1_000_000
 

@@ -177,7 +177,7 @@ class RunResult(Displayable):
         from .frames import read_table, with_units
 
         columns = dict(SCORE_COLUMNS)
-        columns.update(dict.fromkeys(OWN_COLUMNS.values(), "whole"))
+        columns.update(dict.fromkeys(OWN_COLUMNS.values(), "whole or empty"))
         return with_units(read_table(self._locate_test_file(SCORES_FILE), columns))
 
     @property

@@ -1,13 +1,12 @@
 """The columns and types of a run's tables, shared by writer and reader.
 
-A *number* may be infinite, and is left empty if it is missing or NaN. A *whole* is empty only
-where `may_be_empty` says so.
+A *number* may be infinite, and is left empty if it is missing or NaN.
 """
 
 from collections.abc import Mapping
 from typing import Final, Literal
 
-Kind = Literal["text", "whole", "number", "truth"]
+Kind = Literal["text", "whole", "whole or empty", "number", "truth"]
 
 COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
     "rounds": {
@@ -15,14 +14,14 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
         "type": "text",
         "proposer": "text",
         "authors": "text",
-        "global_score": "whole",
+        "global_score": "whole or empty",
         "global_loss": "number",
         "accept_count": "whole",
         "reject_count": "whole",
         "reject_reasons": "text",
         "voter_count": "whole",
         "decided_us": "whole",
-        "round_number": "whole",
+        "round_number": "whole or empty",
         "cause": "text",
         "late": "text",
     },
@@ -31,8 +30,8 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
         "hospital": "text",
         "accept": "truth",
         "reason": "text",
-        "global_score": "whole",
-        "local_score": "whole",
+        "global_score": "whole or empty",
+        "local_score": "whole or empty",
         "time_us": "whole",
     },
     "updates": {
@@ -47,7 +46,7 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
         "refused_by": "text",
         "fate": "text",
         "kept_share": "number",
-        "whole_loss": "whole",
+        "whole_loss": "whole or empty",
         "weight": "number",
     },
     "messages": {
@@ -94,8 +93,3 @@ LATER_COLUMNS: Final = frozenset(
     }
 )
 """The columns that some runs lack, such as those of earlier releases."""
-
-
-def may_be_empty(column: str) -> bool:
-    """Whether a column of whole numbers may have gaps: scores do, but not counts and times."""
-    return column not in ("height", "slot") and not column.endswith(("_count", "_bytes", "_us"))

@@ -18,10 +18,10 @@ SCORE_COLUMNS: Final[Mapping[str, Kind]] = {
     "site": "text",
     "metric": "text",
     "row_count": "whole",
-    "coalition_score": "whole",
-    "low_score": "whole",
-    "high_score": "whole",
-    **{f"baseline_{name}_score": "whole" for name in BASELINES},
+    "coalition_score": "whole or empty",
+    "low_score": "whole or empty",
+    "high_score": "whole or empty",
+    **{f"baseline_{name}_score": "whole or empty" for name in BASELINES},
 }
 OWN_COLUMNS: Final = {"own": "own_score", "own_with_global": "own_with_global_score"}
 """The last columns of the scores if the hospitals are sites, by the key of a site's own model."""
