@@ -25,6 +25,7 @@ from tclearn.crypto.norm_proof.sampling import Stream
 from tclearn.crypto.norm_proof.transcript import h_0, h_1
 from tclearn.crypto.norm_proof.wire import encode_proof
 from tclearn.crypto.norm_proof.witness import fill, randomness_slack
+from tclearn.exit_status import choose_status
 from tclearn.formatting.parts import Facts, Output, Table, Text, bad, good
 
 Result = TypeVar("Result")
@@ -126,7 +127,7 @@ def demo(length: int, bound: int) -> Output:
         for each in cheats
     ]
     table = Table(("cheat", "result", "time", "because"), rows)
-    return Output([title, "", Facts(steps), "", table], data, 0 if right else 1)
+    return Output([title, "", Facts(steps), "", table], data, choose_status(has_failed=not right))
 
 
 def _cheats(params: Params, honest: Submission) -> dict[str, Submission]:

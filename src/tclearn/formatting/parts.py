@@ -107,7 +107,7 @@ class Output:
     data: object = None
     """For ``--json``: a value, or a function that computes it. None if there is no result."""
     status: int = 0
-    """The exit status: 0 as expected or valid, 1 not, 2 bad usage or input, 3 undecided."""
+    """An `ExitStatus`, or that of a signal."""
     notes: Sequence[str] = ()
     """Written to stderr after the result."""
 

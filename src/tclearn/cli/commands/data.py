@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from tclearn.exit_status import ExitStatus
 from tclearn.fl.readers.text import normalise_text
 from tclearn.formatting.parts import Facts, Output
 
@@ -238,7 +239,11 @@ def check_seal(
     changed = find_changed_rows(file, seal or signature_path(file), public_key(signer))
     data = {"sound": not changed, "changed": list(changed)}
     if changed:
-        return Output([f"{file} has changed since it was sealed: {format_rows(changed)}"], data, 1)
+        return Output(
+            [f"{file} has changed since it was sealed: {format_rows(changed)}"],
+            data,
+            ExitStatus.FAILED,
+        )
     return Output([f"{file} is unchanged since it was sealed"], data)
 
 

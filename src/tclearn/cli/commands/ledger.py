@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from tclearn.exit_status import ExitStatus, choose_status
 from tclearn.formatting.parts import Facts, Output, Verbatim, bad
 from tclearn.formatting.shell import quote_word
 
@@ -171,7 +172,7 @@ def diff(
         )
     pairs += list_unpaired(*targets)
     diverge = any(each.height is not None for each in pairs)
-    status = 1 if diverge else 0 if all(each.compared for each in pairs) else 3
+    status = choose_status(has_failed=diverge, is_decided=all(pair.compared for pair in pairs))
     sentences = list(dict.fromkeys(each.sentence for each in pairs))
     return Output(sentences, {"replicas": list(map(asdict, pairs))}, status)
 
@@ -254,4 +255,4 @@ def verify_proof(
         return inclusion_output(check_record(payload, parse_proof(encoded), trusted, chosen))
     except (CheckpointError, Violation) as error:
         data = {"verdict": "not proven", "reason": str(error)}
-        return Output([(bad("not proven"), f": {error}")], data, 1)
+        return Output([(bad("not proven"), f": {error}")], data, ExitStatus.FAILED)

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from tclearn.exit_status import choose_status
 from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
 from tclearn.formatting.shell import quote_word
 from tclearn.osutil.unpacked import ARCHIVE_SUFFIX
@@ -186,7 +187,7 @@ def extract(
     if claim is not None:
         parts += ["", f"{claim.name} registered first, so its claim prevails"]
     data = {"marks": list(map(asdict, marks)), "owner": None if claim is None else claim.name}
-    return Output(parts, data, 0 if any(each.found for each in marks) else 1)
+    return Output(parts, data, choose_status(has_failed=not any(mark.found for mark in marks)))
 
 
 @command(watermark, "watermark trace leaked.safetensors --run runs/quickstart")

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from tclearn.config.overrides.seed_setting import with_seed
+from tclearn.exit_status import ExitStatus, choose_status, signal_status
 from tclearn.formatting.parts import Output, Verbatim
 from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal, write_stderr
@@ -120,8 +121,9 @@ def study(
                 repeat=repeat,
             )
         except StudyInterruptedError as advice:
-            return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
-    status = 1 if results.refuted else 0 if results.decided and results.as_expected else 3
+            return Output(status=signal_status(stop.signal()), notes=[str(advice)])
+    is_decided = results.decided and results.as_expected
+    status = choose_status(has_failed=results.refuted, is_decided=is_decided)
     data = {**results.summary, "study_dir": str(results.path)}
     parts = list(results.parts() if verbose else short_parts(results.facts, results.path))
     if planned.study.appendix is not None and not quick:
@@ -178,12 +180,14 @@ def calibrate(
         count = workers or default_worker_count()
         rates = measure.calibrate(loaded, runs, count, partial(bar.step, "running"), stop.asked)
     if rates is None:
-        return Output(status=128 + (stop.signal() or 0), notes=["interrupted; nothing was written"])
+        return Output(
+            status=signal_status(stop.signal()), notes=["interrupted; nothing was written"]
+        )
     use = "to save     use --out FILE, for the key `calibration` of a study"
     if out is not None:
         use = f"saved       {out}; in a study:  calibration: {out}"
         try:
             write_new({out: to_yaml(rates).encode()}, parents=True)
         except StoreError as error:  # the measurement may have taken an hour: print it anyway
-            return Output(calibration_parts(rates), rates.as_data(), 2, [str(error)])
+            return Output(calibration_parts(rates), rates.as_data(), ExitStatus.USAGE, [str(error)])
     return Output([*calibration_parts(rates), use], rates.as_data())

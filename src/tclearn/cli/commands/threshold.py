@@ -6,6 +6,7 @@ from typing import Annotated
 import typer
 
 from tclearn.config.overrides.seed_setting import with_seed
+from tclearn.exit_status import choose_status, signal_status
 from tclearn.formatting.parts import Output
 from tclearn.osutil.signals import stop_on_signal, write_stderr
 
@@ -92,12 +93,12 @@ def threshold(
             ) as result:
                 files = write_tolerance(result)
         except StudyInterruptedError as advice:
-            return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
+            return Output(status=signal_status(stop.signal()), notes=[str(advice)])
     data = {**result.to_json(), **files}
     measured = result.thresholds.values()
     differs = any(each.agrees is False for each in measured)
     is_decided = not quick and all(each.decided for each in measured)
-    status = 1 if differs else 0 if is_decided else 3
+    status: int = choose_status(has_failed=differs, is_decided=is_decided)
     if result.extent == "stopped":
-        status = 128 + (stop.signal() or 0)
+        status = signal_status(stop.signal())
     return Output(() if quiet else tolerance_parts(result, verbose=verbose), data, status)

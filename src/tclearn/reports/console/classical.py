@@ -4,6 +4,7 @@ from dataclasses import asdict
 from typing import Final
 
 from tclearn.crypto.pki import ClassicalSuite
+from tclearn.exit_status import choose_status
 from tclearn.formatting.humanize import percent, size
 from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
 from tclearn.studies.papers.classical import SOURCES, ClassicalRun
@@ -45,5 +46,5 @@ def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> O
     title = f"{cohort}: {len(SOURCES)} sources, one learner; {_SUITES[suite]}, AES-256-GCM, SHA-256"
     table = Table(("step", "tampering", "result", "sent"), rows)
     parts: list[Part] = [title, "", table, "", Facts(facts)]
-    status = 0 if all(each.refusal for each in run.steps) else 1
+    status = choose_status(has_failed=not all(step.refusal for step in run.steps))
     return Output(parts, {"cohort": cohort, "suite": suite.value, **asdict(run)}, status)

@@ -7,6 +7,7 @@ from pathlib import Path
 from tclearn.analysis.leakage.matrix import Matrix
 from tclearn.analysis.leakage.readers import Readers
 from tclearn.analysis.replay.report import ReplayReport
+from tclearn.exit_status import ExitStatus, choose_status
 from tclearn.formatting.parts import Output, Part, Table, bad, unsure
 
 
@@ -20,7 +21,11 @@ def observers_output(
         "differences": [each.as_json() for each in report.findings],
         "unchecked": list(report.unchecked),
     }
-    status = 3 if matrix is None else 1 if report.findings else 0 if report.reproduced else 3
+
+    status = ExitStatus.UNDECIDED
+    if matrix is not None:
+        status = choose_status(has_failed=bool(report.findings), is_decided=report.reproduced)
+
     parts = list(_parts(matrix, report))
     parts += ["", f"who can read an update, by cheating if need be: {readers.name}"]
     if patients and matrix is not None:

@@ -5,6 +5,7 @@ from dataclasses import asdict
 from typing import Any
 
 from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.exit_status import choose_status
 from tclearn.fl.watermarking.signs import Match, significant_matches
 from tclearn.formatting.parts import Output, Table
 from tclearn.simulation.runs.summary_parts.performance import describe_cut_off
@@ -41,7 +42,11 @@ def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
         f"derived from the copy of: {', '.join(names)}" if names else "no recipient identified"
     )
     copies = [asdict(each) | {"height": height} for height, each in matches]
-    return Output([table, "", verdict], {"named": names, "copies": copies}, 0 if names else 1)
+    return Output(
+        [table, "", verdict],
+        {"named": names, "copies": copies},
+        choose_status(has_failed=not names),
+    )
 
 
 def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
@@ -49,7 +54,7 @@ def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
     rows = [(each.name, *_scores(each)) for each in matches]
     table = Table(("copy for", "z-score", "p-value"), rows)
     data = {key: names, "copies": list(map(asdict, matches))}
-    return Output([table, "", verdict], data, 0 if names else 1)
+    return Output([table, "", verdict], data, choose_status(has_failed=not names))
 
 
 def _scores(match: Match) -> tuple[str, str]:

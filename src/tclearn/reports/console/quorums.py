@@ -22,12 +22,9 @@ from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.consensus.quorums.analysis import missing_solvers
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.exit_status import ExitStatus, choose_status
 from tclearn.formatting.humanize import abbreviate_names, plural, printable
 from tclearn.formatting.parts import Output
-
-INTERSECTS, SPLIT, UNDECIDED = 0, 1, 3
-"""The exit statuses for intersecting quorums, disjoint or no quorums, and a reached time limit."""
-
 
 YAML_WIDTH: Final = 79
 """The most characters in a line of quorum sets that are printed as YAML."""
@@ -65,7 +62,7 @@ def answer_output(
     answer: QuorumAnswer, graph: TrustGraph, failed: Collection[NodeId] = ()
 ) -> Output:
     """Show the answer to a single question about quorum sets."""
-    status = SPLIT if answer.bad else INTERSECTS if answer.settled else UNDECIDED
+    status = choose_status(has_failed=answer.bad, is_decided=answer.settled)
     remarks = graph.remarks(assumed_faulty=failed)
     lines = [*describe_answer(answer, graph.names()).split("\n"), *remarks]
     return Output(lines, answer_json(answer) | {"remarks": remarks}, status)
@@ -75,7 +72,7 @@ def intactness_output(answer: Intactness | None, graph: TrustGraph) -> Output:
     """Show the nodes that stay intact beside some faulty ones."""
     if answer is None:
         sentence = "The intact nodes were not found within the time limit."
-        return Output([sentence], {"complete": False}, UNDECIDED)
+        return Output([sentence], {"complete": False}, ExitStatus.UNDECIDED)
     remarks = graph.remarks(assumed_faulty=answer.failed | answer.faulty)
     lines = [*describe_intactness(answer, graph.names()), *remarks]
     return Output(lines, intactness_json(answer) | {"remarks": remarks})
@@ -85,8 +82,8 @@ def suggestion_output(
     suggestion: Suggestion, groups: HospitalGroups, required: Requirements
 ) -> Output:
     """Show proposed quorum sets, or why there are none."""
-    status = (
-        INTERSECTS if suggestion.proposal else UNDECIDED if suggestion.impossible is None else SPLIT
+    status = choose_status(
+        has_failed=suggestion.impossible is not None, is_decided=suggestion.proposal is not None
     )
     organised = max(map(len, groups.members.values())) > 1
     answer, *details = _suggestion_lines(suggestion, organised=organised)
@@ -105,9 +102,8 @@ def _describe_groups(groups: HospitalGroups, required: Requirements) -> Iterator
 
 
 def _status(report: QuorumAnalysis) -> int:
-    if not report.has_quorum or report.disjoint is not None:
-        return SPLIT
-    return INTERSECTS if report.complete else UNDECIDED
+    is_unsound = not report.has_quorum or report.disjoint is not None
+    return choose_status(has_failed=is_unsound, is_decided=report.complete)
 
 
 def _suggestion_lines(suggestion: Suggestion, *, organised: bool) -> list[str]:

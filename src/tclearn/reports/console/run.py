@@ -9,6 +9,7 @@ from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.analysis.leakage.readers import find_readers
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
+from tclearn.exit_status import choose_status, signal_status
 from tclearn.formatting.parts import (
     Facts,
     Output,
@@ -77,11 +78,9 @@ def exit_status(result: RunResult) -> int:
     otherwise. If a signal stopped the run, it is 128 plus the signal's number.
     """
     if result.stopped_by is not None:
-        return 128 + result.stopped_by
+        return signal_status(result.stopped_by)
     verdicts = {each.verdict for each in result.facts.unexpected.values()}
-    if not verdicts:
-        return 0
-    return 3 if verdicts == {Status.UNDECIDED} else 1
+    return choose_status(has_failed=bool(verdicts - {Status.UNDECIDED}), is_decided=not verdicts)
 
 
 def _summarise(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part]:
