@@ -27,7 +27,7 @@ from tclearn.simulation.coalition import bootstrap
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.studies.execution import replication
 from tests.support.advice import list_options
-from tests.support.campaign import stride
+from tests.support.campaign import sampled, stride
 from tests.support.settings import write_inputs
 from tests.support.studies import full_row, learning_row
 
@@ -230,12 +230,12 @@ def test_every_key_in_every_row_of_the_table_has_a_probe():
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize("probe", ACTING[:: stride(60, 1)], ids=lambda probe: probe.key)
+@pytest.mark.parametrize("probe", sampled(ACTING, stride(60, 1)), ids=lambda probe: probe.key)
 def test_a_key_changes_the_outcome(probe):
     assert measure(probe.settings, probe.fidelity) != measure(probe.context, probe.fidelity)
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize("probe", IDLE[:: stride(8, 1)], ids=lambda probe: probe.key)
+@pytest.mark.parametrize("probe", sampled(IDLE, stride(8, 1)), ids=lambda probe: probe.key)
 def test_an_idle_key_changes_nothing(probe):
     assert measure(probe.settings, probe.fidelity) == measure(probe.context, probe.fidelity)

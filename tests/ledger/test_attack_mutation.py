@@ -21,12 +21,12 @@ from tests.corpus.judge import EXPECT, judged_with_doubts
 from tests.corpus.make import CORPUS, HERE, folder
 from tests.corpus.mutants import ROOT, mutants
 from tests.mutants.checks import CHECKS
-from tests.support.campaign import CAMPAIGN, stride
+from tests.support.campaign import CAMPAIGN, is_sampled, stride
 
 pytestmark = pytest.mark.slow
 
 ONE_IN = stride(32, 4)
-"""One of so many mutants is taken, by name: other edits do not change which."""
+"""One of so many mutants is taken, by name and release: other edits do not change which."""
 PROCESSES = 2
 SURVIVED = "-"
 
@@ -131,7 +131,11 @@ def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> No
         number
         for number, mutant in enumerate(everything)
         if mutant.name not in tested
-        and (CAMPAIGN if mutant.name in EQUIVALENT else crc32(mutant.name.encode()) % ONE_IN == 0)
+        and (
+            CAMPAIGN
+            if mutant.name in EQUIVALENT
+            else is_sampled(crc32(mutant.name.encode()), ONE_IN)
+        )
     ]
     found = dict(outcomes(cases, numbers))
     assert sorted(found) == numbers

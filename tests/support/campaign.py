@@ -6,8 +6,12 @@ more of its lists; from 16 on, it takes all of every list.
 
 import os
 
+from tclearn import __version__
+
 SCALE = int(os.environ.get("TCLEARN_CAMPAIGN") or 0)
 CAMPAIGN = SCALE > 0
+RELEASE = int(__version__.split(".")[1])
+"""The minor version, which a release shares with its development version."""
 
 
 def tries(quick, campaign):
@@ -18,6 +22,16 @@ def tries(quick, campaign):
 def stride(quick, campaign):
     """One of how many cases of a list is taken."""
     return max(1, campaign // SCALE) if CAMPAIGN else quick
+
+
+def is_sampled(number, one_in):
+    """Whether a release tries the case with this number. Successive releases take turns."""
+    return (number + RELEASE) % one_in == 0
+
+
+def sampled(cases, one_in):
+    """One of so many cases of a list, and others in the next release."""
+    return [case for number, case in enumerate(cases) if is_sampled(number, one_in)]
 
 
 def thinned(cases, kept):
