@@ -26,6 +26,7 @@ def comparison_page(comparison: Comparison) -> Page:
         (name, {row.name: _fraction(row.values[number]) for row in security})
         for number, name in enumerate(names)
     ]
+
     parting = "" if comparison.parting is None else f" {comparison.parting.sentence}"
     about = f"{LEGEND}.{parting} The security metrics prove nothing."
     radar = [radar_chart(measures)] if security else []

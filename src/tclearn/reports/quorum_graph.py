@@ -43,6 +43,7 @@ def render_quorum_page(report: QuorumAnalysis) -> str:
         "",
         (Table(("",), answers, key="answers", title="Answers"), _chart_quorum_sets(report, words)),
     )
+
     played = _build_player(report)
     return render(
         Page(
@@ -87,6 +88,8 @@ def _verdict(report: QuorumAnalysis) -> Verdict:
         return Verdict("unsure", "Quorum intersection is undecided", _TOO_SLOW)
     if not report.intersection:
         return Verdict("bad", "Two quorums are disjoint", "They can decide differently.")
+
+    # Intersection protects only if the shared nodes are honest.
     splitting = report.splitting_whole
     if splitting.members is not None and len(splitting.members) == 1:
         (node,) = splitting.members
@@ -96,6 +99,7 @@ def _verdict(report: QuorumAnalysis) -> Verdict:
         tag = next(iter(report.forking_groups.by_tag))
         reason = " ".join(["Every two quorums share a node.", *describe_forking_groups(report)])
         return Verdict("warning", f"One {tag} can fork the network", reason)
+
     if not report.forking_groups.complete or (splitting.lower is not None and splitting.lower < 2):
         return Verdict("unsure", "One node or group may be able to fork the network", _TOO_SLOW)
     tried = " or ".join(["node", *report.groupings])

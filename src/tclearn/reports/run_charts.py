@@ -73,6 +73,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
             )
         )
     lines.append(_rollbacks(run, current))
+
     metric = name_metric(run.scenario.validation.score)
     return LineChart(
         "accuracy",
@@ -169,6 +170,7 @@ def _scores(
     table = tabulate_scores(run, on)
     if table.empty or not table.notna().any(axis=None):
         return None
+
     slots = split_into_groups([int(each) for each in table.index], PLACES_MAX)
     hospitals = _in_order(run, map(str, table.columns))
     values = [
@@ -178,6 +180,7 @@ def _scores(
         [sorted({refused[at, each] for at in group if (at, each) in refused}) for group in slots]
         for each in hospitals
     ]
+
     present = [each for row in values for each in row if each is not None]
     whose = "the shared validation set" if on == "global" else "its own local validation set"
     lowest = f" A cell is the lowest score of {len(slots[0])} rounds." if len(slots[0]) > 1 else ""
@@ -302,6 +305,7 @@ def _latency(run: RunResult) -> LineChart:
     rounds = run.rounds
     times = [0, *(int(each) for each in rounds["decided_us"])]
     spans = [end - start for start, end in pairwise(times)]
+
     lines = []
     kinds = [_name_block(row) for row in _rows(rounds)]
     for number, kind in enumerate(dict.fromkeys(kinds)):
@@ -325,6 +329,7 @@ def _latency(run: RunResult) -> LineChart:
                 ),
             )
         )
+
     return LineChart(
         "latency",
         "Latency per round",
@@ -353,6 +358,7 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
     table = run.messages
     names = _in_order(run, {*table["sender"], *table["receiver"]})
     sent = {(row.sender, row.receiver): row for row in _rows(table)}
+
     values, notes = [], []
     for sender in names:
         row_values: list[float | None] = []
@@ -365,6 +371,7 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
             )
         values.append(tuple(row_values))
         notes.append(tuple(row_notes))
+
     return HeatMap(
         "bytes-between",
         "Bytes between hospitals",
@@ -386,16 +393,18 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
     chosen = stages[stages["kind"] == kind]
     if chosen.empty:
         return
+
     sums = chosen.groupby("stage", sort=False)[[column, "message_count"]].sum()
     sums = sums.sort_values(column, ascending=False)
     names = tuple(str(each) for each in sums.index)
     amounts = [int(each) for each in sums[column]]
+
     if kind == "computing":
-        title, unit, scale = "Computing by purpose", "simulated seconds", _MILLION
+        title, unit = "Computing by purpose", "simulated seconds"
         about = "Simulated time of all hospitals together."
         notes = [f"{name}: {duration(each)}" for name, each in zip(names, amounts, strict=True)]
     else:
-        title, unit, scale = "Traffic by purpose", "megabytes", _MILLION
+        title, unit = "Traffic by purpose", "megabytes"
         about = "Bytes sent by all hospitals together."
         counts = [int(each) for each in sums["message_count"]]
         notes = [
@@ -403,7 +412,7 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
             for name, count, each in zip(names, counts, amounts, strict=True)
         ]
     role: Role = "series-1" if kind == "computing" else "series-2"
-    bars = Bars(unit, tuple(each / scale for each in amounts), role, tuple(notes))
+    bars = Bars(unit, tuple(each / _MILLION for each in amounts), role, tuple(notes))
     yield BarChart(
         f"stages-{kind}",
         title,

@@ -180,6 +180,7 @@ class StudyResults(Displayable):
         is_early = self.facts.provisional is not None
         if is_early and not path.exists():
             path = self.path / PARTS_FOLDER / path.name
+
         try:
             if path.stat().st_size > CELL_SIZE_MAX:
                 raise ReportError(f"{path} is larger than {CELL_SIZE_MAX} bytes")
@@ -195,6 +196,7 @@ class StudyResults(Displayable):
             raise ReportError(
                 f"{path} is damaged; remove it, and tclearn study --resume repairs it"
             )
+
         for stored in rows:
             # An axis may be called `sampling`, and then keeps that column.
             row = {
@@ -250,6 +252,7 @@ def load_study(directory: str | Path) -> StudyResults:
         summary = read_json(path / SUMMARY_FILE)
     except StoreError as error:
         raise ReportError(str(error)) from None
+
     if summary is None:
         what = "no directory" if not path.is_dir() else f"no study: it has no {SUMMARY_FILE}"
         raise ReportError(f"{path} is {what}; give the directory of a study, such as studies/NAME")
@@ -259,6 +262,7 @@ def load_study(directory: str | Path) -> StudyResults:
             f"{path} is not finished ({summary.get('status')}); resume it with: "
             f"{command} --out {path} --resume"
         )
+
     for key, kind in _NEEDED.items():
         if not isinstance(results.get(key), kind):
             raise ReportError(f"{path / RESULTS_FILE} is damaged: it has no {key}")

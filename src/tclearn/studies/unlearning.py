@@ -87,12 +87,15 @@ def measure_unlearning(
     """
     if scenario.learns_policy:
         raise MisfitError(("validation", "score"), "the attack needs a classifier, not a policy")
+
     results: dict[str, list[_Attacked]] = {}
     for number in range(seeds):
         progress("training and attacking", number, seeds)
         seed = stream_seed(scenario.seed, "unlearning", number)
         for name, attacked in _attacks(scenario.model_copy(update={"seed": seed})):
             results.setdefault(name, []).append(attacked)
+
+    # Each seed is compared with its own retrained model, which never saw those patients.
     yardstick = results[RETRAINED]
     models = {
         name: AttackedModel(

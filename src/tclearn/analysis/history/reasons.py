@@ -113,7 +113,7 @@ def describe_wait(wait: Wait, subject: str = "It") -> str:
     for cause, nodes in by_cause.items():
         verb = "has" if len(nodes) == 1 else "have"
         state = f"been {cause}" if cause else "not been heard in this slot"
-        clauses.append(f"{list_names(nodes)} {verb} {state}")
+        clauses.append(f"{join_hospitals(nodes)} {verb} {state}")
     return "; ".join(clauses) + "."
 
 
@@ -131,12 +131,12 @@ def describe_waits(waits: Mapping[str, Wait], where: str = "") -> Iterator[str]:
             wait = replace(wait, missing=())
         told.update(wait.missing)
         verb, subject = ("waits", "It") if len(lanes) == 1 else ("wait", "Each")
-        yield f"{list_names(lanes)} {verb}{where}. {describe_wait(wait, subject)}"
+        yield f"{join_hospitals(lanes)} {verb}{where}. {describe_wait(wait, subject)}"
     if others := [lane for lanes in groups[WAITS_MAX:] for lane in lanes]:
-        yield f"There is no quorum for {list_names(others)} either."
+        yield f"There is no quorum for {join_hospitals(others)} either."
 
 
-def list_names(names: Sequence[str]) -> str:
+def join_hospitals(names: Sequence[str]) -> str:
     """Join the names of hospitals, or the first of many."""
     return join_names(names) if len(names) <= NAMES_MAX else abbreviate_names(names, NAMES_MAX)
 

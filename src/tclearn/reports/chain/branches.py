@@ -113,6 +113,8 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
     branches = [Branch(reference.name, reference.blocks)]
     if audit is None:
         return ChainTree(tuple(branches), (), forked=False)
+
+    # A replica whose head is on no branch either extends one, or starts a new one.
     heads = {
         each.node: (each.height, each.chain_head)
         for each in audit.replicas
@@ -130,10 +132,13 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
                 branches[parent] = Branch(name, blocks, extended.start, extended.parent)
             elif 0 < start < len(blocks):
                 branches.append(Branch(name, blocks, start, parent))
+
+    # A replica that ends before the branches part belongs to none of them.
     for name in sorted(heads, key=natural_sort_key):
         containing, owner = _find_branches(branches, *heads[name]), owner_of(name)
         if len(containing) == 1 and owner not in containing[0].holders:
             containing[0].holders.append(owner)
+
     forked = any(
         each.conviction is not None and each.conviction.misconduct is Misconduct.FORK
         for each in audit.findings

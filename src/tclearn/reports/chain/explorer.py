@@ -38,9 +38,12 @@ def draw_explorer(tree: ChainTree) -> Markup:
     heights = _list_heights(tree)
     blocks = list(tree.own_blocks(heights))
     anchors = {block_anchor(stored) for _, _, stored in blocks}
+
+    # The explorer opens at the most telling block: a fork, accepted poison, or a rejection.
     rejected = (height for height, _, stored in blocks if block_look(stored).role == "rejected")
     poisoned = (height for height in heights if height in tree.poisoned)
     opening = next(iter((*tree.split_heights, *poisoned, *rejected)), min(1, heights[-1]))
+
     items, articles = [], []
     for height, index, stored in blocks:
         look, anchor = tree.look_of(stored), block_anchor(stored)
@@ -59,6 +62,7 @@ def draw_explorer(tree: ChainTree) -> Markup:
                 data_opening=height == opening,
             )
         )
+
     omitted = heights[-1] + 1 - len(heights)
     note = f"{plural(omitted, 'height')} omitted; tclearn ledger log lists all."
     return tag(
@@ -76,6 +80,7 @@ def _list_facts(
     branch = tree.branches[index]
     stored = branch.blocks[height]
     core, seal = stored.block.core, stored.block.seal
+
     yield "hash", tag("code", stored.core_hash.hex())
     if height:
         parent, digest = branch.blocks[height - 1], tag("code", core.prev.hex())
@@ -89,6 +94,7 @@ def _list_facts(
         link = tag("a", f"sequence diagram of slot {core.slot}", href=f"#slot-{core.slot}")
         command = tag("code", f"tclearn report --slot {core.slot}")
         yield "messages", link if core.slot in tree.drawn_slots else join(command, " draws them")
+
     yield from _describe_body(tree, stored)
     if signers := sorted((vote.node for vote in seal.votes), key=natural_sort_key):
         yield "certificate signed by", ", ".join(signers)

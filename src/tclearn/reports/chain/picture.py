@@ -38,6 +38,7 @@ def draw_chain(
         _draw_scores(tree, heights),
         class_="chain-grid",
     )
+
     caption = _write_caption(tree, heights, score_name or "score")
     caption += _describe_outages(list(shaded))
     if tree.initial_score is not None and _restores_genesis(tree, heights):
@@ -46,6 +47,7 @@ def draw_chain(
         caption += f" {VOTES_LEGEND}"
     if tree.false_voters:
         caption += " A verdict with ! contradicts its own scores."
+
     return tag(
         "figure",
         tag("div", grid, *votes, class_="chain-scroll", style=f"--columns:{len(heights)}"),
@@ -142,6 +144,7 @@ def _draw_scores(tree: ChainTree, heights: Sequence[int]) -> Markup | None:
     shown = [each[height] for each in scores for height in heights if height in each]
     if not shown:
         return None
+
     high, span = max(shown), max(1, max(shown) - min(shown))
     marks: list[Markup] = []
     for index, branch in enumerate(tree.branches):
@@ -163,6 +166,7 @@ def _draw_scores(tree: ChainTree, heights: Sequence[int]) -> Markup | None:
             tag("line", x1=x1, y1=y1, x2=x2, y2=y2, stroke_dasharray="5 4" if index else None)
             for (x1, y1), (x2, y2) in pairwise(current)
         )
+
     row = 2 * len(tree.branches) + 1
     return tag("svg", *marks, role="img", aria_label="Validation scores", style=f"grid-row:{row}")
 

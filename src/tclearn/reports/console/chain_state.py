@@ -60,6 +60,7 @@ def members_output(state: ChainState) -> Output:
     ]
     ever = {node for each in state.memberships for node in each.nodes}
     former = sorted(ever - state.members.nodes.keys(), key=natural_sort_key)
+
     rows = [
         (
             each["hospital"],

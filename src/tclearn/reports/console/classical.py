@@ -35,6 +35,7 @@ def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> O
         )
         for each in run.steps
     ]
+
     today = f"read {run.recorder_reads} of {run.records} records today"
     learned = f"read {run.learner_reads} of {run.records} records"
     facts = [
@@ -43,6 +44,7 @@ def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> O
         ("eavesdropper", f"{today}, {run.recorder_reads_later} once X25519 is broken"),
         ("learner", f"{learned}; in `tclearn run quickstart` no record leaves its hospital"),
     ]
+
     title = f"{cohort}: {len(SOURCES)} sources, one learner; {_SUITES[suite]}, AES-256-GCM, SHA-256"
     table = Table(("step", "tampering", "result", "sent"), rows)
     parts: list[Part] = [title, "", table, "", Facts(facts)]

@@ -68,6 +68,7 @@ def log_output(replica: Path) -> Output:
         )
         for row in blocks
     ]
+
     columns = ("height", "type", "proposer", "content", "accept", "proposed", "core hash")
     legend = "'accept' counts the hospitals whose verdict in the block accepts its candidate"
     parts: list[Part] = [Table(columns, rows), "", legend, _SCORE_LEGEND]
@@ -172,6 +173,7 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
     if is_decided:
         signers = list_hospitals(each.node for each in seal.votes) or "nobody"
         facts.append(("certificate", f"{signers} signed this outcome, whatever their verdicts"))
+
     where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
     facts += [
         ("core hash", entry.core_hash.hex()),
@@ -179,6 +181,7 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
         ("stored in", f"{where}, {len(entry.record.payload)} bytes"),
     ]
     yield Facts(facts)
+
     if is_decided:
         yield ""
         yield from tabulate_verdicts(entry.block, absent)
@@ -270,6 +273,7 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
     if withdrawn is not None:
         facts.append(("with updates of", ", ".join(model_at.affected)))
     facts.append(("next decided by", ", ".join(members)))
+
     data = {
         "height": model_at.state.height,
         "time_us": model_at.state.time_us,
@@ -320,6 +324,7 @@ def inclusion_output(proven: ProvenRecord) -> Output:
         f"{proven.signature_count} signatures of the block against the keys and quorum sets of "
         "that chain"
     )
+
     data = {
         "verdict": "proven",
         "height": proven.block.core.height,

@@ -1,5 +1,6 @@
 """A replay as text and JSON: its comparison with the recorded run, and a hospital's timeline."""
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict
 from itertools import groupby
@@ -114,6 +115,7 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
         yield f"The log of events ({TRACE_FILE}) is identical in {extent} {lines}."
     if replay.replayed and not replay.whole:
         yield _AS_FAR[replay.status in WHOLE]
+
     for each in replay.differences[:SHOWN_COUNT_MAX]:
         yield bad("difference"), f" {each}"
     if (hidden := len(replay.differences) - SHOWN_COUNT_MAX) > 0:
@@ -150,6 +152,8 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
     up_to = "" if timeline.until is None else f", up to slot {timeline.until}"
     yield bold(f"what {who} received and decided"), f"{up_to}; times are simulated"
     yield ""
+
+    # Only the slot that `--until` names is shown in full; each other gets one line.
     full = slots[-1:] if timeline.until is not None else []
     earlier = slots[: len(slots) - len(full)]
     if len(earlier) > SLOTS_MAX:
@@ -159,6 +163,7 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
     for slot, moments in full:
         yield f"slot {slot} in full" if single else f"slot {slot}, main events"
         yield from _limit_lines(moments, parted, single=single)
+
     if timeline.until is None:
         yield from ("", "one slot in full: --until SLOT; everything: --json")
     elif slots and slots[-1][0] < timeline.until:
@@ -197,10 +202,9 @@ def _lines(moments: Iterable[TimelineEvent], parted: int | None, *, single: bool
 def _summary(slot: int, moments: list[TimelineEvent], timeline: Timeline, *, single: bool) -> str:
     """Summarise a slot in one line: verdicts, decisions, blocks and message counts."""
     start, end = (f"{each.time_us / 1_000_000:.3f}" for each in (moments[0], moments[-1]))
-    counts: dict[str, int] = {}
-    for moment in moments:
-        counts[moment.kind] = counts.get(moment.kind, 0) + 1
-    parts = []
+    counts = Counter(moment.kind for moment in moments)
+    objections = [f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if counts[kind]]
+
     if single:
         parts = [
             f"validates {_describe_statement(m.words, brief=True)}"
@@ -208,17 +212,13 @@ def _summary(slot: int, moments: list[TimelineEvent], timeline: Timeline, *, sin
             if m.kind == "judges"
         ]
         parts += [f"appends {describe_event(m)}" for m in moments if m.kind == "appends"]
-        parts += [
-            f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
-        ]
-        parts += [f"received {counts.get('hears', 0)}, sent {counts.get('says', 0)} statements"]
+        parts += objections
+        parts += [f"received {counts['hears']}, sent {counts['says']} statements"]
     else:
         accepted = sum(m.kind == "judges" and m.words.get("accept") is True for m in moments)
-        parts = [f"{accepted} of {counts.get('judges', 0)} accept it"]
-        parts += [f"{counts.get('appends', 0)} of {len(timeline.instances)} append"]
-        parts += [
-            f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
-        ]
+        parts = [f"{accepted} of {counts['judges']} accept it"]
+        parts += [f"{counts['appends']} of {len(timeline.instances)} append"]
+        parts += objections
     return f"slot {slot:>3}  {start} to {end} s  {'; '.join(parts)}"
 
 

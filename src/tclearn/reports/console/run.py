@@ -152,6 +152,7 @@ def _list_details(result: RunResult, repeat: str) -> Iterator[Part]:
     if facts.records is not None and facts.records.years:
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")
+
     lines = [
         *(row for row in measurement_rows(facts) if isinstance(row, Detail)),
         *(("violations", f"{count} by {node}") for node, count in (facts.accused or {}).items()),

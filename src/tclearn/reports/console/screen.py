@@ -26,11 +26,13 @@ def screening_output(title: str, screening: Screening, more: Mapping[str, Any]) 
         ("keys, once per patient", f"{_ms(costs.keys_ms)}, {size(costs.key_bytes)}"),
         ("record, model, score", ", ".join(map(size, sizes))),
     ]
+
     secrets = ("record", "model", "score")
     rows = [
         (role, *("yes" if name in readable else "-" for name in secrets))
         for role, readable in screening.sees.items()
     ]
+
     parts: list[Part] = [f"{title}: {screening.patients} patients, each with their own key", ""]
     parts += [Facts(facts), "", Table(("who can read", *secrets), rows)]
     if "vaults" in more:

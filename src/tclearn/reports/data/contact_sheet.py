@@ -69,6 +69,7 @@ def render_contact_sheet(check: DataCheck) -> str:
         raise DataError(f"--html shows images, and {dataset.name} has none; omit it")
     if find_spec("PIL") is None:
         raise DataError(f"--html needs another package: {pip_install('pillow')}")
+
     page = Page(
         kicker="Contact sheet",
         title=printable(dataset.name),
@@ -106,6 +107,7 @@ def _describe_reading(check: DataCheck) -> PageSection:
     ):
         if count > most:
             words.append(f"Only the first {most} of {count} {what} are shown.")
+
     tables = [Table(*grid) for grid in image_grids(dataset, check.preparation)]
     if remarks := collect_remarks(check):
         tables.insert(0, Table(("remark",), [(each,) for each in remarks], title="Remarks"))
@@ -118,6 +120,7 @@ def _show_sites(check: DataCheck) -> Iterator[PageSection]:
     fit_rows = _spread(np.arange(len(dataset)), FITTED_ROWS_MAX)
     fitted = fit_preprocessing(dataset, [fit_rows], check.preparation)
     counts = count_labels(dataset)
+
     sites = np.zeros(len(dataset), np.int64) if dataset.sites is None else dataset.sites
     site_names = dataset.site_names[:SITES_MAX] or ("All images",)
     groups = {
@@ -130,6 +133,7 @@ def _show_sites(check: DataCheck) -> Iterator[PageSection]:
         key: [_view_row(fitted, row) for row in _choose_rows(rows, counts)]
         for key, rows in groups.items()
     }
+
     window = _find_window(dataset, [view for own in views.values() for view in own])
     for site, name in enumerate(site_names):
         galleries = tuple(

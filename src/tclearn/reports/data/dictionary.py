@@ -258,6 +258,8 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
     dataset = check.dataset
     summaries = {site: summarise_set(dataset, rows) for site, rows in rows_by_site(dataset).items()}
     grid = counts(dataset, "site", summaries)
+
+    # Long names of hospitals would make the table too wide, and get one of their own.
     renamed = {site: hospital for site, hospital in check.hospitals.items() if site != hospital}
     if any(len(hospital) > _NAME_WIDTH_MAX for hospital in renamed.values()):
         sites = shorten_names(list(renamed), _NAME_WIDTH_MAX)
@@ -268,11 +270,13 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
         grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
     yield grid
     yield from (Grid(*each) for each in image_grids(dataset, check.preparation))
+
     entries = check.dictionary.entries[:COLUMNS_MAX]
     rows = [(each.name, each.role, each.kind, _values(each), _gaps(each)) for each in entries]
     if more := len(check.dictionary.entries) - len(entries):
         rows.append((f"and {more} more", "", "", "", ""))
     yield Grid(("column", "role", "kind", "values", "missing"), rows)
+
     features = [entry for entry in entries if entry.role == "feature" and entry.sites]
     if features and len(features[0].sites) <= SITES_MAX:
         yield from _compare_sites(features)

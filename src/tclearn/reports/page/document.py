@@ -138,6 +138,7 @@ def _header(page: Page) -> Markup:
         tag("p", page.description, class_="lead") if page.description else None,
         None if page.opens_with_verdict else verdict,
     )
+
     match page.picture:
         case None:
             opening = join(story, *words)
@@ -148,6 +149,7 @@ def _header(page: Page) -> Markup:
             opening = join(story, _table(page.picture), *words)
         case _:
             opening = tag("div", story, _part(page.picture), tag("div", *words), class_="finding")
+
     facts = (tag("div", tag("dt", name), tag("dd", _typeset(value))) for name, value in page.facts)
     return tag(
         "header",

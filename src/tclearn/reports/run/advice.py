@@ -11,7 +11,7 @@ from typing import Final
 from tclearn.analysis.ending.tables import read_tables
 from tclearn.config.constraints.guide import may_add_guide
 from tclearn.config.constraints.selection import HOSPITALS_MIN
-from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poison, Silence
+from tclearn.config.faults import Bias, Collude, Crash, Fault, Firewall, Partition, Poison, Silence
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.schema.units import format_duration
@@ -67,6 +67,7 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
     remedies = _list_absence_remedies(run)
     if not unexpected:
         return remedies
+
     origins = fault_origins or range(len(run.scenario.faults))
     found: list[Advice] = []
     for name, result in unexpected.items():
@@ -83,6 +84,7 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
         elif result.verdict == Status.VIOLATED:
             found += _EXPLAIN.get(name, _explain_by_faults)(run)
     found += remedies
+
     if fault_origins is None and any("faults." in each.why + each.options for each in found):
         numbering = (
             f"faults are numbered as in {run.path / SCENARIO_FILE}, where a fault of several"
@@ -101,6 +103,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
         *_lasting_network_faults(run, origins),
     ]:
         return outages
+
     if run.status == Ending.TIME_LIMIT or run.facts.reason == LATE:
         accounts = run.facts.accounts
         losses = [] if accounts is None else accounts.losses
@@ -110,6 +113,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
             return _explain_loss(run, accounts, max(empty, key=lambda each: each.slots))
         why = "the simulated time ran out while hospitals were still at work"
         return [Advice(why, (f"time_limit={format_duration(10 * scenario.time_limit_us)}",))]
+
     if scenario.protocol.name == "majority":
         why = "the protocol majority votes once, so a split vote is final; SCP and PBFT vote again"
         return [Advice(why, ("protocol.name=scp",))]
@@ -190,17 +194,23 @@ def _explain_fork(run: RunResult) -> list[Advice]:
     return [Advice(why, ())]
 
 
+def _accepts_poison(fault: Fault) -> bool:
+    if isinstance(fault, Poison):
+        return bool(fault.accepts)
+    if isinstance(fault, Bias):
+        return fault.verdict == "accept"
+    return isinstance(fault, Collude)
+
+
 def _explain_accepted_poison(run: RunResult) -> list[Advice]:
     scenario = run.scenario
     if scenario.has_guide:
         why = "a reference update bounds the poison but keeps it, so containment cannot hold"
         return [Advice(why, ("expect.containment=any",))]
-    faults = find_acted_faults(run).values()
-    if any(isinstance(each, Poison) and each.accepts for each in faults) or any(
-        isinstance(each, Collude) or (isinstance(each, Bias) and each.verdict == "accept")
-        for each in faults
-    ):
+
+    if any(map(_accepts_poison, find_acted_faults(run).values())):
         return [*_averaged_poison(run), *_explain_by_faults(run)]
+
     if scenario.combination is not None and scenario.combination.rules != ("mean",):
         why = (
             "containment needs a weight of 0 for all poison, but a rule may only bound its weight,"
@@ -313,10 +323,13 @@ def _averaged_poison(run: RunResult) -> Iterator[Advice]:
         return
     if scenario.admission is not None or scenario.selection is not None or scenario.has_guide:
         return
+
     why = (
         f"with fedavg every candidate contains the update of {list_names(poisoners)}, and"
         " validation can only accept or reject the whole"
     )
+
+    # Plaintext updates can be judged one by one; hidden ones can only be bounded or searched.
     protection = scenario.protection
     if protection is None or protection.aggregation == "clear":
         if len(scenario.hospitals) >= HOSPITALS_MIN and not scenario.training.is_sampled:

@@ -116,6 +116,7 @@ def failed_fork_sections(run: RunResult) -> Iterator[PageSection]:
     attempt = find_failed_fork(run)
     if attempt is None:
         return
+
     shared = frozenset.intersection(*attempt.sides)
     bound = "" if attempt.is_exact else "≥ "
     left, right = (
@@ -126,6 +127,7 @@ def failed_fork_sections(run: RunResult) -> Iterator[PageSection]:
         )
         for side, count in zip(attempt.sides, attempt.missing_counts, strict=True)
     )
+
     chart = OverlapChart(
         key="fork-sides",
         title="The two sides",

@@ -47,6 +47,7 @@ class LedgerBackedRun(RunResult):
         # verdicts, and the counts that include them, stay as the run states them.
         owner = owner_of(self.reference.directory.name)
         is_owner_faulty = owner in faulty_hospitals(self.scenario.faults)
+
         if name == "rounds":
             rows = [
                 _core_cells(block) | ({} if is_owner_faulty else _seal_cells(block))
@@ -71,12 +72,15 @@ def _correct_summary(facts: Summary, blocks: Sequence[Block], end: ChainState) -
     facts = replace(
         facts, chain_id=end.chain_id.hex(), chain_head=end.head.hex(), environment=end.environment
     )
+
     final = blocks[end.models[-1].height].core.body
     if facts.global_score is not None and isinstance(final, ModelCandidate):
         facts = replace(facts, global_score=replace(facts.global_score, final=final.global_score))
+
     bound = None if end.genesis.norm is None else read_norm_bound(end.genesis.norm)
     if facts.proofs is not None and bound is not None:
         facts = replace(facts, proofs=replace(facts.proofs, norm_bound=bound))
+
     if facts.selection is not None:
         rows = [row for row in _update_rows(blocks) if row["fate"] != "left-out"]
         ranked = Counter(row["hospital"] for row in rows)

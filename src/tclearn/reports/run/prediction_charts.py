@@ -92,6 +92,7 @@ def _chart_risks(name: str, positive: NDArray[np.bool_], risks: Numbers) -> Iter
     groups = group_by_rank(risks, 10, 4 * ROWS_MIN)
     if not groups or min(positive.sum(), (~positive).sum()) < ROWS_MIN:
         return
+
     predicted = tuple(float(risks[rows].mean()) for rows in groups)
     observed = tuple(float(positive[rows].mean()) for rows in groups)
     intervals = [rate_interval(int(positive[rows].sum()), len(rows), 0.95) for rows in groups]
@@ -131,6 +132,7 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
             lines.append(Line(entry, x, y, series(len(lines)), "line"))
     if not lines:
         return Absent("The ROC curve", _TOO_FEW)
+
     about = f"The final model. {_POOLED}"
     if len(outcomes) > max(1, len(saturated)):
         about += " A number in the legend is the AUROC of that outcome against the rest."
@@ -138,6 +140,7 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
         about += f" {_SATURATED}"
     if len(lines) < len(outcomes):
         about += f" Of {len(outcomes)} outcomes, the rarest are omitted."
+
     return LineChart(
         "roc",
         "ROC curve on the test set",
@@ -160,6 +163,7 @@ def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
     if (len(truths), len(predictions)) != (2, 1):
         raise ReportError(f"{PREDICTIONS_FILE} is damaged: expected a time, an event and a risk")
     ((unit, times), (_, events)), (risks,) = truths.items(), predictions.values()
+
     groups, grid = group_by_rank(risks, len(_RISKS), 4 * ROWS_MIN), choose_times(times)
     lines = []
     for rows, (name, role) in zip(groups, _RISKS.get(len(groups), {}).items(), strict=True):
@@ -169,6 +173,7 @@ def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
     if all(len(each.x) == 1 for each in lines):
         yield Absent("The Kaplan-Meier curves", _TOO_FEW)
         return
+
     yield LineChart(
         "kaplan-meier",
         "Kaplan-Meier curves on the test set",
@@ -211,6 +216,7 @@ def _chart_calibration(key: str, name: str, truth: Numbers, predicted: Numbers) 
         high=tuple(mean + spread for mean, spread in zip(y, spreads, strict=True)),
         notes=tuple(f"predicted {a:.4g}, observed {b:.4g}" for a, b in zip(x, y, strict=True)),
     )
+
     return LineChart(
         key,
         "Observed against predicted on the test set",

@@ -17,6 +17,7 @@ def records_section(run: RunResult) -> Iterator[PageSection]:
     records = run.facts.records
     if records is None or not records.years:
         return
+
     years = tuple(each.year for each in records.years)
     ours = tuple(each.coalition / PPM for each in records.years)
     theirs = tuple(each.first_data / PPM for each in records.years)
@@ -33,6 +34,7 @@ def records_section(run: RunResult) -> Iterator[PageSection]:
             Line("first block only", years, theirs, series(1), symbol="square"),
         ),
     )
+
     words = "A hospital commits to each new block of records before it trains on it. To list them:"
     command = command_line(["tclearn", "ledger", "data-at", str(run.path), f"year {years[-1]}"])
     yield PageSection("records", "Arriving records", words, (chart, years_table(records)), command)

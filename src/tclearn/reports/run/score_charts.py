@@ -65,11 +65,13 @@ def score_charts(run: RunResult) -> Iterator[Part]:
             )
             yield _chart(run, "test-scores", "Test score", name, {_ALL: score})
         return
+
     scores = _list_shown(run, performance.scores)
     pooled = {name_metric(each.metric): each for each in scores if each.site is None}
     if not pooled:
         yield Absent("The test scores", f"it has fewer than {ROWS_MIN} rows")
         return
+
     name, first = next(iter(pooled.items()))
     sites = [each for each in scores if each.site is not None and each.metric == first.metric]
     if len(pooled) > 1 or not sites:
@@ -110,6 +112,7 @@ def _chart_gains(gain: Gain, sites: Sequence[GainRow]) -> BarChart:
         low=tuple(lead.interval[0] / 10_000 if lead.interval else None for lead in leads),
         high=tuple(lead.interval[1] / 10_000 if lead.interval else None for lead in leads),
     )
+
     return BarChart(
         key="gains",
         title="Who gains",
@@ -130,12 +133,14 @@ def score_table(run: RunResult) -> Iterator[Table]:
     stated = run.facts.performance.scores if run.facts.performance else ()
     if not stated:
         return
+
     metrics = list(dict.fromkeys(each.metric for each in stated))
     shown = {(each.site, each.metric): describe_score(each) for each in _list_shown(run, stated)}
     rows = [
         (_ALL if site is None else site, *(shown.get((site, each), "-") for each in metrics))
         for site in dict.fromkeys(each.site for each in stated)
     ]
+
     about = "The final model's scores, with 95 % intervals where the test set has enough rows."
     if run.facts.performance and (cut_off := run.facts.performance.cut_off) is not None:
         about += f" The cut-off is the {describe_cut_off(cut_off)}."
@@ -144,6 +149,7 @@ def score_table(run: RunResult) -> Iterator[Table]:
         about += f" Mean risk: {risk}."
     if len(shown) < len(stated):
         about += f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}."
+
     columns = ("site", *map(name_metric, metrics))
     if len(rows) == 1:  # a row for each metric fits a phone
         columns, rows = ("metric", _ALL), list(zip(columns[1:], rows[0][1:], strict=True))
@@ -181,6 +187,7 @@ def _chart(
         tuple(_fraction(each.interval[0]) if each.interval else None for each in scores),
         tuple(_fraction(each.interval[1]) if each.interval else None for each in scores),
     )
+
     names = _OWN_NAMES | (BASELINE_NAMES if run.facts.guide is None else GUIDED_BASELINE_NAMES)
     has_own = any("own" in score.baselines for score in scores)
     baselines = [
@@ -193,6 +200,7 @@ def _chart(
         for name, role in (_AT_SITES if has_own else _BASELINES).items()
         if any(name in each.baselines for each in scores)
     ]
+
     about = "The final model."
     if any(each.interval for each in scores):
         about += " Lines are its 95 % intervals."
@@ -200,6 +208,7 @@ def _chart(
         about += " Each site trains its own models without the coalition."
     elif baselines:
         about += " The baselines train without a coalition; those of hospitals are averaged."
+
     return BarChart(
         key,
         title,

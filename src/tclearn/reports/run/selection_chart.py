@@ -24,18 +24,21 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
     has_weights = "weight" in table and table["weight"].notna().any()
     if run.scenario.selection is None and not has_weights:
         return
+
     ranked: dict[tuple[str, int], Any] = {
         (str(row.hospital), int(str(row.slot))): row
         for row in table[table["fate"] != "left-out"].itertuples()
     }
     if not ranked:
         return
+
     columns = split_into_groups(sorted({slot for _, slot in ranked}), PLACES_MAX)
     hospitals = run.scenario.instances
     cells = [
         [[ranked[each, slot] for slot in slots if (each, slot) in ranked] for slots in columns]
         for each in hospitals
     ]
+
     grouped = f" A cell covers {len(columns[0])} rounds." if len(columns[0]) > 1 else ""
     meaning = "that G ranked last. That is no misconduct: some update is last in every round"
     if has_weights:

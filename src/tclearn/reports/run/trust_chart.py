@@ -47,21 +47,27 @@ def trust_chart(
         "poisons": {fault.hospital for fault in expanded.faults if isinstance(fault, Poison)},
         "stops": stopping_hospitals(expanded.faults) | crashed,
     }
+
+    # The first tag that names a hospital gives its group.
     groups = {
         hospital: value
         for values in reversed(list(scenario.tags.values()))
         for value, hospitals in values.items()
         for hospital in hospitals
     }
+
     nodes = {}
     for hospital in scenario.founders:
         kinds = [_KINDS[name] for name, members in sets.items() if hospital in members]
         notes = [each.name for each in kinds]
-        notes += [f"excluded for {excluded[hospital]}"] if hospital in excluded else []
-        notes += [f"quarantined: {quarantined[hospital]}"] if hospital in quarantined else []
+        if hospital in excluded:
+            notes.append(f"excluded for {excluded[hospital]}")
+        if hospital in quarantined:
+            notes.append(f"quarantined: {quarantined[hospital]}")
         notes += [f"the audit: {each.code}" for each in charged if each.node == hospital]
         kind = kinds[0] if kinds else _KINDS["honest"]
         nodes[hospital] = ChartNode(hospital, kind, "\n".join(notes), groups.get(hospital, ""))
+
     return QuorumChart(
         "trust",
         "Quorum sets of the founders" if len(nodes) < len(scenario.hospitals) else "Quorum sets",

@@ -41,6 +41,7 @@ def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
     """Lay out one case of an exploration; `command` repeats it."""
     result, *convictions = played.conclusion()
     evidence = " ".join(f"{each}." for each in convictions)
+
     violation = played.violation
     if violation is None and played.livelock is not None:
         words = "A livelock, which this protocol allows"
@@ -53,6 +54,7 @@ def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
     else:
         words = f"{violation.property.value.capitalize()} is violated"
         kind, verdict = "Counterexample", Verdict("bad", words, f"{violation.reason}. {evidence}")
+
     diagram = replace(make_diagram(kind.lower(), kind, played.history), command=command)
     about = (
         "An attacker chooses which messages arrive, which timers expire, and what Byzantine "

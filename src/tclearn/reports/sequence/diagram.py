@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby, zip_longest
 from typing import Final
 
-from tclearn.analysis.history.reasons import describe_waits, list_names
+from tclearn.analysis.history.reasons import describe_waits, join_hospitals
 from tclearn.analysis.history.recorder import fold_steps
 from tclearn.analysis.history.steps import History, Step, StepKind
 from tclearn.consensus.statements import REASON_DEADLINE
@@ -75,7 +75,8 @@ def make_diagram(key: str, title: str, history: History, finding: str = "") -> D
 def _summarise(history: History) -> Iterator[str]:
     proposers = dict.fromkeys(step.lane for step in history.steps if step.kind is StepKind.PROPOSE)
     if proposers:
-        yield f"{list_names(list(proposers))} proposed a candidate."
+        yield f"{join_hospitals(list(proposers))} proposed a candidate."
+
     verdicts = {
         step.lane: "got no candidate in time" if step.detail == REASON_DEADLINE else words
         for step in history.steps
@@ -84,17 +85,18 @@ def _summarise(history: History) -> Iterator[str]:
     if counts := [f"{count} {words}" for words, count in Counter(verdicts.values()).items()]:
         whose = plural(len(verdicts), "non-Byzantine hospital" if history.faulty else "hospital")
         yield f"Of {whose} with a verdict, {join_names(counts)}."
+
     decisions = history.decisions
     honest = [lane for lane in history.states if lane not in history.faulty]
     for value, lanes in decisions.items():
         everybody = "Every honest hospital" if history.faulty else "Every hospital"
-        who = everybody if len(lanes) == len(honest) else list_names(lanes)
+        who = everybody if len(lanes) == len(honest) else join_hospitals(lanes)
         yield f"{who} decided {value}."
     decided = {lane for lanes in decisions.values() for lane in lanes}
     if not decisions:
         yield "No honest hospital decided."
     elif others := [lane for lane in honest if lane not in decided | history.waits.keys()]:
-        yield f"{list_names(others)} did not decide."
+        yield f"{join_hospitals(others)} did not decide."
     yield from describe_waits(history.waits)
 
 

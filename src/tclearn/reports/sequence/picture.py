@@ -55,6 +55,7 @@ def draw_figure(diagram: Diagram) -> str:
     """Draw a diagram as an SVG file, with the lanes' names above and their last states below."""
     history = diagram.history
     lanes = _Lanes(diagram, interactive=False)
+
     texts, depth = [], 1
     names = [wrap(printable(lane), LABEL_MAX) for lane in history.lanes]
     top = LINE_PX * (max(map(len, names)) + bool(history.faulty)) + 6
@@ -62,9 +63,11 @@ def draw_figure(diagram: Diagram) -> str:
         x, lies = lanes.x(lane), lane in history.faulty
         state = wrap(printable(history.states.get(lane, "")), 23, max_lines=8, placeholder=" …")
         fill, depth = _colour("rejected" if lies else "text"), max(depth, len(state))
-        heading = _write_lines([*name, *[f"({history.faulty.get(lane)})"] * lies], x, LINE_PX + 2)
+        lines = [*name, f"({history.faulty[lane]})"] if lies else name
+        heading = _write_lines(lines, x, LINE_PX + 2)
         texts.append(tag("g", *heading, fill=fill, font_size="12", font_weight="bold"))
         texts += _write_lines(state, x, top + lanes.height + LINE_PX)
+
     width, height = LANE_PX * len(history.lanes), top + lanes.height + LINE_PX * depth + 8
     return tag(
         "svg",
@@ -216,6 +219,7 @@ class _Lanes:
             stroke=colour,
             stroke_dasharray="4 2" if step.kind in _DASHED else None,
         )
+
         label = printable(step.label)
         label = label if len(label) <= LABEL_MAX or not step.lane else f"{label[: LABEL_MAX - 1]}…"
         detail = _write_lines(tuple(map(printable, box.detail)), middle, box.top + BOX_PX + 5)

@@ -86,7 +86,9 @@ def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
     finding = f"Replication {index}{where}{reason}.{attack}"
     diagram = make_diagram(f"failed-{of}", f"{of.capitalize()} fails", history, finding)
     words = ["tclearn", "study", str(study.path), "--show", result.id, str(index)]
-    return replace(diagram, command=command_line(words + ["--allow-code"] * bool(cell.task.code)))
+    if cell.task.code:
+        words.append("--allow-code")
+    return replace(diagram, command=command_line(words))
 
 
 def _is_search(row: Mapping[str, Any]) -> bool:

@@ -141,6 +141,8 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
     """Slots with the reason to look at them, the most important first."""
     blocks = tree.branches[0].blocks[1:]
     cores = [each.block.core for each in blocks]
+
+    # What went wrong with the ledger or an invariant.
     for height in tree.split_heights:
         yield height, "the fork" if tree.forked else "the replicas differ"
     if not cores or cores[-1].type is not RecordType.END:
@@ -153,6 +155,8 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
             yield max(earlier, default=1), f"around the violation of {name}"
     for fault in tree.faults:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
+
+    # What the protocol has coped with.
     for each in blocks:
         if len({verdict.accept for verdict in each.block.seal.verdicts}) > 1:
             yield each.block.core.slot, f"{block_look(each).words}, disputed"
@@ -163,6 +167,8 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
     for outage in run.scenario.faults:
         if isinstance(outage, Crash):
             yield _find_slot(blocks, outage.at_us), f"around the crash of {outage.hospital}"
+
+    # An ordinary slot, in case nothing else happened.
     for each in blocks[:1]:
         yield 1, block_look(each).words
 

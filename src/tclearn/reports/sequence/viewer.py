@@ -55,6 +55,7 @@ def _draw_diagram(diagram: Diagram) -> Markup:
         class_="lanes",
         style=f"--lanes:{len(history.lanes)};--wide:{LANE_PX}px;--narrow:{narrow_px:.0f}px",
     )
+
     values = list(_explain_values(diagram))
     return tag(
         "figure",

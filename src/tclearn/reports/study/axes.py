@@ -101,6 +101,7 @@ def draw_selectable(
     others = [(name, values) for name, values in axes if name not in used]
     single = {name: values[0] for name, values in others if len(values) == 1}
     several = [(name, values) for name, values in others if len(values) > 1]
+
     charts: list[tuple[tuple[str, ...], Chart]] = []
     left_out = 0
     for point in product(*(values for _, values in several)):
@@ -115,6 +116,8 @@ def draw_selectable(
                 headings.get((name, where[name]), value_words(where[name])) for name, _ in several
             )
             charts.append((shown, replace(chart, key=_make_key(key, words, len(charts)))))
+
+    # The selector offers only the values that have a figure.
     if not charts:
         return
     if len(charts) == 1:

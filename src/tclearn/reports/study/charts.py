@@ -139,6 +139,7 @@ def _draw_estimates(
     scale = find_scale(results.restrict(shown))
     if not all(map(is_number, values_of(results, along))):
         return _draw_estimate_bars(results, where, along, lines, scale)
+
     drawn: list[Line] = []
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
@@ -153,6 +154,7 @@ def _draw_estimates(
         drawn += draw_theory(places, cells, number, drawn)
     if not drawn:
         return None
+
     return LineChart(
         "estimates",
         make_title(scale.title, where, results),
@@ -226,12 +228,14 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     matching = select_at(results.cells, where)
     if not matching:
         return None
+
     scale = find_scale(results.restrict(matching))
     columns, rows = values_of(results, along), values_of(results, down)
     by_point = {
         (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
         for each in matching
     }
+
     values: list[tuple[float | None, ...]] = []
     notes: list[tuple[str, ...]] = []
     marks: list[tuple[str, ...]] = []
@@ -242,6 +246,7 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
         marks.append(
             tuple(format_value(c.estimate.value, scale.quantity) if c else "" for c in cells)
         )
+
     return HeatMap(
         "heat",
         make_title(scale.title, where, results),

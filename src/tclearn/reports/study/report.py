@@ -58,6 +58,7 @@ def study_page(study: StudyResults) -> Page:
     thresholds = list(threshold_parts(results)) if results.thresholds else []
     curves = list(panel_parts(results))
     tables = list(overview_tables(results)) if _leads_with_table(results) else []
+
     # Where scores are compared, tables say what a heat map and dozens of charts would.
     compares_scores = bool(tables) and find_measure(results.question.of).unit == "ppm"
     estimates = list(estimate_parts(results))
@@ -65,6 +66,8 @@ def study_page(study: StudyResults) -> Page:
         estimates += heat_map_parts(results)
     votes: list[Part] = list(chart_votes(results))
     estimates = votes or estimates
+
+    # One figure or table opens the page, and is not repeated in its section.
     picture: Chart | Choice | Table | None = draw_opening(results)
     if picture is None:
         picture = tables.pop(0) if tables else _find_figure(thresholds or curves or estimates)
@@ -73,6 +76,7 @@ def study_page(study: StudyResults) -> Page:
     )
     if worst := worst_table(results):
         tables.insert(0, worst)
+
     sections = []
     if has_failure_curves(results):
         sections.append(PageSection("fewest", "Fewest attackers", "", (fewest_table(results),)))
@@ -88,6 +92,7 @@ def study_page(study: StudyResults) -> Page:
             "These tables compare the cells with each other, or with training outside a coalition."
         )
         sections.append(PageSection("comparisons", "Comparisons", words, tuple(tables)))
+
     if results.thresholds:
         words = (
             f"The greatest number of faulty {results.unit}s with which the property still holds, "
@@ -106,6 +111,7 @@ def study_page(study: StudyResults) -> Page:
     if estimates:
         words = "The estimate for each cell, plotted along the axes of the study."
         sections.append(PageSection("cells-drawn", "Along the axes", words, tuple(estimates)))
+
     if results.expectations or results.notes:
         sections.append(_make_expectations(results))
     sections += failure_sections(study)
@@ -121,6 +127,7 @@ def study_page(study: StudyResults) -> Page:
             (_tabulate_cells(results),),
         )
     )
+
     # The first screen states each condition once.
     footnote = picture.footnote if isinstance(picture, VegaChart) else ""
     return Page(

@@ -85,11 +85,13 @@ def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart |
                 "theory",
             )
         )
+
     sizes = [each for each in values_of(results, HOSPITALS) if isinstance(each, int | float)]
     third = Line("a third", (min(sizes), max(sizes)), (1 / 3, 1 / 3), "neutral", "theory")
     drawn = [line for line in drawn if line.x]
     if not drawn:
         return None
+
     most = max(y for line in drawn for y in line.y if y is not None)
     shown = {
         "thresholds": select_at(results.thresholds, where),
@@ -141,11 +143,13 @@ def _draw_bars(results: StudyFacts) -> Chart | None:
         or results.study
         for each in thresholds
     )
+
     held = tuple(each.held for each in thresholds)
     bars = [Bars("measured", held, "series-1", marks=tuple(map(mark_tolerated, thresholds)))]
     if any(marks := tuple(map(mark_predicted, thresholds))):
         predicted = tuple((each.theory_interval or [each.theory])[0] for each in thresholds)
         bars.append(Bars("theory", predicted, "faint", marks=marks))
+
     description = describe_thresholds(results)
     return BarChart(
         "thresholds",

@@ -50,6 +50,7 @@ def _describe_rates(harm: AimedHarm) -> str:
     rates = f"{victims}: {attacked} with {attackers}, {honest} unattacked"
     if harm.at_cut_off:
         rates += ", at each run's own cut-off"
+
     if harm.may_be_serious and not harm.is_serious and harm.high is not None:
         return f"{rates}; the rise is uncertain, and may be up to {harm.high * 100:.0f} points"
     match harm.finding:

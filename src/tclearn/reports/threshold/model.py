@@ -35,12 +35,14 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     if scores is None or scores.honest is None:
         yield "model", f"not measured: {explain_unmeasured(scores)}"
         return
+
     seeds = plural(scores.seeds, "seed")
     if (test_set := scores.test_set) is not None:
         total = test_set.patients + test_set.other_patients
         seeds += _TEST_SETS.get(test_set.origin, "").format(patients=test_set.patients, total=total)
     score = f"{scores.metric or 'score'} {percent_of_one(scores.honest)}"
     yield "model", f"{score} on the test set T without attackers; {seeds}"
+
     for drop in scores.drops:
         yield f"with {len(drop.hospitals)}", _describe_cost(drop, scores)
         yield from (("", line) for line in _describe_details(drop, scores))
@@ -48,6 +50,7 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
         for count in sorted({count for each in scores.attacked.values() for count in each}):
             least = min(each[count] for each in scores.attacked.values() if count in each)
             yield f"with {count}", f"test score {percent_of_one(least)} under the worst attack"
+
     yield from explain_silence(scores)
     yield "margin", f"the model goes bad if it loses more than {scores.margin * 100:g} points"
     yield from describe_harms(scores)
@@ -204,12 +207,15 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         whom = "test patients" if scores.test_set.origin == "given" else "patients"
         yield "others", f"for other {whom}, {subject} {intervals}; more patients narrow this"
     yield from (("G", line) for line in describe_global_set(scores))
+
+    # The frequency at which all seeds together still miss a ruin with `_MISS_CHANCE`.
     tolerated = [drop for drop in drops if drop.searched and drop.value <= scores.margin]
     if tolerated:
         seed_count = min(drop.seeds or scores.seeds for drop in tolerated)
         share = percent_of_one(1 - _MISS_CHANCE ** (1 / seed_count), 0)
         seeds = plural(seed_count, "seed")
         yield "rare", f"{seeds} may miss an attack that ruins fewer than {share} of the runs"
+
     if drops:
         counts = [f"{plural(e.plans, 'attack')} with {len(e.hospitals)}" for e in drops if e.plans]
         tried = f"{join_names(counts)} malicious" if counts else plural(len(scores.tried), "attack")

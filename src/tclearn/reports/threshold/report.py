@@ -102,6 +102,8 @@ def tolerance_page(folder: Path) -> Page:
     rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
     words = "More and more hospitals are malicious, and the others have no faults."
+
+    # The curve opens the page if there is one, and otherwise the bars do.
     curve, bars = chart_scores(facts), _chart_thresholds(facts)
     overview = (table, evidence) if curve is None else (bars, table, evidence)
     return Page(
@@ -158,11 +160,13 @@ def _show_plans(facts: ToleranceFacts) -> Iterator[Part]:
 def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
     if facts.fork_run is None or not facts.fork_run.forked:
         return
+
     run = folder / facts.fork_run.path.name
     words = "A full run with a smallest splitting set. For its whole report:"
     section = PageSection(
         "fork", "The fork", words, (), command_line(["tclearn", "report", str(run)])
     )
+
     try:
         result = load_run(run)
         chain = choose_reference(run)  # this fork is no news, so nothing is said
@@ -173,6 +177,7 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
     except (ReportError, LedgerError) as error:
         yield replace(section, parts=(Absent("The messages", str(error)),))
         return
+
     quorums = (part for fork in fork_sections(run, tree, audit) for part in fork.parts)
     section = replace(section, parts=(*quorums, replace(diagrams, left_out=())))
     yield section
@@ -189,10 +194,12 @@ def _list_numbers(facts: ToleranceFacts) -> Iterator[KeyNumber]:
         verb = "tolerates" if is_settled else "may tolerate"
         note = f"malicious, of {plural(row.member_count or facts.hospitals, 'hospital')}"
         yield KeyNumber(f"{subject} {verb}", word_tolerated(row), note)
+
     if scores is None or scores.honest is None:
         return
     limit = f"without attackers; a loss of {scores.margin * 100:g} points is allowed"
     yield KeyNumber(f"Test {name_metric(scores)}", percent_of_one(scores.honest), limit)
+
     for harm in scores.aimed:
         label = f"{capitalise(harm.kind)} attack by {len(harm.hospitals)}"
         victims = VICTIMS[harm.kind].format(harm.label)
@@ -243,6 +250,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     )
     between = tuple(count - sum(ends) for ends in zip(tolerated, broken, strict=True))
     notes = tuple(f"tolerated: {word_tolerated(row)}" for row in measured)
+
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",

@@ -104,6 +104,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     if result.votes is not None:
         yield from (tabulate_counts(result.votes), "")
     yield from (f"note: {note}" for note in result.notes)
+
     rows = list(describe_evidence(result, result.path))
     if result.scenario.faults:
         rows.append(("faults", "the scenario's faults other than poison were left out"))
@@ -113,6 +114,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     drawings = f"{result.path / PAGE_FILE}, {result.path / PICTURE_FILE}"
     rows.append(("page", explain_address_limit() or drawings))
     yield from (Facts(rows), "")
+
     for heading, faults in list_plans(result.scores):
         yield f"{heading}, to repeat in a scenario:"
         yield from (Span(line, code=True) for line in faults.splitlines())

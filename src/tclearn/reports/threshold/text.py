@@ -168,13 +168,17 @@ def breaks_below_third(row: Tolerance, hospital_count: int) -> bool:
 
 def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     """The changes that help against the weakest point, with their effects, as lines."""
+    # A coalition that fails without any attacker needs no defence yet.
     if "reject" in result.weakest and result.thresholds["reject"].breaks == 0:
         return "Try longer timeouts or a better network; 'tclearn run' says what comes too late."
+
+    # An unfinished search has not tried any defence.
     lines = list(_advise_against_delay(result.scores))
     if result.extent != "complete":
         if not is_brief:
             lines.append("For the whole search and advice, let it finish without --quick.")
         return "\n".join(lines)
+
     if "model" in result.weakest:
         if result.weakest == ("model",):
             lines.append(_describe_defence(result.defence, is_brief=is_brief))
@@ -183,6 +187,8 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     if (change := result.quorum_change) is not None:
         effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
         lines.append(f"Try {change.purpose}, {effect}: {_as_options(change.settings)}")
+
+    # If no setting helps, only another network or more members can.
     if not lines and result.weakest and (count := result.thresholds[result.weakest[0]].breaks):
         if result.thresholds[result.weakest[0]].attack == ATTACKS["cut"]:
             return "Add links to network.graph, so that routes lead around these relays."
@@ -207,6 +213,7 @@ def _advise_rounds(scenario: Scenario) -> str:
 def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:
     if trial is None:
         return "No defence was tried: the others do not fit this scenario, or would need full runs."
+
     gain = describe_points(trial.after - trial.before, trial.low, trial.high)
     tried = plural(len(trial.tried), "defence")
     if trial.helps and is_brief:
@@ -222,6 +229,7 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:
             "The search has not attacked this defence. "
             f"To find its threshold, repeat the command with {_as_options(trial.settings)}"
         )
+
     if trial.after <= trial.before:
         return f"Of {tried} tried, none helped."
     return f"Of {tried} tried, none helped clearly. The choice, {trial.best}, gains {gain}."

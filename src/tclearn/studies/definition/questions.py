@@ -27,6 +27,8 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     """
     section = _resolve_short_forms(section, file)
     section = _resolve_against(section, file)
+
+    # The metric must exist at the study's fidelity.
     fidelity = file.study.fidelity
     if section.of is None:
         measure_names = ", ".join(measures_of(fidelity))
@@ -37,6 +39,8 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         raise MisfitError(of, describe_unknown(section.of, fidelity) + _try_hint(section, file))
     if fidelity not in measure.fidelities:
         raise MisfitError(of, describe_unmeasured(section.of, file))
+
+    # A threshold needs a status, unless a margin says when a score counts as broken.
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
     is_score = measure.unit == "ppm" and measure.better == "higher"
     if section.margin_ppm is not None or (section.kind == "threshold" and is_score):
@@ -49,14 +53,18 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
             f"expected a {wanted} for a {section.kind}, found '{section.of}', which is a "
             f"{measure.kind}; write 'kind: {fitting_kind}'{curve}",
         )
+
     _check_adversaries(section, fidelity)
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
         needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
         raise MisfitError(("question", "spare_timeouts"), needs)
+
     compares = not _reference_was_removed(section, file)
     if compares:
         _check_against(section, file)
     _check_worst(section, file)
+
+    allows_no_failure = section.of in SAFETY or _level(section) == 1
     return Question(
         section.kind,
         section.of,
@@ -64,7 +72,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         section.quantile_ppm / 1e6,
         _level(section),
         section.confidence_ppm / 1e6,
-        "clopper-pearson" if section.of in SAFETY or _level(section) == 1 else section.interval,
+        "clopper-pearson" if allows_no_failure else section.interval,
         section.search,
         section.adversaries,
         section.budget or 0,

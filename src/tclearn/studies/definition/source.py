@@ -292,6 +292,7 @@ def _scenario(
     changes = deepcopy(dict(study.scenario))
     if study.base is None:
         return changes
+
     is_name = is_shipped(study.base, SCENARIOS)
     relative_to = Path() if document.set_on_command_line(("base",)) else folder
     try:
@@ -305,6 +306,7 @@ def _scenario(
         raise ScenarioError(f"{document.place(('base',))}: base: {error}") from None
     if optional:  # a study has proofs only if it asks for them, or its base requires them
         base.pop("proof", None)
+
     merged = _merge({key: base[key] for key in base if key not in _OWNED}, changes)
     document.sites.update(named.sites)
     # Only a section of another kind is replaced, and can lose keys.

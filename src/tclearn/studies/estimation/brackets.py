@@ -64,6 +64,7 @@ def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     rows = [row for row in rows if IDLE not in row or not count_successes([row], question)]
     if not rows:
         return ProbeCounts(successes=0, count=0, idle=idle)
+
     successes = count_successes(rows, question)
     violated = [row for row in rows if is_failure(of, row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
@@ -97,6 +98,8 @@ def threshold_result(
             undecided.append(faulty)
         else:
             decisions[faulty] = outcome
+
+    # A probe above the first break cannot move the threshold, so it may stay undecided.
     bounds, note = _find_bracket(decisions, counts)
     undecided = [each for each in undecided if _matters(each, bounds)]
     if undecided:
@@ -106,6 +109,7 @@ def threshold_result(
     if untested := [each for each in undecided if probes[each].idle]:
         remark = f"not tested with {untested[0]} faulty: {probes[untested[0]].idle}"
         note = f"{remark}; {note}" if family.question.breaks_once and note else remark
+
     expected = family_theory(family)
     agrees = None
     if expected is not None and tentative:
@@ -119,6 +123,7 @@ def threshold_result(
         and verdicts_hide_forks(family.task.scenario, family.question.of)
     ):
         note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
+
     decided = not undecided
     located = bounds.located if decided else None
     size, tried = family.size, _total_attacks(probes.values())
@@ -187,6 +192,8 @@ def _summarise_probe(
     }
     if not question.breaks_once:
         return probe
+
+    # Only adversaries that succeed at some number of faulty hospitals are evidence of safety.
     if tried:
         potent = (count for name, (_, count) in counts.tried.items() if tried[name]["violations"])
         probe["potent"] = sum(potent)
@@ -244,9 +251,8 @@ def _find_bracket(
         # With `search: every` a property may hold again; its first break counts.
         broken = min(each for each, outcome in decisions.items() if outcome == "broken")
         below = [each for each, outcome in decisions.items() if outcome == "held" and each < broken]
-        return ThresholdBracket(
-            max(below, default=None), broken
-        ), "broken, and held again with more"
+        bounds = ThresholdBracket(max(below, default=None), broken)
+        return bounds, "broken, and held again with more"
     if bounds.broken is None and bounds.held == max(counts):
         return bounds, f"never broken, with up to {max(counts)} faulty"
     if bounds.held is None and bounds.broken == min(counts):
@@ -261,12 +267,11 @@ def _matters(undecided: int, bounds: ThresholdBracket) -> bool:
 
 def _agree(measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
     """Whether theory's threshold lies within the measured bracket, which may span several steps."""
-    held_below = measured.held is None or (
-        expected.held is not None and measured.held <= expected.held
-    )
+    if measured.held is not None and (expected.held is None or measured.held > expected.held):
+        return False  # it held where theory breaks it
     if measured.broken is None:
-        return held_below and expected.broken is None
-    return held_below and expected.broken is not None and expected.broken <= measured.broken
+        return expected.broken is None
+    return expected.broken is not None and expected.broken <= measured.broken
 
 
 def _breaks_early(family: Family, measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
@@ -282,8 +287,12 @@ def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> 
         return False
     for faulty, probe in probes.items():
         rate = predict_survival(family.cell(faulty))
-        if rate is None or (rate == 1 if probe.failures else rate**probe.count < family.error):
-            return False
+        if rate is None:
+            return False  # theory says nothing
+        if probe.failures and rate == 1:
+            return False  # theory allows no failure
+        if not probe.failures and rate**probe.count < family.error:
+            return False  # so many runs should have shown one
     return True
 
 

@@ -73,6 +73,7 @@ class Comparisons:
             if choosing := [row[of] for row in self._measured(cell)[::2]]:
                 merit = MEASURES[of].sign * fmean(choosing)
                 groups[repr([of, {**cell.axes, axis: ""}])].append((merit, cell))
+
         worst: list[WorstCell] = []
         for group in groups.values():
             _, cell = min(group, key=lambda each: each[0])

@@ -215,23 +215,28 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         measures=summarise_measures(rows, cell, sequential=stops_early(family)),
         violations=count_violations(rows, family.question),
     )
+
+    # The conditions that a table or figure must name beside the estimate.
+    optional: dict[str, object] = {}
     if family.counts is not None:
-        result = result.model_copy(update={"hospitals": len(cell.task.scenario.hospitals)})
+        optional["hospitals"] = len(cell.task.scenario.hospitals)
     if cell.task.by is not None:
-        result = result.model_copy(update={"by": cell.task.by})
+        optional["by"] = cell.task.by
     if rows and SAMPLING in rows[0]:
-        result = result.model_copy(update={"sets": rows[0][SAMPLING]})
+        optional["sets"] = rows[0][SAMPLING]
         if cell.task.scenario.has_guide:
-            result = result.model_copy(update={"guided": True})
+            optional["guided"] = True
     if timed_out := sum(has_timed_out(cell.question.of, row) for row in rows):
-        result = result.model_copy(update={"timed_out": timed_out})
+        optional["timed_out"] = timed_out
     if rows and CURVE in rows[0]:
-        result = result.model_copy(update={"metric": rows[0].get(METRIC)})
+        optional["metric"] = rows[0].get(METRIC)
+
+    # Further estimates that only a mean has.
     if cell.question.kind == "mean" and rows and CURVE in rows[0]:
-        result = result.model_copy(update={"curve": _estimate_curve(cell, rows)})
+        optional["curve"] = _estimate_curve(cell, rows)
     if cell.question.kind == "mean" and cell.question.against:
-        return result.model_copy(update={"difference": summarise_difference(cell, rows, others)})
-    return result
+        optional["difference"] = summarise_difference(cell, rows, others)
+    return result.model_copy(update=optional)
 
 
 def _estimate_curve(cell: Cell, rows: Rows) -> Curve:

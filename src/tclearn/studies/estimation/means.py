@@ -110,16 +110,21 @@ def _estimate(
     origin = sets[0]["origin"] if sets else None
     if len(values) < 2:
         return Mean(fmean(values) if values else None, None, None, origin)
+
     value = fmean(values)
     identical_seeds = len(values) if len(set(values)) == 1 else 0
     if quantity.is_rate:
         of_share = _bound_share(values, sides, confidence)
         return Mean(value, of_share, of_share, origin, identical_seeds)
+
+    # Seeds that split one data set anew share patients, so they vary less than new data would.
     split = [each for each in sets if each["origin"] == "split"]
     reuse = max((each["patients"] / each["other_patients"] for each in split), default=0.0)
     most = quantity.most if quantity.least == 0 and quantity.most < inf else None
     here = mean_interval(values, confidence, most=most)
     interval = mean_interval(values, confidence, reuse=reuse, most=most) if reuse else here
+
+    # More seeds do not shrink the error of a fixed set of patients, which a jackknife estimates.
     if jackknifed := [rows for rows in sides if _has_jackknife(of, rows)]:
         radius = _bound_patient_error(of, jackknifed, confidence)
         count = min(_count_deciding_patients(of, rows) for rows in jackknifed)
@@ -128,6 +133,7 @@ def _estimate(
         elif radius or interval:  # two cells with the same answers get no interval
             of_patients = _allow_for_unseen(value, radius, count, confidence, most)
             interval = _combine(value, interval or Interval(value, value), of_patients)
+
     if origin == "generated":
         here = None
     return Mean(value, _clip(here, quantity), _clip(interval, quantity), origin, identical_seeds)

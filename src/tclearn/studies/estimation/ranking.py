@@ -145,10 +145,12 @@ def _rank_methods(results: StudyFacts, names: Sequence[str]) -> list[Method]:
         return []
     if measure.follows_metric and is_on_t and not has_one_metric:
         return []
+
     # A method that was spared some numbers of attackers has no comparable worst case.
     groups = _group(results.cells, names)
     if len({frozenset(cell.axes.get(FAULTY_AXIS) for cell in group) for group in groups}) > 1:
         return []
+
     # A cell without a value is the worst if its runs failed, and otherwise it tested nothing.
     cells = [
         cell

@@ -329,6 +329,8 @@ def _find_rule(
         return None  # honest hospitals judge by chance
     if not all(map(fault.active, (1, scenario.rounds))):
         return None  # the rules are those of a fault in every round
+
+    # Hospitals that are down sign nothing false, but are missed as voters and as relays.
     stops = is_down_throughout(fault)
     if stops and of == "validity":
         return "nothing"
@@ -337,6 +339,8 @@ def _find_rule(
             return "halt"
         # Each replication draws a random graph of its own.
         return None if scenario.network.graph == "random-regular" else "cut"
+
+    # Poison and false verdicts have a rule only if all hospitals share a working quorum set.
     if of != "judgement" or quorums.common is None or quorums.is_halted:
         return None
     if isinstance(fault, Poison):

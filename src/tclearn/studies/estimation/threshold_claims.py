@@ -37,6 +37,8 @@ def judge_theory(
         return Judgement(sentence, "skipped", NO_CELLS)
     if not compared:
         return Judgement(sentence, "not met", NO_THEORY)
+
+    # One difference refutes the claim, even while other thresholds are open.
     if differing := [threshold for threshold in compared if threshold.agrees is False]:
         findings = [
             f"{_describe(threshold)}, in theory {_name_bracket(threshold.theory_interval or ())}"
@@ -44,6 +46,7 @@ def judge_theory(
         ]
         share = f"{len(differing)} of {len(compared)}"
         return Judgement(sentence, "not met", f"{share} do not: {join_findings(findings)}")
+
     if open_count := sum(threshold.agrees is None for threshold in compared):
         finding = f"none differs so far, but {open_count} of {len(compared)} need more runs"
         return Judgement(sentence, "undecided", finding)
@@ -51,6 +54,7 @@ def judge_theory(
         findings = list(map(_describe, wide))
         share = f"{len(wide)} of {len(compared)}"
         return Judgement(sentence, "undecided", f"open in {share}: {join_findings(findings)}")
+
     # A number that theory predicts too does not rest on the few runs alone.
     provisional = sum(bool(threshold.provisional) for threshold in compared)
     remark = f", {provisional} of them provisionally" if provisional else ""

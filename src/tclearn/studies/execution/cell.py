@@ -160,6 +160,7 @@ def build_scenario(task: CellTask, seed: int) -> Scenario:
         return scenario
     if not (task.faulty or task.chance):
         return _split_without_liars(scenario) if task.fault.get("kind") == SPLIT else scenario
+
     unfit = find_unfit_for(task.fault, scenario)
     if task.chance is not None:
         chosen = draw_faulty(task.chance, scenario, seed)
@@ -169,6 +170,7 @@ def build_scenario(task: CellTask, seed: int) -> Scenario:
         )
     else:
         chosen = place(task.faulty, scenario, task.placement, task.purpose, seed, unfit)
+
     added_faults = fill_fault(
         task.fault, chosen, these=task.chance is not None or task.by is not None
     )

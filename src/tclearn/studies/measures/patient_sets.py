@@ -82,6 +82,7 @@ def jackknife_test_set(
     model = on_test.rows
     if model is None:
         return {}
+
     subsets = leave_out_groups(_identify_patients(model.samples))
     scores = {"test_score": _score_subsets([model], reported, subsets)}
     if "auroc" in model.tallies:
@@ -90,6 +91,8 @@ def jackknife_test_set(
         scores["test_recall"] = [_find_lowest_recall(model, rows) for rows in subsets]
     if on_test.without:
         scores |= _jackknife_baselines(scenario, coalition, on_test, reported, subsets)
+
+    # A gain is taken within each subset, so that the error which both scores share cancels.
     if alone := scores.get("test_local_with_global"):
         scores["test_gain"] = _subtract(scores["test_score"], alone)
     if scores.keys() & _SITE_GAINS:

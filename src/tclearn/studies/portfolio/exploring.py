@@ -150,10 +150,11 @@ class GuidedAdversary:
         if found is None:
             runs, seed = self._plan(turn, seed)
             size = "--faulty", str(self._task.faulty), "--limit", str(runs)
-            live = ["--termination"] * self._testbed.live
+            live = ["--termination"] if self._testbed.live else []
             return "--search", self.name, *size, *live, "--set", f"seed={seed}"
         stalls = found.violation.property is Property.TERMINATION
-        return *["--termination"] * stalls, "--case", str(found.case)
+        options = ["--termination"] if stalls else []
+        return *options, "--case", str(found.case)
 
     def trace(self, turn: int, seed: int) -> CaseTrace | None:
         """The events of the minimised violation; None if the search finds none."""

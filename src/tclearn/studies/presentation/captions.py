@@ -119,16 +119,16 @@ def name_statistic(results: StudyFacts) -> str:
         measures = list(dict.fromkeys(cell.estimate.of for cell in results.cells))
         both = " or ".join(name_measure(results, of) for of in measures)
         name = both if len(measures) == 2 else "value of each metric"
+
     if question.kind == "difference":
         return f"{name}, minus that {name_reference(results)}"
     if question.kind != "quantile":
         return name if is_status else f"mean {name}"
     if question.quantile is None:
         return f"asked quantile of {name}"
-    is_median = question.quantile == 0.5
-    return (
-        f"median {name}" if is_median else f"{format_level(question.quantile)} quantile of {name}"
-    )
+    if question.quantile == 0.5:
+        return f"median {name}"
+    return f"{format_level(question.quantile)} quantile of {name}"
 
 
 def name_reference(results: StudyFacts) -> str:

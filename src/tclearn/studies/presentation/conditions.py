@@ -101,9 +101,11 @@ def _state_level(results: StudyFacts) -> str:
     ]
     if not tolerated:
         return ""
+
     threshold, probe = min(tolerated, key=lambda pair: pair[1]["held"] / pair[1]["replications"])
     own_cells = (cell for cell in results.cells if cell.setting == threshold.axes)
     level = next(map(results.question_of, own_cells), results.question).level
+
     needed = "a given share" if level is None else format_level(level)
     runs = f"{probe['replications'] - probe['held']} of {probe['replications']} runs"
     faulty = plural(probe["faulty"], f"faulty {threshold.unit}")

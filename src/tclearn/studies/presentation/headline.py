@@ -354,6 +354,7 @@ def _describe_first_failures(results: StudyFacts) -> str:
     by_property: dict[str, list[FirstFailure]] = {}
     for first in list_first_failures(results):
         by_property.setdefault(first.cell.estimate.of, []).append(first)
+
     sentences = []
     for of, firsts in by_property.items():
         failure = name_failure(of) or f"violation of {of}"
@@ -361,6 +362,7 @@ def _describe_first_failures(results: StudyFacts) -> str:
         if not cells:
             sentences.append(f"No run had a {failure}.")
             continue
+
         counts = sorted({cell.faulty_count for cell in cells})
         faulty = plural(counts[-1], f"faulty {results.unit}")
         if counts[1:]:
@@ -379,6 +381,7 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
     cells = [cell for cell in asked if cell.estimate.value is not None]
     if not cells:
         return ""
+
     cells.sort(key=lambda cell: cell.estimate.value or 0)
     subject = f"The {name_statistic(results)}"
     missing = len(asked) - len(cells)
@@ -388,6 +391,7 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
     reliable = _find_reliable_best(results, cells)
     if omits_numbers and not reliable:
         return rest.lstrip()
+
     if len(lowest) == len(cells):
         where = f" in {plural(len(cells), 'cell')}" if len(asked) > 1 else ""
         return f"{subject} is {low}{where}.{rest}"

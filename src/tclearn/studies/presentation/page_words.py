@@ -72,9 +72,11 @@ def tabulate_thresholds(results: StudyFacts) -> Table:
         )
         for row, each in zip(table.rows, results.thresholds, strict=True)
     ]
-    is_provisional = any(each.provisional for each in results.thresholds)
+
     about = THRESHOLD_LEGEND.format(unit=results.unit)
-    about += " More runs may lower a number with a '?'." * is_provisional
+    if any(each.provisional for each in results.thresholds):
+        about += " More runs may lower a number with a '?'."
+
     columns = (*table.columns, "tolerated share", "replications", "note")
     return Table(
         columns,

@@ -133,6 +133,7 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
         # After an early pass, the line on provisional results gives the reason once.
         if has_new_caveat or not (each.met or (each.undecided and results.provisional)):
             yield show_expectation(each)
+
     counts = []
     met_count = sum(each.met for each in checked)
     open_count = sum(each.undecided and not each.met for each in checked)

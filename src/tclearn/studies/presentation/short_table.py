@@ -97,6 +97,7 @@ def _fold_thresholds(results: StudyFacts) -> Table:
         if size not in each.axes:
             point[f"scenario.{size}"] = each.hospitals
         entries.append(Entry(point, text, -1 if each.held is None else each.held))
+
     # A number of faulty hospitals says nothing without the size of the coalition.
     mergeable = [name for name in list_varying_axes(results) if name != "hospitals"]
     table = pivot(entries, "breaks at", mergeable)

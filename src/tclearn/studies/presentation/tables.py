@@ -69,12 +69,14 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield from (*wrap_prose(finding), "")
     if has_failure_curves(results):
         yield from (*show_caption(fewest_table(results)), *show_fewest(results, ROW_COUNT_MAX), "")
+
     leads_with_overview = has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
     if leads_with_overview:
         yield from _show_overview(results)
     if worst := worst_table(results):
         titled = *show_caption(worst), "", worst
         yield from ("", *titled) if leads_with_overview else (*titled, "")
+
     if results.thresholds:
         yield threshold_table(results, ROW_COUNT_MAX)
         yield from map(dim, wrap_prose(THRESHOLD_LEGEND.format(unit=results.unit)))
@@ -84,6 +86,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
     yield from show_provisional(results)
+
+    # The legend has only the terms that the thresholds use.
     bounds = [_describe_limit(each) for each in results.thresholds if not each.provisional]
     if any(each.startswith("at most") for each in bounds):
         confidence = name_confidence(results)
@@ -98,6 +102,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
             "termination: with this study's faults; 'tclearn explore --termination' also tries "
             "attackers that time their messages"
         )
+
     if not results.provisional:
         yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
@@ -105,6 +110,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield from map(show_expectation, results.expectations)
     if results.expectations:
         yield state_verdict(results)
+
     replications = sum(cell.replications for cell in results.cells)
     cell_count = plural(len(results.cells), "cell")
     yield f"computed    {plural(replications, 'replication')} in {cell_count}"
@@ -218,10 +224,13 @@ def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     ]
     if not tried:
         return
+
+    # A column needs an axis that varies, or a count that some attack has.
     safety = [each for each in results.thresholds if each.of in SAFETY]
     names = [name for name in tried[0][0] if len({str(each.axes[name]) for each in safety}) > 1]
     guided = _GUIDED if any(probe.get("guided") for _, probe in tried) else {}
     potent = ["of kinds that fork"] if any("potent" in probe for _, probe in tried) else []
+
     rows = [
         (
             *(format_label(axes[name]) for name in names),
@@ -252,7 +261,7 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
         (cell for cell in results.cells if cell.axes == {**first.axes, "faulty": 0}), None
     )
     if control is not None:
-        allow = ["--allow-code"] * code_is_allowed()
+        allow = ["--allow-code"] if code_is_allowed() else []
         show = command_line(["tclearn", "study", str(directory), "--show", control.id, "0", *allow])
         explore = command_line(
             ["tclearn", "explore", "cell.yaml", "--faulty", str(first.held), *allow]
@@ -266,6 +275,7 @@ def worst_table(results: StudyFacts) -> Table | None:
     axis = results.question.worst_over
     if axis is None or not results.worst:
         return None
+
     names = [each.name for each in results.axes if each.name != axis and len(each.values) > 1]
     rows: list[list[Text]] = [
         [
@@ -274,6 +284,7 @@ def worst_table(results: StudyFacts) -> Table | None:
         ]
         for each in results.worst[:ROW_COUNT_MAX]
     ]
+
     confidence = name_confidence(results)
     has_intervals = any(each["low"] is not None for each in results.worst)
     heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
@@ -348,12 +359,14 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
         and any(cell.measures[of]["mean"] is not None for cell in cells)
     }
+
     statistics = name_statistics(results)
     columns = [*head_axes(results, names), *(["measure"] if statistics else [])]
     columns.append(f"estimate ({name_confidence(results)} interval)")
     if is_paired:
         columns.append(f"minus {name_point(question.against, results.unit) or 'reference'}, paired")
     columns += [*baselines.values(), *(["theory"] if has_theory else []), "runs"]
+
     rows: list[Sequence[Text]] = []
     for cell in cells[:rows_max]:
         estimate = cell.estimate
@@ -372,6 +385,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
             )
         numbers.append(str(cell.replications))
         rows.append([*labels, *(Span(each, number=True) for each in numbers)])
+
     title = capitalise(name_statistic(results))
     about = define_measure(results)
     return Table(columns, rows, title=title, about=f"{about} {explain_omissions(results)}".strip())

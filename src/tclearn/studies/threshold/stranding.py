@@ -22,11 +22,15 @@ def add_stranding(task: CellTask, of_all: Tolerance) -> Tolerance:
     silent = find_stranding_set(sets_of(task.scenario))
     if silent is None:
         return row
+
+    # A set that strands some hospitals counts only if it is smaller than one that stops all.
     count = len(silent)
     if row.theory is not None:
         row = replace(row, theory=min(row.theory, count))
     if of_all.breaks is not None and of_all.breaks <= count:
         return row
+
+    # The set follows from the quorum sets, so a run must confirm it.
     stranded = list_undecided(task, silent, task.seed)
     if not stranded:  # a user's protocol may decide without a quorum
         return replace(row, theory=count, agrees=False)

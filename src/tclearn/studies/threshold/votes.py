@@ -61,9 +61,11 @@ class VoteStudy:
         self._scorer = scorer
         self._scenario = result.scenario
         self._seeds = seeds or SEEDS
+
         blocking_set = self._name_liars(result.thresholds["reject"])
         quorum = self._name_liars(result.thresholds["accept"])
         counts = _choose_counts([len(blocking_set), len(quorum)])
+
         # The rejecters are chosen on the seeds after those that measure them.
         rejecters = scorer.engine.call(
             rank_rejecters, scorer.control.task, self._seeds, len(blocking_set) - 1
@@ -72,6 +74,7 @@ class VoteStudy:
             *_make_cells("always reject", _REJECT, rejecters, (0, *counts)),
             *_make_cells("always reject", _REJECT, blocking_set, (len(blocking_set),)),
         )
+
         self._flip_cells = tuple(_make_cells("label-flip", _FLIP, quorum, counts))
         self._worst_attacks = [
             plan

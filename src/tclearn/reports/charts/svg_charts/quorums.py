@@ -71,10 +71,13 @@ def _draw_row(
         room = max(width * 0.28, *(each.width for each in names))
     left = _arrange(names, room if is_wide else width, 2)
     verb = "need" if is_several else "needs"
+
+    # On a narrow page, the quorum set stands below its owners instead of beside them.
     if not is_wide:
         box, top = _draw_set(chart, quorum_set, width), left.height + 28
         arrow = moved(8, left.height + 2, _draw_arrow(24, 90), label(10, 11, verb, "neutral"))
         return _Block(join(left.markup, arrow, moved(0, top, box.markup)), width, top + box.height)
+
     box = _draw_set(chart, quorum_set, width - room - _ARROW_PX)
     height = max(left.height, box.height)
     words = label(_ARROW_PX / 2 - 10, -10, verb, "neutral", text_anchor="middle")
@@ -93,10 +96,12 @@ def _draw_set(chart: QuorumChart, quorum_set: QuorumSet, width: float) -> _Block
         *(_draw_set(chart, each, room) for each in quorum_set.inner_sets),
     ]
     content = _arrange(entries, room, _GAP_PX if quorum_set.inner_sets else 2)
+
     groups = {chart.nodes[n].group if n in chart.nodes else "" for n in nodes_of(quorum_set)}
     title = f"{quorum_set.threshold} of {quorum_set.entry_count}"
     if len(groups) == 1 and (group := groups.pop()):
         title += f" in {shorten(group, _NAME_PX)}"
+
     wide = max(content.width, 1.1 * text_width(title)) + 2 * _GAP_PX
     high = _HEAD_PX + content.height + _GAP_PX
     colour = colour_of("neutral")

@@ -73,11 +73,14 @@ def _draw_series(chart: RadarChart, index: int, radius: float) -> Markup:
     }
     pairs = ((axis, (axis + 1) % count) for axis in points)
     sides = "".join(_path((points[a], points[b])) for a, b in pairs if b in points)
+
     colour = colour_of(series.role)
     area = None
     if len(points) == count:
         opacity = f"{0.2 / len(chart.series):.2f}"
         area = tag("path", d=_path(list(points.values())), fill=colour, fill_opacity=opacity)
+
+    # A dot that later series cover is larger, so that it stays visible.
     dots = []
     for axis, (x, y) in points.items():
         value = series.values[axis]

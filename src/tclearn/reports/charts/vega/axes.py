@@ -44,6 +44,7 @@ def quantity(axis: ChartAxis, values: Iterable[float | None], length_px: int = H
     present = [value for value in values if value is not None]
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
     shown: Spec = {"labelOverlap": True, "labelSeparation": 3, "tickCount": 6}
+
     if axis.percent:
         shown["format"] = "~%"  # with as many decimals as the ticks need
     elif axis.whole:
@@ -59,10 +60,12 @@ def quantity(axis: ChartAxis, values: Iterable[float | None], length_px: int = H
             shown["values"] = _powers(low, high)
     elif any(abs(value) >= DIGITS_BELOW for value in present):
         shown["format"] = ".3~g"
+
     if axis.low is not None:
         scale |= {"domainMin": axis.low, "padding": 0}
     if axis.high is not None:
         scale["domainMax"] = axis.high
+
     lines = wrap_text(axis.title, length_px)
     title = lines if lines[1:] else axis.title
     return {"type": "quantitative", "title": title or None, "axis": shown, "scale": scale}

@@ -16,6 +16,7 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
     values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)), length_px)
     if not chart.dots:
         values["scale"] |= {"zero": True, "padding": 0}
+
     encoding: Spec = {
         along: names_axis(
             "place", chart.categories, chart.x, None if chart.horizontal else width_px
@@ -29,6 +30,7 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         encoding[along]["scale"] |= {"type": "band", "paddingInner": 0.25}
     if not chart.stacked and len(chart.bars) > 1:
         encoding[f"{along}Offset"] = {"field": "name", "sort": [each.name for each in chart.bars]}
+
     rows = [
         {**row, "number": number}
         for number, bars in enumerate(chart.bars)
@@ -41,6 +43,7 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         layers.insert(0 if chart.dots else 1, {"mark": mark, "encoding": ends})
     if any(bars.marks for bars in chart.bars):
         layers.append(_end_marks(chart))
+
     spec: Spec = {"data": {"values": rows}, "encoding": encoding, "layer": layers}
     if chart.reference is not None:
         # Beside the bars' layers, whose categories it must not inherit.

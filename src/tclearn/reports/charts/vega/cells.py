@@ -18,6 +18,7 @@ def heat_map(chart: HeatMap, width_px: int) -> Spec:
     plot_px = estimate_plot_px(width_px, chart.rows)
     chart = _fit_marks(chart, plot_px / max(1, len(chart.columns)))
     rows = list(_cells(chart))
+
     low, high = chart.unit.low, chart.unit.high
     scale: Spec = {"scheme": "cividis"}
     if low is not None and high is not None:
@@ -33,6 +34,7 @@ def heat_map(chart: HeatMap, width_px: int) -> Spec:
         "format": ".0%" if chart.unit.percent else number_format,
     }
     colour = {"field": "value", "type": "quantitative", "scale": scale, "legend": legend}
+
     cells: Spec = {
         "mark": {"type": "rect"},
         "encoding": {"color": colour, "description": {"field": "note"}},

@@ -40,6 +40,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int, height_px: int
     if line.name:
         colour = by_name({each.name: colour_of(each.role) for each in named})
         colour["legend"] = {"values": [each.name for each in named]}
+
     layers: list[Spec] = []
     if line.look != "points":
         mark: Spec = {"type": "line", "strokeWidth": 4 * breadth - 2, "aria": False}
@@ -48,6 +49,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int, height_px: int
         if line.look == "steps":
             mark["interpolate"] = "step-after"
         layers.append({"mark": mark, "encoding": {"color": colour}})
+
     if line.look in ("points", "line+points"):
         shape: Spec = {"value": shape_of(line.symbol)}
         if line.name:
