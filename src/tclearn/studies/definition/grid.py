@@ -1,77 +1,41 @@
-"""Builds a checked family of cells from one value of each axis."""
+"""Applies one value of each axis to a study, and collects the mistakes of that combination."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from copy import deepcopy
-from dataclasses import replace
-from itertools import compress
-from pathlib import Path as FilePath
-from typing import Any, TypeAlias, TypeGuard
+from itertools import chain
+from typing import TypeAlias
 
-from pydantic import ValidationError
-
-from tclearn.analysis.exploration.system import HOSPITALS_MAX
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem, unknown_hospital
-from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
+from tclearn.config.constraints.checks import Problem
+from tclearn.config.errors import MisfitError, ScenarioError
 from tclearn.config.parsing.document import ERRORS_MAX, Document, anchor_paths, find, put
-from tclearn.config.parsing.error_messages import describe_errors
 from tclearn.config.parsing.guesses import advise_on_axis
-from tclearn.config.parsing.hints import suggest_known
 from tclearn.config.parsing.recovery import recover
 from tclearn.config.parsing.selectors import select_hospital
 from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import BY_SITE, Scenario
-from tclearn.config.schema.fields import Section
 from tclearn.config.schema.short_forms import find_root
-from tclearn.config.user_code.plugins import read_sources
 from tclearn.fl.errors import FlError
-from tclearn.formatting.humanize import percent_of_one
-from tclearn.loading.pinned_files import pin_files
-from tclearn.loading.scenario import FILES, check, read_plugin_sources, recover_scenario
+from tclearn.loading.scenario import FILES, check, recover_scenario
 from tclearn.loading.scenario import grammar as scenario_grammar
-from tclearn.simulation.adversaries.expansion import find_unusable
 
-from ..errors import StudyError
-from ..estimation.theory import family_theory, verdicts_hide_forks
-from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault, find_unfit_for, parse_faults
-from ..execution.task import FULL_RUN_FAULTS, CellTask, replication_seed
-from ..faults.conflicts import list_kept
-from ..faults.incentives import PRICED
-from ..faults.placement import Placement
-from ..faults.placement import place as place_faulty
-from ..faults.random_faults import RandomFaultModel
-from ..faults.sizes import draws_sizes
-from ..measures import FAILURES, MEASURES, SAFETY
-from .axes import FAULTY_AXIS, Point, Setting, matches
-from .claims import Label
-from .family import Family, Question, fewest
-from .fault_form import FILLED, FILLED_ADVICE, check_form
+from ..execution.cell import ROLES
+from ..measures import FAILURES, MEASURES
+from .axes import Point, Setting
+from .family import Family, Question
+from .family_builder import FamilyBuilder, OwnKeys
+from .fault_form import check_form
 from .questions import build_question
 from .schema import (
     OWN_KEYS,
     SCENARIO_KEYS,
-    SEARCHES,
-    CountRange,
-    FaultySection,
     QuestionSection,
-    Replications,
-    Study,
-    VerdictsSection,
 )
 from .source import StudyFile, grammar
 
 DataCheck: TypeAlias = Callable[[Scenario], None]
 """Raises if the data of a scenario cannot be read, or are too few."""
-
-
-class _Own(Section):
-    """The keys of the study itself that an axis may set."""
-
-    faulty: FaultySection | None = None
-    verdicts: VerdictsSection | None = None
-    question: QuestionSection = QuestionSection()
 
 
 class AxisCombination:
@@ -90,7 +54,10 @@ class AxisCombination:
         self.labels = {
             axis.name: point.label for axis, point in zip(file.axes, points, strict=True)
         }
-        below, above = file.document, ("scenario",)
+
+        # The scenario is checked like a file of its own, but keeps its lines in the study file.
+        below = file.document
+        above = ("scenario",)
         self._scenario = Document(
             below.file,
             {"scenario": file.study.name, **deepcopy(dict(file.scenario))},
@@ -104,7 +71,8 @@ class AxisCombination:
             dict(below.lines),
             dict(below.overrides),
         )
-        for setting in (each for point in points for each in point.settings):
+
+        for setting in chain.from_iterable(point.settings for point in points):
             with self._noting():
                 self._set(setting)
         anchor_paths(self._scenario, FILES, file.folder)
@@ -127,7 +95,7 @@ class AxisCombination:
             return None
 
         with self._noting():
-            self._check_learns(scenario)
+            self._builder.check_learns(scenario)
         if question is None:
             if own.faulty is None or own.faulty.count == "theory" or own.question.adversaries:
                 return None
@@ -136,8 +104,13 @@ class AxisCombination:
             question = build_question(QuestionSection(of=of), self._file)
         family = None
         with self._noting():
-            family = self._build_family(number, scenario, own, question)
+            family = self._builder.build(number, scenario, own, question)
         return None if self.mistakes else family
+
+    @property
+    def _builder(self) -> FamilyBuilder:
+        # It is not kept, because a repair replaces the scenario's document.
+        return FamilyBuilder(self._file, self.labels, self._scenario, self._own)
 
     @contextmanager
     def _noting(self) -> Iterator[None]:
@@ -148,7 +121,7 @@ class AxisCombination:
             self.mistakes += str(error).splitlines()
 
     def _note(self, problems: Iterable[Problem]) -> None:
-        self.mistakes += [str(self._own_fault(*problem)) for problem in problems]
+        self.mistakes += [str(self._builder.refuse(*problem)) for problem in problems]
 
     def _lacks(self, *sections: str) -> bool:
         """Whether a refused value was left out of one of these sections of the study."""
@@ -180,12 +153,12 @@ class AxisCombination:
             return check(recovery.draft)
         return None
 
-    def _read_own(self, hospitals: Sequence[str]) -> _Own | None:
+    def _read_own(self, hospitals: Sequence[str]) -> OwnKeys | None:
         """Check the study's own keys, in which a placement may give hospitals by number."""
         faulty = self._own.tree.get("faulty")
         if isinstance(faulty, dict) and isinstance(listed := faulty.get("placement"), list):
             faulty["placement"] = [select_hospital(each, hospitals) for each in listed]
-        recovery = recover(self._own, lambda draft: _Own.model_validate(draft.tree), grammar())
+        recovery = recover(self._own, lambda draft: OwnKeys.model_validate(draft.tree), grammar())
         self.mistakes += recovery.lines
         self._left_out |= recovery.left_out
         return recovery.checked
@@ -204,7 +177,7 @@ class AxisCombination:
                 self._note([(path, sentence)])
         return None
 
-    def _read_fault(self, own: _Own) -> _Own:
+    def _read_fault(self, own: OwnKeys) -> OwnKeys:
         """Check the study's fault alone, and follow the hints on it."""
         faulty = own.faulty
         if faulty is None or not faulty.fault or ROLES in faulty.fault:
@@ -216,65 +189,6 @@ class AxisCombination:
         if fault is None:
             self._left_out.add(("faulty", "fault"))
         return own.model_copy(update={"faulty": faulty.model_copy(update={"fault": fault})})
-
-    def _build_family(
-        self, number: int, scenario: Scenario, own: _Own, question: Question
-    ) -> Family:
-        """Check that valid parts fit together."""
-        faulty = own.faulty or (FaultySection() if question.adversaries else None)
-        asked = self._file.study.question
-        if faulty is None and asked.kind == "threshold" and not asked.adversaries:
-            kind = SPLIT if question.of in SAFETY else "silence"
-            fault = kind if question.margin_ppm is None else "poison, attack: sign-flip"
-            problem = "missing; a threshold is a number of faulty hospitals: give their fault"
-            raise self._own_fault(
-                ("faulty",), f"{problem}, such as 'faulty.fault: {{kind: {fault}}}'"
-            )
-        task = self._task(scenario, own, question)
-        for path, sentence in _breaks_in_faulty(task, question):
-            raise self._own_fault(path, sentence)
-        family = Family(
-            number,
-            self.labels,
-            task,
-            None,
-            question,
-            _replications(self._file.study, self.labels),
-            names_placement=faulty is not None and faulty.placement is not None,
-            has_random_poisoners=self._has_random_poisoners(task, question),
-        )
-        if faulty is None:
-            return family
-        if task.chance is not None:
-            self._check_chance(faulty, family)
-            return family
-        if faulty.population is not None:
-            needs = (
-                "requires 'chance', its faulty share, instead of 'count'; give one, or remove it"
-            )
-            raise self._own_fault(("faulty", "population"), needs)
-        family = replace(family, counts=self._counts(faulty, family))
-        self._check_faults(family)
-        counts = family.counts or ()
-        if question.margin_ppm is not None:
-            counts = tuple(sorted({0, *counts}))
-        family = give_counts(family, counts, self._file.study)
-        is_of_status = question.kind == "threshold" and question.margin_ppm is None
-        if is_of_status and not question.breaks_once:
-            self._check_decides(family)
-        return family
-
-    def _check_learns(self, scenario: Scenario) -> None:
-        """Refuse a scenario with features that the fidelity `learning` does not simulate."""
-        if self._file.study.fidelity != "learning":
-            return
-        from tclearn.simulation.coalition.fl_only import unsupported_reason
-
-        if any(each.kind in FULL_RUN_FAULTS for each in scenario.faults):
-            return
-        more = unsupported_reason(scenario)
-        if more is not None:
-            raise StudyError(f"{self._scenario.file}: {more}; use the fidelity 'full'")
 
     def _check_data(self, scenario: Scenario) -> None:
         if self._data_check is None:
@@ -304,297 +218,3 @@ class AxisCombination:
         put(document, key, deepcopy(setting.value), place, schema, author=dotted(setting.origin))
         # The next axis may change a part of this value.
         spell_out(document, schema, only=find_root(key))
-
-    def _task(self, scenario: Scenario, own: _Own, question: Question) -> CellTask:
-        study = self._file.study
-        section = own.verdicts or VerdictsSection()
-        good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
-        if study.calibration is not None:
-            good_ppm, poisoned_ppm = _load_acceptance_rates(self._file, study.calibration)
-        faulty = own.faulty
-        stated = own.verdicts is not None or study.calibration is not None
-        count = _replications(study, self.labels)
-        most = count if isinstance(count, int) else count.at_most
-        code = self._code(scenario, faulty, question)
-        task = CellTask(
-            fidelity=study.fidelity,
-            scenario=scenario,
-            seed=study.seed,
-            fault=None if faulty is None or question.adversaries else dict(faulty.fault or {}),
-            good_ppm=good_ppm,
-            poisoned_ppm=poisoned_ppm,
-            budget=(question.budget or most) if question.adversaries else 0,
-            adversaries=_able(question.adversaries, scenario),
-            judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
-            chance=None
-            if faulty is None or faulty.chance_ppm is None
-            else RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by),
-            code=code,
-            inputs=pin_files(scenario, code),
-            spare_timeouts=own.question.spare_timeouts,
-            by=None if faulty is None else faulty.by,
-            corruption=None if faulty is None else faulty.corruption,
-            incentives=None if faulty is None else faulty.incentives,
-            scores_rounds=question.of == "test_best",
-        )
-        task = replace(task, placement=self._choose_placement(task, faulty, question))
-        is_targeted = task.placement == "targeted"
-        return replace(task, attacks_termination=is_targeted and question.of == "termination")
-
-    def _choose_placement(
-        self, task: CellTask, faulty: FaultySection | None, question: Question
-    ) -> Placement:
-        """The written placement; otherwise the most harmful hospitals, if a threshold is asked."""
-        if faulty is not None and faulty.placement is not None:
-            return faulty.placement
-        if question.kind != "threshold" or task.finds_own_hospitals:
-            return "last"
-        # The study's own `last` outlives an axis that replaces its section, as in every release.
-        if (self._file.study.faulty or FaultySection()).placement == "last":
-            return "last"
-        return "largest" if self._poisons(task) else "targeted"
-
-    def _poisons(self, task: CellTask) -> bool:
-        """Whether the faulty hospitals poison a model that is really trained."""
-        kinds = [fault.get("kind") for fault in self._list_faults(task.fault or {})]
-        return "poison" in kinds and task.fidelity != "protocol"
-
-    def _has_random_poisoners(self, task: CellTask, question: Question) -> bool:
-        """Whether each seed draws anew how much of the data the tested poisoners have."""
-        scenario = task.scenario
-        if not self._poisons(task):
-            # The scenario's own poisoners are in the control of a margin too.
-            has_own = any(fault.kind == "poison" for fault in scenario.faults)
-            return has_own and question.margin_ppm is None and draws_sizes(scenario)
-        if draws_sizes(scenario):
-            return task.placement != "largest"
-        are_unequal = scenario.data.partition == "by-site" or len(set(map(len, task.groups))) > 1
-        return are_unequal and (task.placement == "random" or task.chance is not None)
-
-    def _code(
-        self, scenario: Scenario, faulty: FaultySection | None, question: Question
-    ) -> Mapping[str, bytes]:
-        """Read the users' Python files that the family's cells need, by their paths."""
-        faults = self._list_faults({} if faulty is None else faulty.fault or {})
-        attacks = [str(f[key]) for f in faults for key in ("attack", "kind", "file") if key in f]
-        try:
-            return {
-                **read_plugin_sources(scenario),
-                **read_sources([*attacks, *question.adversaries]),
-            }
-        except MisfitError as misfit:
-            path, sentence = misfit.args
-            raise StudyError(f"{self._scenario.where(path)}: {sentence}") from None
-
-    def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
-        """The faults of all roles in `faulty.fault`, or that one fault."""
-        if ROLES not in fault:
-            return [fault]
-        path: YamlPath = ("faulty", "fault", ROLES)
-        if self._file.study.fidelity == "protocol":
-            raise self._own_fault(path, "needs 'fidelity: learning' or 'full'")
-        roles = fault[ROLES]
-        if (
-            len(fault) > 1
-            or not _is_list_of(roles, list)
-            or not all(_is_list_of(each, dict) for each in roles)
-        ):
-            raise self._own_fault(path, "expected a list of faults for each role, and no other key")
-        return [each for role in roles for each in role]
-
-    def _counts(self, section: FaultySection, family: Family) -> tuple[int, ...]:
-        hospitals = family.size
-        match section.count:
-            case "all":
-                return tuple(range(hospitals))
-            case "theory":
-                return self._around_theory(family)
-            case CountRange(first=first, last=last, step=step):
-                counts = tuple(range(first, last + 1, step))
-            case tuple() as counts:
-                pass
-        path: YamlPath = ("faulty", "count")
-        if not counts:
-            raise self._own_fault(path, "expected 'to' to be at least 'from'")
-        if len(set(counts)) < len(counts):
-            raise self._own_fault(path, "a number is listed twice")
-        if max(counts) > hospitals:
-            everybody = f"{hospitals} {'groups' if section.by else 'hospitals'}"
-            raise self._own_fault(path, f"expected at most all {everybody}, found {max(counts)}")
-        return tuple(sorted(counts))
-
-    def _check_chance(self, section: FaultySection, family: Family) -> None:
-        """Check the settings that draw faulty hospitals at random, and the fault that they get."""
-        path: YamlPath = ("faulty",)
-        scenario = family.task.scenario
-        if section.count != "all":
-            raise self._own_fault((*path, "count"), "cannot be combined with 'chance'; remove one")
-        if family.question.kind == "threshold":
-            wanted = "a threshold is a number of faulty hospitals; give 'count', or ask for a rate"
-            raise self._own_fault((*path, "chance"), wanted)
-        size = section.population
-        if size is not None and section.by is not None:
-            raise self._own_fault((*path, "population"), "is drawn one by one; remove it or 'by'")
-        if size is not None and size < len(scenario.hospitals):
-            problem = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
-            raise self._own_fault((*path, "population"), f"expected {problem}")
-        self._check_faults(replace(family, counts=(1,)))
-
-    def _around_theory(self, family: Family) -> tuple[int, ...]:
-        """The numbers of faulty hospitals to try: 0, and those around theory's threshold."""
-        located = family_theory(replace(family, counts=tuple(range(family.size))))
-        if located is None:
-            wanted = "expected numbers: theory has no prediction for this question"
-            raise self._own_fault(("faulty", "count"), wanted)
-        counts = {0, *(each for each in (located.held, located.broken) if each is not None)}
-        return tuple(sorted(counts))
-
-    def _check_faults(self, family: Family) -> None:
-        """Check the cells with the fewest and the most faulty hospitals."""
-        path: YamlPath = ("faulty", "fault")
-        fault = family.task.fault
-        if fault is None:
-            return  # a portfolio knows what it does
-        if not fault:
-            wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
-            raise self._own_fault(path, wanted)
-        for key in FILLED:
-            if any(key in each for each in self._list_faults(fault)):
-                raise self._own_fault((*path, key), FILLED_ADVICE)
-        if family.task.finds_own_hospitals and family.task.placement not in ("last", "targeted"):
-            where: YamlPath = ("faulty", "placement")
-            raise self._own_fault(
-                where,
-                "a split finds its own hospitals, the most harmful ones; remove it, or set it on "
-                "an axis beside the other faults only. 'faulty.chance' draws liars at random",
-            )
-        for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
-            self._check_beside_own(fault, family, count)
-            try:
-                self._check_trial(family, count)
-            except (SimulationError, StudyError) as error:
-                raise self._own_fault(path, str(error)) from None
-
-    def _check_beside_own(self, fault: Mapping[str, Any], family: Family, count: int) -> None:
-        """Check the scenario in which some hospitals have the study's fault."""
-        scenario, placement = family.task.scenario, family.task.placement
-        named = placement if isinstance(placement, tuple) else ()
-        tree = deepcopy(self._scenario.tree)
-        own: Any = tree.get("faults", [])
-        try:
-            unfit = find_unfit_for(fault, scenario)
-            hospitals = place_faulty(len(scenario.hospitals), scenario, named, unfit=unfit)
-            added = fill_fault(fault, hospitals[:count])
-            own = list(compress(own, list_kept(scenario, parse_faults(added))))
-        except ValidationError:
-            # The fault is malformed, which the check of the scenario reports with its place.
-            added = fill_fault(fault, scenario.hospitals)
-        try:
-            Scenario.model_validate({**tree, "faults": [*own, *added]})
-        except ValidationError as error:
-            raise StudyError(self._report_fault(error, len(own))) from None
-
-    def _check_trial(self, family: Family, count: int) -> None:
-        task = family.cell(count).task
-        if task.placement == "largest":
-            # Any hospitals show whether the fault fits, so the data need not be divided yet.
-            task = replace(task, placement="last")
-        scenario = build_scenario(task, replication_seed(task.seed, 0))
-        self._check_learns(scenario)
-        if task.fidelity == "protocol":
-            from tclearn.simulation.consensus_only.trial import build_trial
-
-            build_trial(scenario)
-
-    def _report_fault(self, error: ValidationError, own_count: int) -> str:
-        """Describe the errors in the faults that the study fills in, without repeating any."""
-        lines: dict[str, None] = {}
-        for path, sentence in describe_errors(error, scenario_grammar()):
-            match path:
-                case ("faults", int(index), *below) if index >= own_count:
-                    where: YamlPath = ("faulty", "fault", *below)
-                    lines[f"{self._own.place(where)}: {dotted(where)}: {sentence}"] = None
-                case _:
-                    lines[f"{self._scenario.where(path)}: {sentence}"] = None
-        return "\n".join(lines)
-
-    def _check_decides(self, family: Family) -> None:
-        """Check that the family has enough replications to decide a probe of its threshold."""
-        seed_counts = [cell.replications for cell in family.cells()]
-        wanted = min((count for count in seed_counts if isinstance(count, int)), default=None)
-        if wanted is None:
-            return
-        least = fewest(family.question.level, family.error)
-        if wanted < least:
-            document = self._file.document
-            raise StudyError(
-                f"{document.place(('replications',))}: replications: expected at least {least}, "
-                f"without which no probe of a threshold is decided with a confidence of "
-                f"{percent_of_one(family.question.confidence)}, found {wanted}"
-            )
-
-    def _own_fault(self, path: YamlPath, sentence: str) -> ScenarioError:
-        return StudyError(f"{self._own.place(path)}: {dotted(path)}: {sentence}")
-
-
-def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
-    """Whether a value is a list of one or more items of a type."""
-    return isinstance(value, list) and bool(value) and all(isinstance(each, kind) for each in value)
-
-
-def _able(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[str, ...]:
-    """Keep the adversaries that suit a coalition; `exploration` needs a small one."""
-    # A search would fork the ledger with the votes of hospitals that are down.
-    heeding = tuple(each for each in adversaries if each not in SEARCHES)
-    if heeding and find_unusable(scenario):
-        return heeding
-    small = len(scenario.hospitals) <= HOSPITALS_MAX
-    return tuple(each for each in adversaries if small or each != "exploration")
-
-
-def give_counts(family: Family, counts: tuple[int, ...], study: Study) -> Family:
-    """Give a family its numbers of faulty hospitals, each with its own replications."""
-    wanted = {count: _replications(study, {**family.axes, FAULTY_AXIS: count}) for count in counts}
-    others = {count: own for count, own in wanted.items() if own != family.replications}
-    return replace(family, counts=counts, replications_by_count=others)
-
-
-def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
-    """The replications at a point: by the last match in `replications_where`, or the default."""
-    for each in reversed(study.replications_where):
-        if matches(labels, each.where):
-            return each.count
-    return study.replications
-
-
-def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
-    from ..calibration.result import load_calibration
-
-    try:
-        calibration = load_calibration(FilePath(file))
-    except StudyError as error:
-        path: YamlPath = ("calibration",)
-        raise StudyError(f"{study.document.place(path)}: calibration: {error}") from None
-    return calibration.good_ppm, calibration.poisoned_ppm
-
-
-def _breaks_in_faulty(task: CellTask, question: Question) -> Iterator[Problem]:
-    """Yield what is wrong with named hospitals, groups, corruption and incentives."""
-    if isinstance(task.placement, tuple):
-        hospitals = frozenset(task.scenario.hospitals)
-        for index, name in enumerate(task.placement):
-            yield from unknown_hospital(("faulty", "placement", index), name, hospitals)
-    tags = task.scenario.tags
-    if task.by is not None and task.by not in tags:
-        advice = suggest_known(task.by, tags) if tags else "there are no 'tags'"
-        yield ("faulty", "by"), f"no hospital has such a tag; {advice}"
-    if question.of in PRICED and task.incentives is None:
-        yield ("question", "of"), "needs 'faulty.incentives', such as '{gain: 1000, bribe: 50}'"
-    for key in ("by", "corruption", "incentives"):
-        if task.adversaries and getattr(task, key) is not None:
-            yield ("faulty", key), "does not apply to 'adversaries'; name a 'fault' instead"
-    if task.incentives is not None and task.fidelity != "protocol":
-        yield ("faulty", "incentives"), "needs the fidelity 'protocol'"
-    is_split = (task.fault or {}).get("kind") == SPLIT
-    if task.corruption is not None and (not is_split or task.by or task.chance):
-        yield ("faulty", "corruption"), "needs 'fault: {kind: split}', without 'by' and 'chance'"

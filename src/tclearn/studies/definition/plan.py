@@ -21,7 +21,8 @@ from .claims import Label
 from .controls import add_backdoor_controls
 from .expectations import Claim, list_mistakes, resolve_expectations
 from .family import Family
-from .grid import AxisCombination, DataCheck, give_counts
+from .family_builder import give_counts
+from .grid import AxisCombination, DataCheck
 from .mistakes import list_cell_mistakes
 from .notes import SettingNotes
 from .schema import (

@@ -1,0 +1,434 @@
+"""Joins a valid scenario, question and fault into a family of cells, if they fit together."""
+
+from collections.abc import Iterator, Mapping
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from itertools import compress
+from pathlib import Path as FilePath
+from typing import Any, TypeGuard
+
+from pydantic import ValidationError
+
+from tclearn.analysis.exploration.system import HOSPITALS_MAX
+from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.constraints.checks import Problem, unknown_hospital
+from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
+from tclearn.config.parsing.document import Document
+from tclearn.config.parsing.error_messages import describe_errors
+from tclearn.config.parsing.hints import suggest_known
+from tclearn.config.parsing.yaml_loader import dotted
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.fields import Section
+from tclearn.config.user_code.plugins import read_sources
+from tclearn.formatting.humanize import percent_of_one
+from tclearn.loading.pinned_files import pin_files
+from tclearn.loading.scenario import grammar as scenario_grammar
+from tclearn.loading.scenario import read_plugin_sources
+from tclearn.simulation.adversaries.expansion import find_unusable
+
+from ..errors import StudyError
+from ..estimation.theory import family_theory, verdicts_hide_forks
+from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault, find_unfit_for, parse_faults
+from ..execution.task import FULL_RUN_FAULTS, CellTask, replication_seed
+from ..faults.conflicts import list_kept
+from ..faults.incentives import PRICED
+from ..faults.placement import Placement
+from ..faults.placement import place as place_faulty
+from ..faults.random_faults import RandomFaultModel
+from ..faults.sizes import draws_sizes
+from ..measures import SAFETY
+from .axes import FAULTY_AXIS, matches
+from .claims import Label
+from .family import Family, Question, fewest
+from .fault_form import FILLED, FILLED_ADVICE
+from .schema import (
+    SEARCHES,
+    CountRange,
+    FaultySection,
+    QuestionSection,
+    Replications,
+    Study,
+    VerdictsSection,
+)
+from .source import StudyFile
+
+
+class OwnKeys(Section):
+    """The keys of the study itself that an axis may set."""
+
+    faulty: FaultySection | None = None
+    verdicts: VerdictsSection | None = None
+    question: QuestionSection = QuestionSection()
+
+
+@dataclass(frozen=True, slots=True)
+class FamilyBuilder:
+    """Builds the family at one point of the grid. Its refusals name their place in the file."""
+
+    file: StudyFile
+    labels: Mapping[str, Label]
+    """The point's label on each axis."""
+    scenario_document: Document
+    """The written values of the scenario at that point."""
+    own_document: Document
+    """Likewise those of `OwnKeys`."""
+
+    def build(self, number: int, scenario: Scenario, own: OwnKeys, question: Question) -> Family:
+        """Check that valid parts fit together."""
+        faulty = own.faulty or (FaultySection() if question.adversaries else None)
+        asked = self.file.study.question
+        if faulty is None and asked.kind == "threshold" and not asked.adversaries:
+            kind = SPLIT if question.of in SAFETY else "silence"
+            fault = kind if question.margin_ppm is None else "poison, attack: sign-flip"
+            problem = "missing; a threshold is a number of faulty hospitals: give their fault"
+            raise self.refuse(("faulty",), f"{problem}, such as 'faulty.fault: {{kind: {fault}}}'")
+
+        task = self._build_task(scenario, own, question)
+        for path, sentence in _list_problems_of_faulty(task, question):
+            raise self.refuse(path, sentence)
+        family = Family(
+            number=number,
+            axes=self.labels,
+            task=task,
+            counts=None,
+            question=question,
+            replications=_replications(self.file.study, self.labels),
+            names_placement=faulty is not None and faulty.placement is not None,
+            has_random_poisoners=self._has_random_poisoners(task, question),
+        )
+
+        # Without numbers of faulty hospitals, a family has a single cell.
+        if faulty is None:
+            return family
+        if task.chance is not None:
+            self._check_chance(faulty, family)
+            return family
+        if faulty.population is not None:
+            needs = (
+                "requires 'chance', its faulty share, instead of 'count'; give one, or remove it"
+            )
+            raise self.refuse(("faulty", "population"), needs)
+
+        family = replace(family, counts=self._counts(faulty, family))
+        self._check_faults(family)
+        counts = family.counts or ()
+        if question.margin_ppm is not None:
+            counts = tuple(sorted({0, *counts}))  # a loss is measured against no attacker
+        family = give_counts(family, counts, self.file.study)
+
+        is_of_status = question.kind == "threshold" and question.margin_ppm is None
+        if is_of_status and not question.breaks_once:
+            self._check_decides(family)
+        return family
+
+    def check_learns(self, scenario: Scenario) -> None:
+        """Refuse a scenario with features that the fidelity `learning` does not simulate."""
+        if self.file.study.fidelity != "learning":
+            return
+        from tclearn.simulation.coalition.fl_only import unsupported_reason
+
+        if any(each.kind in FULL_RUN_FAULTS for each in scenario.faults):
+            return
+        more = unsupported_reason(scenario)
+        if more is not None:
+            raise StudyError(f"{self.scenario_document.file}: {more}; use the fidelity 'full'")
+
+    def _build_task(self, scenario: Scenario, own: OwnKeys, question: Question) -> CellTask:
+        study = self.file.study
+        section = own.verdicts or VerdictsSection()
+        good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
+        if study.calibration is not None:
+            good_ppm, poisoned_ppm = _load_acceptance_rates(self.file, study.calibration)
+        stated = own.verdicts is not None or study.calibration is not None
+
+        faulty = own.faulty
+        chance = None
+        if faulty is not None and faulty.chance_ppm is not None:
+            chance = RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by)
+
+        count = _replications(study, self.labels)
+        most = count if isinstance(count, int) else count.at_most
+        code = self._read_code(scenario, faulty, question)
+        task = CellTask(
+            fidelity=study.fidelity,
+            scenario=scenario,
+            seed=study.seed,
+            fault=None if faulty is None or question.adversaries else dict(faulty.fault or {}),
+            good_ppm=good_ppm,
+            poisoned_ppm=poisoned_ppm,
+            budget=(question.budget or most) if question.adversaries else 0,
+            adversaries=_keep_suitable(question.adversaries, scenario),
+            judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
+            chance=chance,
+            code=code,
+            inputs=pin_files(scenario, code),
+            spare_timeouts=own.question.spare_timeouts,
+            by=None if faulty is None else faulty.by,
+            corruption=None if faulty is None else faulty.corruption,
+            incentives=None if faulty is None else faulty.incentives,
+            scores_rounds=question.of == "test_best",
+        )
+
+        # The default placement depends on what the fault does, which only the task tells.
+        task = replace(task, placement=self._choose_placement(task, faulty, question))
+        is_targeted = task.placement == "targeted"
+        return replace(task, attacks_termination=is_targeted and question.of == "termination")
+
+    def _choose_placement(
+        self, task: CellTask, faulty: FaultySection | None, question: Question
+    ) -> Placement:
+        """The written placement; otherwise the most harmful hospitals, if a threshold is asked."""
+        if faulty is not None and faulty.placement is not None:
+            return faulty.placement
+        if question.kind != "threshold" or task.finds_own_hospitals:
+            return "last"
+        # The study's own `last` outlives an axis that replaces its section, as in every release.
+        if (self.file.study.faulty or FaultySection()).placement == "last":
+            return "last"
+        return "largest" if self._poisons(task) else "targeted"
+
+    def _poisons(self, task: CellTask) -> bool:
+        """Whether the faulty hospitals poison a model that is really trained."""
+        kinds = [fault.get("kind") for fault in self._list_faults(task.fault or {})]
+        return "poison" in kinds and task.fidelity != "protocol"
+
+    def _has_random_poisoners(self, task: CellTask, question: Question) -> bool:
+        """Whether each seed draws anew how much of the data the tested poisoners have."""
+        scenario = task.scenario
+        if not self._poisons(task):
+            # The scenario's own poisoners are in the control of a margin too.
+            has_own = any(fault.kind == "poison" for fault in scenario.faults)
+            return has_own and question.margin_ppm is None and draws_sizes(scenario)
+        if draws_sizes(scenario):
+            return task.placement != "largest"
+        are_unequal = scenario.data.partition == "by-site" or len(set(map(len, task.groups))) > 1
+        return are_unequal and (task.placement == "random" or task.chance is not None)
+
+    def _read_code(
+        self, scenario: Scenario, faulty: FaultySection | None, question: Question
+    ) -> Mapping[str, bytes]:
+        """Read the users' Python files that the family's cells need, by their paths."""
+        faults = self._list_faults({} if faulty is None else faulty.fault or {})
+        attacks = [str(f[key]) for f in faults for key in ("attack", "kind", "file") if key in f]
+        try:
+            return {
+                **read_plugin_sources(scenario),
+                **read_sources([*attacks, *question.adversaries]),
+            }
+        except MisfitError as misfit:
+            path, sentence = misfit.args
+            raise StudyError(f"{self.scenario_document.where(path)}: {sentence}") from None
+
+    def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
+        """The faults of all roles in `faulty.fault`, or that one fault."""
+        if ROLES not in fault:
+            return [fault]
+        path: YamlPath = ("faulty", "fault", ROLES)
+        if self.file.study.fidelity == "protocol":
+            raise self.refuse(path, "needs 'fidelity: learning' or 'full'")
+        roles = fault[ROLES]
+        if (
+            len(fault) > 1
+            or not _is_list_of(roles, list)
+            or not all(_is_list_of(each, dict) for each in roles)
+        ):
+            raise self.refuse(path, "expected a list of faults for each role, and no other key")
+        return [each for role in roles for each in role]
+
+    def _counts(self, section: FaultySection, family: Family) -> tuple[int, ...]:
+        hospitals = family.size
+        match section.count:
+            case "all":
+                return tuple(range(hospitals))
+            case "theory":
+                return self._around_theory(family)
+            case CountRange(first=first, last=last, step=step):
+                counts = tuple(range(first, last + 1, step))
+            case tuple() as counts:
+                pass
+        path: YamlPath = ("faulty", "count")
+        if not counts:
+            raise self.refuse(path, "expected 'to' to be at least 'from'")
+        if len(set(counts)) < len(counts):
+            raise self.refuse(path, "a number is listed twice")
+        if max(counts) > hospitals:
+            everybody = f"{hospitals} {'groups' if section.by else 'hospitals'}"
+            raise self.refuse(path, f"expected at most all {everybody}, found {max(counts)}")
+        return tuple(sorted(counts))
+
+    def _check_chance(self, section: FaultySection, family: Family) -> None:
+        """Check the settings that draw faulty hospitals at random, and the fault that they get."""
+        path: YamlPath = ("faulty",)
+        scenario = family.task.scenario
+        if section.count != "all":
+            raise self.refuse((*path, "count"), "cannot be combined with 'chance'; remove one")
+        if family.question.kind == "threshold":
+            wanted = "a threshold is a number of faulty hospitals; give 'count', or ask for a rate"
+            raise self.refuse((*path, "chance"), wanted)
+        size = section.population
+        if size is not None and section.by is not None:
+            raise self.refuse((*path, "population"), "is drawn one by one; remove it or 'by'")
+        if size is not None and size < len(scenario.hospitals):
+            problem = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
+            raise self.refuse((*path, "population"), f"expected {problem}")
+        self._check_faults(replace(family, counts=(1,)))
+
+    def _around_theory(self, family: Family) -> tuple[int, ...]:
+        """The numbers of faulty hospitals to try: 0, and those around theory's threshold."""
+        located = family_theory(replace(family, counts=tuple(range(family.size))))
+        if located is None:
+            wanted = "expected numbers: theory has no prediction for this question"
+            raise self.refuse(("faulty", "count"), wanted)
+        counts = {0, *(each for each in (located.held, located.broken) if each is not None)}
+        return tuple(sorted(counts))
+
+    def _check_faults(self, family: Family) -> None:
+        """Check the cells with the fewest and the most faulty hospitals."""
+        path: YamlPath = ("faulty", "fault")
+        fault = family.task.fault
+        if fault is None:
+            return  # a portfolio knows what it does
+        if not fault:
+            wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
+            raise self.refuse(path, wanted)
+        for key in FILLED:
+            if any(key in each for each in self._list_faults(fault)):
+                raise self.refuse((*path, key), FILLED_ADVICE)
+        if family.task.finds_own_hospitals and family.task.placement not in ("last", "targeted"):
+            where: YamlPath = ("faulty", "placement")
+            raise self.refuse(
+                where,
+                "a split finds its own hospitals, the most harmful ones; remove it, or set it on "
+                "an axis beside the other faults only. 'faulty.chance' draws liars at random",
+            )
+        for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
+            self._check_beside_own(fault, family, count)
+            try:
+                self._check_trial(family, count)
+            except (SimulationError, StudyError) as error:
+                raise self.refuse(path, str(error)) from None
+
+    def _check_beside_own(self, fault: Mapping[str, Any], family: Family, count: int) -> None:
+        """Check the scenario in which some hospitals have the study's fault."""
+        scenario, placement = family.task.scenario, family.task.placement
+        named = placement if isinstance(placement, tuple) else ()
+        tree = deepcopy(self.scenario_document.tree)
+        own: Any = tree.get("faults", [])
+        try:
+            unfit = find_unfit_for(fault, scenario)
+            hospitals = place_faulty(len(scenario.hospitals), scenario, named, unfit=unfit)
+            added = fill_fault(fault, hospitals[:count])
+            own = list(compress(own, list_kept(scenario, parse_faults(added))))
+        except ValidationError:
+            # The fault is malformed, which the check of the scenario reports with its place.
+            added = fill_fault(fault, scenario.hospitals)
+        try:
+            Scenario.model_validate({**tree, "faults": [*own, *added]})
+        except ValidationError as error:
+            raise StudyError(self._report_fault(error, len(own))) from None
+
+    def _check_trial(self, family: Family, count: int) -> None:
+        task = family.cell(count).task
+        if task.placement == "largest":
+            # Any hospitals show whether the fault fits, so the data need not be divided yet.
+            task = replace(task, placement="last")
+        scenario = build_scenario(task, replication_seed(task.seed, 0))
+        self.check_learns(scenario)
+        if task.fidelity == "protocol":
+            from tclearn.simulation.consensus_only.trial import build_trial
+
+            build_trial(scenario)
+
+    def _report_fault(self, error: ValidationError, own_count: int) -> str:
+        """Describe the errors in the faults that the study fills in, without repeating any."""
+        lines: dict[str, None] = {}
+        for path, sentence in describe_errors(error, scenario_grammar()):
+            match path:
+                case ("faults", int(index), *below) if index >= own_count:
+                    where: YamlPath = ("faulty", "fault", *below)
+                    lines[f"{self.own_document.place(where)}: {dotted(where)}: {sentence}"] = None
+                case _:
+                    lines[f"{self.scenario_document.where(path)}: {sentence}"] = None
+        return "\n".join(lines)
+
+    def _check_decides(self, family: Family) -> None:
+        """Check that the family has enough replications to decide a probe of its threshold."""
+        seed_counts = [cell.replications for cell in family.cells()]
+        wanted = min((count for count in seed_counts if isinstance(count, int)), default=None)
+        if wanted is None:
+            return
+        least = fewest(family.question.level, family.error)
+        if wanted < least:
+            document = self.file.document
+            raise StudyError(
+                f"{document.place(('replications',))}: replications: expected at least {least}, "
+                f"without which no probe of a threshold is decided with a confidence of "
+                f"{percent_of_one(family.question.confidence)}, found {wanted}"
+            )
+
+    def refuse(self, path: YamlPath, sentence: str) -> ScenarioError:
+        """Return the error for one of the study's own keys."""
+        return StudyError(f"{self.own_document.place(path)}: {dotted(path)}: {sentence}")
+
+
+def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
+    """Whether a value is a list of one or more items of a type."""
+    return isinstance(value, list) and bool(value) and all(isinstance(each, kind) for each in value)
+
+
+def _keep_suitable(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[str, ...]:
+    """Keep the adversaries that suit a coalition; `exploration` needs a small one."""
+    # A search would fork the ledger with the votes of hospitals that are down.
+    heeding = tuple(each for each in adversaries if each not in SEARCHES)
+    if heeding and find_unusable(scenario):
+        return heeding
+    small = len(scenario.hospitals) <= HOSPITALS_MAX
+    return tuple(each for each in adversaries if small or each != "exploration")
+
+
+def give_counts(family: Family, counts: tuple[int, ...], study: Study) -> Family:
+    """Give a family its numbers of faulty hospitals, each with its own replications."""
+    wanted = {count: _replications(study, {**family.axes, FAULTY_AXIS: count}) for count in counts}
+    others = {count: own for count, own in wanted.items() if own != family.replications}
+    return replace(family, counts=counts, replications_by_count=others)
+
+
+def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
+    """The replications at a point: by the last match in `replications_where`, or the default."""
+    for each in reversed(study.replications_where):
+        if matches(labels, each.where):
+            return each.count
+    return study.replications
+
+
+def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
+    from ..calibration.result import load_calibration
+
+    try:
+        calibration = load_calibration(FilePath(file))
+    except StudyError as error:
+        path: YamlPath = ("calibration",)
+        raise StudyError(f"{study.document.place(path)}: calibration: {error}") from None
+    return calibration.good_ppm, calibration.poisoned_ppm
+
+
+def _list_problems_of_faulty(task: CellTask, question: Question) -> Iterator[Problem]:
+    """Yield what is wrong with named hospitals, groups, corruption and incentives."""
+    if isinstance(task.placement, tuple):
+        hospitals = frozenset(task.scenario.hospitals)
+        for index, name in enumerate(task.placement):
+            yield from unknown_hospital(("faulty", "placement", index), name, hospitals)
+    tags = task.scenario.tags
+    if task.by is not None and task.by not in tags:
+        advice = suggest_known(task.by, tags) if tags else "there are no 'tags'"
+        yield ("faulty", "by"), f"no hospital has such a tag; {advice}"
+    if question.of in PRICED and task.incentives is None:
+        yield ("question", "of"), "needs 'faulty.incentives', such as '{gain: 1000, bribe: 50}'"
+    for key in ("by", "corruption", "incentives"):
+        if task.adversaries and getattr(task, key) is not None:
+            yield ("faulty", key), "does not apply to 'adversaries'; name a 'fault' instead"
+    if task.incentives is not None and task.fidelity != "protocol":
+        yield ("faulty", "incentives"), "needs the fidelity 'protocol'"
+    is_split = (task.fault or {}).get("kind") == SPLIT
+    if task.corruption is not None and (not is_split or task.by or task.chance):
+        yield ("faulty", "corruption"), "needs 'fault: {kind: split}', without 'by' and 'chance'"
