@@ -9,7 +9,11 @@ WORDS_MAX = 1000
 
 
 class LedgerError(Error):
-    """Base of every error this package raises."""
+    """Base of every error about a ledger or its use."""
+
+
+class MachineError(Error):
+    """This machine cannot read any file now. It is no `LedgerError`, so it becomes no finding."""
 
 
 class StoreError(LedgerError):

@@ -21,7 +21,6 @@ from ..errors import StoreError, Violation
 from ..format.block import Block, RecordType, core_hash, decode_block, launch_id
 from ..format.seal import sealed_verdict
 from ..state import ChainState
-from ..storage.barrier import BARRIER_FILE
 from ..storage.frames import StoredRecord
 from ..storage.segments import read_records
 from .pins import KnownRoot
@@ -77,9 +76,7 @@ def hash_resumable_content(directory: Path, state: ChainState | None) -> Digest 
     """The content of a replica up to a state; None if no resumption can sign those blocks again."""
     if state is None or state.restart_nonce is None:
         return None
-    # A run that is stopped during its baselines has its end block, and is still resumed.
-    if state.ended and not (directory.parent.parent / BARRIER_FILE).exists():
-        return None
+    # An end block rules nothing out: a run that is stopped during its baselines is still resumed.
     return hash_content(directory, state.height + 1)
 
 

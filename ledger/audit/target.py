@@ -8,8 +8,10 @@ from pathlib import Path
 from tclearn.crypto.keys.identity import natural_sort_key
 
 from ..errors import StoreError
+from ..format.checkpoint import NOTE_SIZE_MAX
 from ..storage.blobs import BlobStore
-from ..storage.segments import contents, is_ledger, is_segment
+from ..storage.durability import read_regular
+from ..storage.segments import CHECKPOINT_FILE, contents, is_ledger, is_segment
 
 LEDGER_FOLDER = "ledger"
 """Contains one folder per replica."""
@@ -89,9 +91,22 @@ def replica_directories(run: Path) -> list[Path]:
 def _is_replica(path: Path) -> bool:
     """Whether a folder is a replica; the audit reports an unreadable one."""
     try:
-        return is_ledger(path)
+        return is_ledger(path) and not _is_conflict_copy(path)
     except StoreError:
         return True
+
+
+def _is_conflict_copy(path: Path) -> bool:
+    """Whether a folder is a second copy of its neighbour, such as ``hospital-2-laptop``.
+
+    A hospital could have that name too, so the origin of the folder's checkpoint decides.
+    """
+    try:
+        origin = read_regular(path / CHECKPOINT_FILE, NOTE_SIZE_MAX).partition(b"\n")[0]
+    except OSError:
+        return False
+    owner = origin.decode(errors="replace").rpartition("/")[2]
+    return path.name.startswith(f"{owner}-") and is_ledger(path.with_name(owner))
 
 
 def ledger_size(replicas: Iterable[Path]) -> int:

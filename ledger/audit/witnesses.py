@@ -38,13 +38,16 @@ def compare_with_witnesses(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
             logs_by_origin.setdefault(origin, []).append(replica)
 
     without_journal = [replica for replica in replicas if replica not in journals]
+    is_any_cosigned = any(replica.cosigners - {replica.owner} for replica in replicas)
     for origin, logs in sorted(logs_by_origin.items()):
         noted = {witness: heads[origin] for witness, heads in journals.items() if origin in heads}
         yield from _report_withheld(logs, noted)
         state = logs[0].state
         if state is not None and not any(log.findings for log in logs):
             yield from _compare_roots(logs, state, noted)
-            yield from _report_unread_journals(logs, state, without_journal)
+            yield from _report_unread_journals(
+                logs, state, without_journal, is_any_cosigned=is_any_cosigned
+            )
 
 
 def _report_withheld(
@@ -91,17 +94,25 @@ def _compare_roots(
 
 
 def _report_unread_journals(
-    logs: Sequence[ReplicaAudit], state: ChainState, without_journal: Sequence[ReplicaAudit]
+    logs: Sequence[ReplicaAudit],
+    state: ChainState,
+    without_journal: Sequence[ReplicaAudit],
+    *,
+    is_any_cosigned: bool,
 ) -> Iterator[str]:
     """Without the journal of a witness, only its cosignature confirms a finished log."""
     owner = logs[0].owner
     cosigners = {node for log in logs for node in log.cosigners} - {owner}
     missing = set(state.witnesses) - cosigners - {owner}
     unheard = [witness for witness in without_journal if witness.owner in missing]
-    is_closed = any(is_denied(witness.directory / WITNESS_STATE_FILE) for witness in unheard)
+
     # A shared copy has no journals, and an owner that nobody hears gets no cosignatures.
     in_touch = [witness for witness in unheard if _has_heard_at_end(witness, owner)]
-    if state.ended and logs[0].signed_size and (is_closed or len(in_touch) > len(cosigners)):
+    is_doubtful = len(in_touch) > len(cosigners)
+    if not is_any_cosigned:
+        # If all have rewritten their logs, only the journals show who was in touch.
+        is_doubtful |= any(is_denied(witness.directory / WITNESS_STATE_FILE) for witness in unheard)
+    if state.ended and logs[0].signed_size and is_doubtful:
         yield (
             f"The newest checkpoint of {owner} is not cosigned by "
             f"{_join({witness.owner for witness in unheard})}, whose journals cannot be read here. "

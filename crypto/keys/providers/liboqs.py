@@ -227,7 +227,7 @@ def _is_installed(folder: Path) -> bool:
     # The names of every system are tried: a library for another system does not load.
     files = [folder / "bin" / name for name in ("oqs.dll", "liboqs.dll")]
     files += [folder / lib / f"liboqs.{end}" for lib in ("lib", "lib64") for end in ("so", "dylib")]
-    if any(_can_load(str(file.absolute())) for file in files if file.exists()):
+    if any(_can_load(str(file.absolute())) for file in files):
         return True
     system_libraries = (ctypes.util.find_library(name) for name in ("oqs", "liboqs"))
     return any(_can_load(library) for library in system_libraries if library)

@@ -116,6 +116,11 @@ class ResultDirectory:
         """Return the error for a directory that already contains this entry."""
         return StoreError(f"{self.path} contains other files ({entry}); {REMEDY}, or remove it")
 
+    def protect_line_ends(self) -> None:
+        """Keep git from converting the line ends of the files, as it does on Windows."""
+        comment = b"# Signatures cover these bytes, so git must keep the line ends.\n"
+        self.write(".gitattributes", comment + b"* -text\n")
+
     def write(self, name: str, content: bytes) -> None:
         """Replace a file atomically. The name may include subfolders."""
         self._keeps_lock_file = False

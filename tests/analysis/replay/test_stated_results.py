@@ -69,7 +69,9 @@ KINDS = {
 ONLY_MARKED = re.compile(
     r"run\.json (started|repeat|environment\..*|sources|signatures\.provider|.*\.expected)"
 )
-WORKING_FILES = re.compile(r"ledger/[^/]+/(.*lock|signstate|witness|requests|budget|.*keys)")
+WORKING_FILES = re.compile(
+    r"\.gitattributes|ledger/[^/]+/(.*lock|signstate|witness|requests|budget|.*keys)"
+)
 """What a hospital keeps for itself while it runs. No result or page depends on it."""
 
 

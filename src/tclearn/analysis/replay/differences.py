@@ -20,14 +20,12 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-from tclearn.config.scenario import Scenario
-from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger.audit.finding import Finding, ModelDistance
 from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
-from tclearn.loading.scenario import iter_files
+from tclearn.simulation.coalition.learning.setup.precision import is_built_in_on_cpu
 from tclearn.simulation.runs.reading.inputs import RunInputs
 
 from .report import ReplayReportBuilder
@@ -63,15 +61,6 @@ class Kind(StrEnum):
     SCHEMES = "schemes of models"
     UPDATES = "updates"
     MEANS = "means of updates"
-
-
-def is_built_in_on_cpu(scenario: Scenario) -> bool:
-    """Whether only built-in code on the CPU computes the values of a run.
-
-    Any own file counts, because allowed code can change whatever the process computes.
-    """
-    has_own_code = any(is_plugin(file.name) for _, file in iter_files(scenario))
-    return scenario.training.device == "cpu" and not has_own_code
 
 
 def innocent_causes(inputs: RunInputs) -> list[str]:

@@ -11,10 +11,11 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.coalition.learning.setup.precision import is_built_in_on_cpu
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
-from .differences import Comparisons, Kind, is_built_in_on_cpu
+from .differences import Comparisons, Kind
 from .report import Progress, ReplayReportBuilder
 from .rounding import Gap
 from .signers import Signers

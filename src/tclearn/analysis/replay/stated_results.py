@@ -61,6 +61,7 @@ _OF_THE_PROCESS: Final = (
     "repeat",
     "notes",
     "environment",
+    "resumed_in",
     "sources",
     "signatures.provider",
 )

@@ -234,6 +234,8 @@ class Summary:
     """The gain from arrivals and the cost of unlearning, if the scenario has either."""
     resumed_at: tuple[int, ...] | None = None
     """The heights from which it was resumed."""
+    resumed_in: tuple[Mapping[str, str], ...] | None = None
+    """The environments in which it was resumed, other than `environment`."""
     shared: bool | None = None
     """True in a copy that `tclearn share` wrote."""
 

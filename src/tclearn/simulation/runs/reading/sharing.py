@@ -50,9 +50,6 @@ _PUBLIC_KEYS: Final = (
     *("accepted", "rejected", "accused"),
 )
 """The keys of ``run.json`` that are copied: the name, and what the ledgers show anyway."""
-_GIT_ATTRIBUTES: Final = (
-    b"# Signatures cover these bytes, so git must keep the line ends.\n* -text\n"
-)
 _NOT_ENCRYPTED: Final = "Encrypted updates are no secret either: their key follows from the seed."
 _STATE_LEAKS: Final = "The models hold the state of your rule, which may give away single updates."
 _WEIGHTS_LEAK: Final = (
@@ -257,7 +254,7 @@ def _write_files(result: RunResult, files: list[Path], directory: ResultDirector
         directory.write(f"{BLOBS_FOLDER}/{ENCRYPTED_MARKER}", MARKER_CONTENT)
     summary = json.dumps(_public_summary(result), indent=2) + "\n"
     directory.write(SUMMARY_FILE, summary.encode())
-    directory.write(".gitattributes", _GIT_ATTRIBUTES)
+    directory.protect_line_ends()
     with directory.writing():
         flush_tree(directory.path)
 

@@ -19,6 +19,7 @@ from tclearn.osutil.unpacked import check_changeable
 from tclearn.version import __version__
 
 from ...adversaries import expand_faults
+from ...coalition.learning.setup.precision import is_portable_run
 from ...engine.directory import RunDirectory
 from ...engine.findings import Ending
 from ..reading.chain import open_chain
@@ -67,11 +68,14 @@ def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
     except IncomparableError as error:
         reason = next(iter(error.changed.values()), error)
         raise StoreError(f"{run} cannot be resumed: {reason}") from None
-    if inputs.other_environment:
+    # A portable run computes alike elsewhere, and the rehearsal refuses it if a block differs.
+    is_portable = is_portable_run(inputs.scenario, inputs.coalition.plan.model)
+    if inputs.other_environment and not is_portable:
         differing = ", ".join(inputs.other_environment)
         raise StoreError(
-            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); install "
-            "the versions that began the run, on the same kind of processor"
+            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); it has "
+            "float32 or own code, so install the versions that began the run, on the same kind of "
+            "processor"
         )
     if inputs.unopened:
         raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")

@@ -180,6 +180,7 @@ def run(
         directory.check_free()  # no lock file is written among other files
         stack.enter_context(directory).lock()
         directory.create(text, beginning.as_json(), inputs)
+        directory.protect_line_ends()
         write_secret(directory, coalition.random_secret)
         write_preprocessing(directory, coalition.cohort.describe_inputs(), coalition.founded)
         for hospital, name, content in private_lists(scenario):
@@ -269,7 +270,11 @@ def resume_from(
         barrier = directory.go_back()
         remove_tables(directory.metrics)
         resumed_at = (*(earlier.resumed_at or ()), barrier.height)
-        beginning = replace(earlier.beginning, resumed_at=resumed_at)
+        resumed_in = earlier.resumed_in or ()
+        here = dict(provenance().environment)
+        if here not in (earlier.environment, *resumed_in):
+            resumed_in = (*resumed_in, here)
+        beginning = replace(earlier.beginning, resumed_at=resumed_at, resumed_in=resumed_in or None)
         directory.write_summary(beginning.as_json())
         timing = timing_rounds(
             scenario, coalition, left, workers.count, progress, warn=warn, foresee=foresee

@@ -12,6 +12,7 @@ from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.models.model import ModelSpec, parameter_count
 from tclearn.fl.models.operations import count_built_in
+from tclearn.loading.scenario import iter_files
 
 _AUTO_PARAMETERS_MAX: Final = 10_000
 """Beyond this, matrix products outweigh the overhead of a step, and float64 doubles their time."""
@@ -36,6 +37,20 @@ def is_portable(scenario: Scenario, model: ModelSpec) -> bool:
             return True
         case "auto":
             return scenario.data.behaviour.computes_in_float64 and not obstacle and _is_small(model)
+
+
+def is_built_in_on_cpu(scenario: Scenario) -> bool:
+    """Whether only built-in code on the CPU computes the values of a run.
+
+    Any own file counts, because allowed code can change whatever the process computes.
+    """
+    has_own_code = any(is_plugin(file.name) for _, file in iter_files(scenario))
+    return scenario.training.device == "cpu" and not has_own_code
+
+
+def is_portable_run(scenario: Scenario, model: ModelSpec) -> bool:
+    """Whether a whole run agrees between processors. Own code gets float32 with any model."""
+    return model.is_portable and is_built_in_on_cpu(scenario)
 
 
 def _find_obstacle(scenario: Scenario) -> str | None:
