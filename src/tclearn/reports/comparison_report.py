@@ -21,7 +21,8 @@ _TITLE_MAX = 80
 
 def comparison_page(comparison: Comparison) -> Page:
     """Lay out runs side by side."""
-    names, security = name_runs(comparison.runs), comparison.sections.get("security", ())
+    names = name_runs(comparison.runs)
+    security = comparison.sections.get("security", ())
     measures = [
         (name, {row.name: _fraction(row.values[number]) for row in security})
         for number, name in enumerate(names)

@@ -117,7 +117,8 @@ def write_figures(charts: Sequence[Chart | Diagram], folder: Path, form: Format)
     written = []
     try:
         for chart in charts:
-            wanted, content = folder / f"{chart.key}.{form}", _file(chart, form)
+            wanted = folder / f"{chart.key}.{form}"
+            content = _file(chart, form)
             path = write_unclaimed(wanted, content, is_own)
             if path != wanted:
                 write_stderr(f"{wanted} is not tclearn's or was edited, so the figure is {path}")

@@ -47,31 +47,35 @@ def render_quorum_page(report: QuorumAnalysis) -> str:
     played = _build_player(report)
     return render(
         Page(
-            "tclearn · quorums",
-            Path(report.graph.source).name,
-            "",
-            "",
-            _verdict(report),
-            facts,
-            (section,) if played is None else (played, section),
-            (),
+            kicker="tclearn · quorums",
+            title=Path(report.graph.source).name,
+            story="",
+            description="",
+            verdict=_verdict(report),
+            facts=facts,
+            sections=(section,) if played is None else (played, section),
+            repeat=(),
         )
     )
 
 
 def _build_player(report: QuorumAnalysis) -> PageSection | None:
     """The interactive view of faults in the core; None if the core is empty or too large."""
-    core = [each.node for each in report.graph.members if each.node in report.core]
+    core = [member.node for member in report.graph.members if member.node in report.core]
     if not 1 <= len(core) <= NODES_MAX:
         return None
     names = report.graph.names()
     sets = {node: report.graph.quorum_sets[node] for node in core}
     part = TrustPart(
-        {node: names[node] for node in core},
-        {node: quorum_set for node, quorum_set in sets.items() if quorum_set is not None},
-        tuple((each.name, each.role) for each in _KINDS[:3]),
-        {node: _kind(report, node) for node in core},
-        {tag: {node: groups[node] for node in core} for tag, groups in report.groupings.items()},
+        names={node: names[node] for node in core},
+        quorum_sets={
+            node: quorum_set for node, quorum_set in sets.items() if quorum_set is not None
+        },
+        kinds=tuple((each.name, each.role) for each in _KINDS[:3]),
+        kind={node: _kind(report, node) for node in core},
+        groups={
+            tag: {node: groups[node] for node in core} for tag, groups in report.groupings.items()
+        },
     )
     words = (
         "Click a node of the core once to crash it, twice to make it Byzantine. Colours show one "
@@ -123,15 +127,21 @@ def _chart_quorum_sets(report: QuorumAnalysis, about: str) -> QuorumChart:
     tags = report.graph.tags
     box_tag = report.graph.organisation_tag or next(iter(report.graph.declared_tags), "")
     nodes = {
-        each.node: ChartNode(
-            names[each.node],
-            _KINDS[_kind(report, each.node)],
-            _note(each, tags),
-            each.attributes.get(box_tag, ""),
+        member.node: ChartNode(
+            names[member.node],
+            _KINDS[_kind(report, member.node)],
+            _note(member, tags),
+            member.attributes.get(box_tag, ""),
         )
-        for each in members
+        for member in members
     }
-    return QuorumChart("trust", "Quorum sets", about, nodes, report.graph.quorum_sets)
+    return QuorumChart(
+        key="trust",
+        title="Quorum sets",
+        about=about,
+        nodes=nodes,
+        quorum_sets=report.graph.quorum_sets,
+    )
 
 
 def _kind(report: QuorumAnalysis, node: NodeId) -> int:

@@ -58,12 +58,12 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
             continue  # the line shows them
         lines.append(
             Line(
-                f"candidate {name}",
-                tuple(int(each) for each in chosen["height"]),
-                tuple(int(each) / _MILLION for each in chosen["global_score"]),
-                role,
-                "points",
-                "circle" if kind == "accepted" else "cross",
+                name=f"candidate {name}",
+                x=tuple(int(each) for each in chosen["height"]),
+                y=tuple(int(each) / _MILLION for each in chosen["global_score"]),
+                role=role,
+                look="points",
+                symbol="circle" if kind == "accepted" else "cross",
                 notes=tuple(
                     f"height {row.height}: {percent(row.global_score)}, {name}\n"
                     f"proposed by {row.proposer}, {row.accept_count} for, "
@@ -76,20 +76,21 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
 
     metric = name_metric(run.scenario.validation.score)
     return LineChart(
-        "accuracy",
-        f"Validation {metric} of each candidate",
-        "Hospitals vote on this score. G is the shared validation set. The line is the global "
-        "model.",
-        ChartAxis("height", whole=True),
-        ChartAxis(f"{metric} on G", percent=True),
-        tuple(line for line in lines if line.x),
-        spans,
+        key="accuracy",
+        title=f"Validation {metric} of each candidate",
+        about="Hospitals vote on this score. G is the shared validation set. The line is the "
+        "global model.",
+        x=ChartAxis("height", whole=True),
+        y=ChartAxis(f"{metric} on G", percent=True),
+        lines=tuple(line for line in lines if line.x),
+        bands=spans,
     )
 
 
 def _current_scores(run: RunResult) -> Line:
     """The score of the global model after each round and rollback, from the initial model on."""
-    score, rounds = run.facts.global_score, run.rounds
+    score = run.facts.global_score
+    rounds = run.rounds
     restored = (
         restored_heights(run.reference.directory) if (rounds["type"] == _ROLLBACK).any() else {}
     )
@@ -101,15 +102,26 @@ def _current_scores(run: RunResult) -> Line:
         elif row.type == _ROLLBACK:
             now = scores.get(restored[row.height]) if row.height in restored else None
         scores[int(row.height)] = now
-    return Line("global model", tuple(scores), tuple(scores.values()), "global", "steps")
+    return Line(
+        name="global model", x=tuple(scores), y=tuple(scores.values()), role="global", look="steps"
+    )
 
 
 def _rollbacks(run: RunResult, current: Line) -> Line:
     heights = tuple(map(int, run.rounds[run.rounds["type"] == _ROLLBACK]["height"]))
     scores = dict(zip(current.x, current.y, strict=True))
-    notes = tuple(f"height {each}: an earlier model is restored" for each in heights)
-    places = tuple(scores[each] for each in heights)
-    return Line("rollback", heights, places, "local", "points", "diamond", notes=notes, size=2)
+    notes = tuple(f"height {height}: an earlier model is restored" for height in heights)
+    places = tuple(scores[height] for height in heights)
+    return Line(
+        name="rollback",
+        x=heights,
+        y=places,
+        role="local",
+        look="points",
+        symbol="diamond",
+        notes=notes,
+        size=2,
+    )
 
 
 def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineChart:
@@ -120,12 +132,12 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineCh
         joined: Look = "line" if len(chosen) > POINTS_MAX else "line+points"
         lines.append(
             Line(
-                f"candidate {name}",
-                tuple(int(each) for each in chosen["height"]),
-                tuple(each if 0 < each < math.inf else None for each in losses),
-                role,
-                joined if kind == "accepted" else "points",
-                "circle" if kind == "accepted" else "cross",
+                name=f"candidate {name}",
+                x=tuple(int(each) for each in chosen["height"]),
+                y=tuple(loss if 0 < loss < math.inf else None for loss in losses),
+                role=role,
+                look=joined if kind == "accepted" else "points",
+                symbol="circle" if kind == "accepted" else "cross",
                 notes=tuple(
                     f"height {height}: loss {loss:.4g}, {name}"
                     for height, loss in zip(chosen["height"], losses, strict=True)
@@ -133,13 +145,13 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineCh
             )
         )
     return LineChart(
-        "loss",
-        "Validation loss of each candidate",
-        "The scale is logarithmic. An infinite loss is a gap.",
-        ChartAxis("height", whole=True),
-        ChartAxis(title, log=True),
-        tuple(line for line in lines if line.x),
-        spans,
+        key="loss",
+        title="Validation loss of each candidate",
+        about="The scale is logarithmic. An infinite loss is a gap.",
+        x=ChartAxis("height", whole=True),
+        y=ChartAxis(title, log=True),
+        lines=tuple(line for line in lines if line.x),
+        bands=spans,
     )
 
 
@@ -174,29 +186,33 @@ def _scores(
     slots = split_into_groups([int(each) for each in table.index], PLACES_MAX)
     hospitals = _in_order(run, map(str, table.columns))
     values = [
-        list(map(_lowest, split_into_groups(_whole(table[each]), PLACES_MAX))) for each in hospitals
+        list(map(_lowest, split_into_groups(_whole(table[hospital]), PLACES_MAX)))
+        for hospital in hospitals
     ]
     reasons = [
-        [sorted({refused[at, each] for at in group if (at, each) in refused}) for group in slots]
-        for each in hospitals
+        [
+            sorted({refused[at, hospital] for at in group if (at, hospital) in refused})
+            for group in slots
+        ]
+        for hospital in hospitals
     ]
 
     present = [each for row in values for each in row if each is not None]
     whose = "the shared validation set" if on == "global" else "its own local validation set"
     lowest = f" A cell is the lowest score of {len(slots[0])} rounds." if len(slots[0]) > 1 else ""
     return HeatMap(
-        f"scores-{on}",
-        f"Scores on {letter}",
-        f"Each hospital's measurement on {letter}, {whose}.{lowest} A cross marks a rejection, a "
-        "gap a score that was not measured.",
-        ChartAxis("height"),
-        ChartAxis(""),
-        tuple(str(group[0]) for group in slots),
-        tuple(hospitals),
-        tuple(map(tuple, values)),
-        ChartAxis("score", min(0.5, *present) if present else 0.0, 1.0, percent=True),
-        tuple(tuple("✕" if each else "" for each in row) for row in reasons),
-        tuple(
+        key=f"scores-{on}",
+        title=f"Scores on {letter}",
+        about=f"Each hospital's measurement on {letter}, {whose}.{lowest} A cross marks a "
+        "rejection, a gap a score that was not measured.",
+        x=ChartAxis("height"),
+        y=ChartAxis(""),
+        columns=tuple(str(group[0]) for group in slots),
+        rows=tuple(hospitals),
+        values=tuple(map(tuple, values)),
+        unit=ChartAxis("score", min(0.5, *present) if present else 0.0, 1.0, percent=True),
+        marks=tuple(tuple("✕" if each else "" for each in row) for row in reasons),
+        notes=tuple(
             tuple(
                 _score_note(hospital, letter, *cell) for cell in zip(slots, row, why, strict=True)
             )
@@ -206,7 +222,7 @@ def _scores(
 
 
 def _lowest(scores: Sequence[int | None]) -> float | None:
-    return min((each / _MILLION for each in scores if each is not None), default=None)
+    return min((score / _MILLION for score in scores if score is not None), default=None)
 
 
 def _score_note(
@@ -251,14 +267,14 @@ def _votes(run: RunResult) -> BarChart:
         for row in _rows(rounds)
     )
     return BarChart(
-        "votes",
-        "Verdicts per round",
-        "The verdicts that each block records; a block may be decided before all have arrived. "
-        "An empty block has no verdict on a candidate.",
-        ChartAxis("height", whole=True),
-        ChartAxis("verdicts"),
-        heights,
-        (
+        key="votes",
+        title="Verdicts per round",
+        about="The verdicts that each block records; a block may be decided before all have "
+        "arrived. An empty block has no verdict on a candidate.",
+        x=ChartAxis("height", whole=True),
+        y=ChartAxis("verdicts"),
+        categories=heights,
+        bars=(
             Bars("accept", tuple(map(int, rounds["accept_count"])), "accepted", notes),
             Bars("reject", tuple(map(int, rounds["reject_count"])), "rejected", notes),
         ),
@@ -271,19 +287,23 @@ def _summed_votes(run: RunResult) -> BarChart:
         split_into_groups([int(each) for each in run.rounds[column]], PLACES_MAX)
         for column in ("height", "accept_count", "reject_count")
     )
-    in_favour, against = tuple(map(sum, accepting)), tuple(map(sum, refusing))
+    in_favour = tuple(map(sum, accepting))
+    against = tuple(map(sum, refusing))
     notes = tuple(
         f"{label_heights(group)}\n{yes} for, {no} against"
         for group, yes, no in zip(heights, in_favour, against, strict=True)
     )
     return BarChart(
-        "votes",
-        "Verdicts over the run",
-        f"A bar sums the verdicts of {len(heights[0])} blocks.",
-        ChartAxis("height", whole=True),
-        ChartAxis("verdicts"),
-        tuple(group[0] for group in heights),
-        (Bars("accept", in_favour, "accepted", notes), Bars("reject", against, "rejected", notes)),
+        key="votes",
+        title="Verdicts over the run",
+        about=f"A bar sums the verdicts of {len(heights[0])} blocks.",
+        x=ChartAxis("height", whole=True),
+        y=ChartAxis("verdicts"),
+        categories=tuple(group[0] for group in heights),
+        bars=(
+            Bars("accept", in_favour, "accepted", notes),
+            Bars("reject", against, "rejected", notes),
+        ),
         stacked=True,
     )
 
@@ -317,12 +337,12 @@ def _latency(run: RunResult) -> LineChart:
             name = f"{name} (slowest of {len(groups[0])})"
         lines.append(
             Line(
-                name,
-                tuple(int(rounds["height"].iloc[index]) for index in chosen),
-                tuple(spans[index] / 1000 for index in chosen),
-                role,
-                "points",
-                {"accepted": "circle", "rejected": "cross"}.get(kind, "diamond"),  # type: ignore[arg-type]  # symbols by name
+                name=name,
+                x=tuple(int(rounds["height"].iloc[index]) for index in chosen),
+                y=tuple(spans[index] / 1000 for index in chosen),
+                role=role,
+                look="points",
+                symbol={"accepted": "circle", "rejected": "cross"}.get(kind, "diamond"),  # type: ignore[arg-type]  # symbols by name
                 notes=tuple(
                     f"height {rounds['height'].iloc[index]}, {kind}\n{duration(spans[index])}"
                     for index in chosen
@@ -331,13 +351,13 @@ def _latency(run: RunResult) -> LineChart:
         )
 
     return LineChart(
-        "latency",
-        "Latency per round",
-        "Simulated time between two blocks: training, validation and agreement.",
-        ChartAxis("height", whole=True),
-        ChartAxis("milliseconds", low=0),
-        tuple(lines),
-        bands(run.scenario, rounds),
+        key="latency",
+        title="Latency per round",
+        about="Simulated time between two blocks: training, validation and agreement.",
+        x=ChartAxis("height", whole=True),
+        y=ChartAxis("milliseconds", low=0),
+        lines=tuple(lines),
+        bands=bands(run.scenario, rounds),
     )
 
 
@@ -359,7 +379,8 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
     names = _in_order(run, {*table["sender"], *table["receiver"]})
     sent = {(row.sender, row.receiver): row for row in _rows(table)}
 
-    values, notes = [], []
+    values = []
+    notes = []
     for sender in names:
         row_values: list[float | None] = []
         row_notes = []
@@ -373,15 +394,15 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
         notes.append(tuple(row_notes))
 
     return HeatMap(
-        "bytes-between",
-        "Bytes between hospitals",
-        f"In total {_describe_traffic(table.sum(numeric_only=True).to_dict())}.",
-        ChartAxis("to"),
-        ChartAxis("from"),
-        tuple(names),
-        tuple(names),
-        tuple(values),
-        ChartAxis(
+        key="bytes-between",
+        title="Bytes between hospitals",
+        about=f"In total {_describe_traffic(table.sum(numeric_only=True).to_dict())}.",
+        x=ChartAxis("to"),
+        y=ChartAxis("from"),
+        columns=tuple(names),
+        rows=tuple(names),
+        values=tuple(values),
+        unit=ChartAxis(
             "megabytes", 0.0, max([*filter(None, (each for row in values for each in row)), 0.0])
         ),
         notes=tuple(notes),
@@ -400,11 +421,13 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
     amounts = [int(each) for each in sums[column]]
 
     if kind == "computing":
-        title, unit = "Computing by purpose", "simulated seconds"
+        title = "Computing by purpose"
+        unit = "simulated seconds"
         about = "Simulated time of all hospitals together."
         notes = [f"{name}: {duration(each)}" for name, each in zip(names, amounts, strict=True)]
     else:
-        title, unit = "Traffic by purpose", "megabytes"
+        title = "Traffic by purpose"
+        unit = "megabytes"
         about = "Bytes sent by all hospitals together."
         counts = [int(each) for each in sums["message_count"]]
         notes = [
@@ -412,14 +435,14 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
             for name, count, each in zip(names, counts, amounts, strict=True)
         ]
     role: Role = "series-1" if kind == "computing" else "series-2"
-    bars = Bars(unit, tuple(each / _MILLION for each in amounts), role, tuple(notes))
+    bars = Bars(unit, tuple(amount / _MILLION for amount in amounts), role, tuple(notes))
     yield BarChart(
-        f"stages-{kind}",
-        title,
-        about,
-        ChartAxis(""),
-        ChartAxis(unit),
-        names,
-        (bars,),
+        key=f"stages-{kind}",
+        title=title,
+        about=about,
+        x=ChartAxis(""),
+        y=ChartAxis(unit),
+        categories=names,
+        bars=(bars,),
         horizontal=True,
     )

@@ -55,7 +55,7 @@ class StudyResults(Displayable):
     @property
     def decided(self) -> bool:
         """Whether the replications sufficed to decide every threshold."""
-        return all(each.decided for each in self.facts.thresholds)
+        return all(threshold.decided for threshold in self.facts.thresholds)
 
     @property
     def refuted(self) -> bool:
@@ -122,9 +122,13 @@ class StudyResults(Displayable):
         ``replications``.
         """
         rows = []
-        for each in self.facts.thresholds:
-            rest = {key: value for key, value in each.to_json().items() if key not in _NOT_FLAT}
-            rows.append({**each.axes, **rest, "held": each.held, "broken": each.broken})
+        for threshold in self.facts.thresholds:
+            rest = {
+                key: value for key, value in threshold.to_json().items() if key not in _NOT_FLAT
+            }
+            rows.append(
+                {**threshold.axes, **rest, "held": threshold.held, "broken": threshold.broken}
+            )
         table = _frame(rows)
         for column in _WHOLE & set(table.columns):
             table[column] = table[column].astype("Int64")
@@ -138,7 +142,11 @@ class StudyResults(Displayable):
         the property held), ``low`` and ``high``.
         """
         return _frame(
-            [{**each.axes, **probe} for each in self.facts.thresholds for probe in each.probes]
+            [
+                {**threshold.axes, **probe}
+                for threshold in self.facts.thresholds
+                for probe in threshold.probes
+            ]
         )
 
     @property

@@ -235,7 +235,8 @@ class CellResult(_Shape):
 
     def estimate_failures(self, of: str) -> CellEstimate:
         """Return the rate at which a property failed; its interval mirrors that of `held`."""
-        held, failed_count = self.estimate_measure(of), self.count_failures(of)
+        held = self.estimate_measure(of)
+        failed_count = self.count_failures(of)
         value = None if held.value is None else failed_count / self.replications
         if held.low is None or held.high is None:
             return CellEstimate(of=of, value=value, low=None, high=None)
@@ -451,7 +452,9 @@ class StudyFacts(_Shape):
             axes.append(AxisValues(name=axis.name, values=values))
         question = merge_questions([self.question_of(cell) for cell in cells])
         settings = {repr(cell.setting) for cell in cells}
-        thresholds = [each for each in self.thresholds if repr(each.axes) in settings]
+        thresholds = [
+            threshold for threshold in self.thresholds if repr(threshold.axes) in settings
+        ]
         own = {"question": question, "axes": axes, "cells": list(cells), "thresholds": thresholds}
         return self.model_copy(update=own)
 
@@ -464,12 +467,15 @@ class StudyFacts(_Shape):
     @property
     def checked_expectations(self) -> list[ExpectationResult]:
         """The expectations that were compared with results."""
-        return [each for each in self.expectations if not each.skipped]
+        return [expectation for expectation in self.expectations if not expectation.skipped]
 
     @property
     def refuted(self) -> bool:
         """Whether an expectation failed for another reason than an undecided threshold."""
-        return any(not (each.met or each.undecided) for each in self.checked_expectations)
+        return any(
+            not (expectation.met or expectation.undecided)
+            for expectation in self.checked_expectations
+        )
 
     @model_validator(mode="after")
     def _has_its_quantiles(self) -> "StudyFacts":
@@ -479,10 +485,12 @@ class StudyFacts(_Shape):
 
     @model_validator(mode="after")
     def _has_all_points(self) -> "StudyFacts":
-        names = {each.name for each in self.axes}
-        missing = {name for each in self.cells for name in names - each.axes.keys()}
+        names = {axis.name for axis in self.axes}
+        missing = {name for cell in self.cells for name in names - cell.axes.keys()}
         missing |= {
-            name for each in self.thresholds for name in names - each.axes.keys() - {"faulty"}
+            name
+            for threshold in self.thresholds
+            for name in names - threshold.axes.keys() - {"faulty"}
         }
         if missing:
             raise ValueError(f"a cell has no value of the axis {min(missing)}")

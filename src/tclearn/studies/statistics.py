@@ -119,10 +119,13 @@ def paired_rates_interval(
     _check(both, count, confidence)
     if count == 0:
         return Interval(-1.0, 1.0)
-    one, other = (both + first) / count, (both + second) / count
-    here, there = _wilson(one, count, confidence), _wilson(other, count, confidence)
+    one = (both + first) / count
+    other = (both + second) / count
+    here = _wilson(one, count, confidence)
+    there = _wilson(other, count, confidence)
     alike = _correlation(both, first, second, neither)
-    below, above = (one - here.low, there.high - other), (here.high - one, other - there.low)
+    below = (one - here.low, there.high - other)
+    above = (here.high - one, other - there.low)
     low, high = (sqrt(max(0.0, a * a - 2 * alike * a * b + b * b)) for a, b in (below, above))
     return Interval(max(-1.0, one - other - low), min(1.0, one - other + high))
 
@@ -132,7 +135,8 @@ def _correlation(both: int, first: int, second: int, neither: int) -> float:
     margins = (both + first) * (second + neither) * (both + second) * (first + neither)
     if not margins:
         return 0.0
-    product, count = both * neither - first * second, both + first + second + neither
+    product = both * neither - first * second
+    count = both + first + second + neither
     corrected = max(0, product - count / 2) if product > 0 else product
     return corrected / sqrt(margins)
 
@@ -191,7 +195,7 @@ def mean_interval(
     if len(values) < 2:
         return None
     first = float(values[0])
-    if all(each == first for each in values):
+    if all(value == first for value in values):
         return None if most is None else bounded_mean_interval(values, confidence, most)
     import numpy as np
 
@@ -229,7 +233,7 @@ def _bootstrap_quantile(values: Sequence[float], probability: float) -> float:
     if not width:
         return float(least)
     # A beta distribution with the same range, mean and variance spares us random draws.
-    scaled = [(each - least) / width for each in values]
+    scaled = [(value - least) / width for value in values]
     mean = fmean(scaled)
     variance = pvariance(scaled) / (len(values) + 1)
     size = mean * (1 - mean) / variance - 1
@@ -245,7 +249,7 @@ def share_difference_interval(gaps: Sequence[float], confidence: float) -> Inter
     """
     count = len(gaps) + 2
     middle = sum(gaps) / count
-    variance = (sum(each**2 for each in gaps) + 1) / count - middle**2
+    variance = (sum(gap**2 for gap in gaps) + 1) / count - middle**2
     spread = t_quantile(len(gaps) - 1, confidence) * sqrt(variance / count)
     return Interval(max(-1.0, middle - spread), min(1.0, middle + spread))
 
@@ -314,7 +318,8 @@ def rate_sequence(held: int, count: int, confidence: float) -> Interval:
     _check(held, count, confidence)
     if count == 0:
         return Interval(0.0, 1.0)
-    bound, middle = -log(1 - confidence), held / count
+    bound = -log(1 - confidence)
+    middle = held / count
     low = 0.0 if held == 0 else _edge(held, count, bound, 0.0, middle)
     high = 1.0 if held == count else _edge(held, count, bound, 1.0, middle)
     return Interval(low, high)

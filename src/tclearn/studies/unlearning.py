@@ -99,8 +99,8 @@ def measure_unlearning(
     yardstick = results[RETRAINED]
     models = {
         name: AttackedModel(
-            round(fmean(each.test_score for each in runs)),
-            fmean(each.auc for each in runs),
+            round(fmean(run.test_score for run in runs)),
+            fmean(run.auc for run in runs),
             estimate_excess(
                 [one.auc - other.auc for one, other in zip(runs, yardstick, strict=True)]
             ),
@@ -115,7 +115,8 @@ def estimate_excess(differences: Sequence[float]) -> AttackExcess | None:
     interval = mean_interval(differences, CONFIDENCE)
     if interval is None:
         return None
-    mean, degrees = fmean(differences), len(differences) - 1
+    mean = fmean(differences)
+    degrees = len(differences) - 1
     # An effect is found that often if it exceeds the radius by the one-sided quantile of `POWER`.
     factor = 1 + t_quantile(degrees, 2 * POWER - 1) / t_quantile(degrees, CONFIDENCE)
     return AttackExcess(mean, interval.low, interval.high, factor * (interval.high - mean))
@@ -127,12 +128,12 @@ def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
         raise MisfitError(("withdraw",), "missing; add one such as [{patients: 10 %}]")
     timeline = coalition.data.timeline
     targets = _targets(timeline)
-    notices = tuple(each for each in scenario.notices if not isinstance(each, Unlearn))
+    notices = tuple(notice for notice in scenario.notices if not isinstance(notice, Unlearn))
     with_notices = scenario.model_copy(update={"notices": notices})
     yield KEPT, _attack(with_notices, coalition, *targets)
     if notices != scenario.notices:
         yield UNLEARNED, _attack(scenario, coalition, *targets)
-    faults = tuple(each for each in scenario.faults if not isinstance(each, IgnoreConsent))
+    faults = tuple(fault for fault in scenario.faults if not isinstance(fault, IgnoreConsent))
     data = CommittedData(_never_seen(timeline), scenario.hospitals, scenario.seed)
     honest = with_notices.model_copy(update={"faults": faults})
     yield RETRAINED, _attack(honest, replace(coalition, data=data), *targets)
@@ -140,7 +141,8 @@ def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
 
 def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
     """The rows that could be trained on before their withdrawal, and T of the same blocks."""
-    withdrawn, blocks = [], set()
+    withdrawn = []
+    blocks = set()
     for each in timeline.train:
         rows = [
             row
@@ -167,7 +169,8 @@ def _never_seen(timeline: Timeline) -> Timeline:
     def early(records: RecordSet) -> RecordSet:
         return replace(records, withdrawn_from=np.where(records.withdrawn_from < NEVER, 1, NEVER))
 
-    train, local = tuple(map(early, timeline.train)), tuple(map(early, timeline.local))
+    train = tuple(map(early, timeline.train))
+    local = tuple(map(early, timeline.local))
     return replace(timeline, train=train, local=local, global_set=early(timeline.global_set))
 
 

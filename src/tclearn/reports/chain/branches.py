@@ -67,7 +67,9 @@ class ChainTree:
     @property
     def double_signers(self) -> list[str]:
         """The hospitals that are convicted of a fork."""
-        names = (each.node for each in self.faults if each.conviction.misconduct is Misconduct.FORK)
+        names = (
+            fault.node for fault in self.faults if fault.conviction.misconduct is Misconduct.FORK
+        )
         return list(dict.fromkeys(names))
 
     @property
@@ -116,15 +118,15 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
 
     # A replica whose head is on no branch either extends one, or starts a new one.
     heads = {
-        each.node: (each.height, each.chain_head)
-        for each in audit.replicas
-        if each.height is not None and each.chain_head is not None
+        replica.node: (replica.height, replica.chain_head)
+        for replica in audit.replicas
+        if replica.height is not None and replica.chain_head is not None
     }
     for name in list_branch_sources(audit):
         height, head = heads[name]
         if not _find_branches(branches, height, head):
             blocks = tuple(islice(read_blocks(run / LEDGER_FOLDER / name), height + 1))
-            shared = [_count_shared(each.blocks, blocks) for each in branches]
+            shared = [_count_shared(branch.blocks, blocks) for branch in branches]
             start = max(shared)
             parent = shared.index(start)
             if start == len(branches[parent].blocks):
@@ -135,13 +137,14 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
 
     # A replica that ends before the branches part belongs to none of them.
     for name in sorted(heads, key=natural_sort_key):
-        containing, owner = _find_branches(branches, *heads[name]), owner_of(name)
+        containing = _find_branches(branches, *heads[name])
+        owner = owner_of(name)
         if len(containing) == 1 and owner not in containing[0].holders:
             containing[0].holders.append(owner)
 
     forked = any(
-        each.conviction is not None and each.conviction.misconduct is Misconduct.FORK
-        for each in audit.findings
+        finding.conviction is not None and finding.conviction.misconduct is Misconduct.FORK
+        for finding in audit.findings
     )
     faults = list_proven_faults(audit.findings, audit.recorded)
     return ChainTree(tuple(branches), tuple(faults), forked)
@@ -156,7 +159,9 @@ def list_branch_sources(audit: AuditReport) -> list[str]:
     damaged = {damage.replica for damage in audit.damaged}
     forks = [finding for finding in audit.findings if finding.code.cause is Cause.FORK]
     proving = {name for finding in forks for name in (finding.node, finding.judged_by)}
-    heights = {each.node: each.height for each in audit.replicas if each.height is not None}
+    heights = {
+        replica.node: replica.height for replica in audit.replicas if replica.height is not None
+    }
     usable = (name for name in heights if name not in damaged or name in proving)
     return sorted(usable, key=lambda name: (name in damaged, -heights[name]))
 

@@ -27,7 +27,7 @@ SIGNERS_MAX: Final = 3000
 
 def _list_heights(tree: ChainTree) -> list[int]:
     """The heights that the explorer lists, including all that have a sequence diagram."""
-    signers = max(len(each.block.seal.votes) for each in tree.branches[0].blocks)
+    signers = max(len(block.block.seal.votes) for block in tree.branches[0].blocks)
     most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
     drawn = (height for height, _, _ in tree.own_blocks(list(tree.drawn_slots or ())))
     return sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX), *drawn})
@@ -44,9 +44,11 @@ def draw_explorer(tree: ChainTree) -> Markup:
     poisoned = (height for height in heights if height in tree.poisoned)
     opening = next(iter((*tree.split_heights, *poisoned, *rejected)), min(1, heights[-1]))
 
-    items, articles = [], []
+    items = []
+    articles = []
     for height, index, stored in blocks:
-        look, anchor = tree.look_of(stored), block_anchor(stored)
+        look = tree.look_of(stored)
+        anchor = block_anchor(stored)
         split = len(tree.branches) > 1 and height >= tree.split_heights[0]
         name = f"{height}, branch {index + 1}" if split else str(height)
         sign = tag("span", look.sign, class_=f"role-{look.role}", aria_hidden="true")
@@ -79,11 +81,13 @@ def _list_facts(
 ) -> Iterator[tuple[str, str]]:
     branch = tree.branches[index]
     stored = branch.blocks[height]
-    core, seal = stored.block.core, stored.block.seal
+    core = stored.block.core
+    seal = stored.block.seal
 
     yield "hash", tag("code", stored.core_hash.hex())
     if height:
-        parent, digest = branch.blocks[height - 1], tag("code", core.prev.hex())
+        parent = branch.blocks[height - 1]
+        digest = tag("code", core.prev.hex())
         linked = parent.core_hash == core.prev and block_anchor(parent) in anchors
         yield "parent", tag("a", digest, href=f"#{block_anchor(parent)}") if linked else digest
         yield "proposer", core.proposer or "nobody"
@@ -112,10 +116,10 @@ def _list_facts(
 def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, str]]:
     body = stored.block.core.body
     if isinstance(body, ModelCandidate | CollectionCandidate):
-        yield "updates by", ", ".join(each.author for each in body.updates)
+        yield "updates by", ", ".join(update.author for update in body.updates)
         if poisoners := list_poisoners(stored.block.core, tree.poisoned):
             yield "poisoned by", f"{', '.join(poisoners)} (stated by the run)"
-        proven = sum(each.proof is not None for each in body.updates)
+        proven = sum(update.proof is not None for update in body.updates)
         if proven and tree.norm is not None:
             count = f"{proven} of {plural(len(body.updates), 'update')}"
             yield "norm proofs", f"{rule_words(tree.norm)} for {count}"

@@ -11,11 +11,14 @@ from .branches import ChainTree
 def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
     """Build a page's ledger section, with the explorer or the reason for its absence."""
     return PageSection(
-        "ledger",
-        "Ledger",
-        "Select a block; the arrow keys move through the list. Each hospital validates a model on "
+        key="ledger",
+        title="Ledger",
+        words="Select a block; the arrow keys move through the list. Each hospital validates a "
+        "model on "
         "G and on L, its own patients. The reason 'global-score' means that the score on G fell "
         "too far, and 'local-score' that the score on L did. To list the blocks of a replica:",
-        (tree or Absent("The ledger", "its replicas are unreadable or differ in their genesis"),),
-        f"tclearn ledger log {quote_word(str(run))}",
+        parts=(
+            tree or Absent("The ledger", "its replicas are unreadable or differ in their genesis"),
+        ),
+        command=f"tclearn ledger log {quote_word(str(run))}",
     )

@@ -29,7 +29,7 @@ def draw_chain(
     """A grid with a column for each height, and a row for each branch."""
     heights = tree.choose_heights(COLUMNS_MAX)
     columns = {height: column for column, height in enumerate(heights, 1)}
-    shaded = {each: span for each in outages if (span := _find_columns(each, columns))}
+    shaded = {outage: span for outage in outages if (span := _find_columns(outage, columns))}
     grid = tag(
         "div",
         *(_draw_outage(tree, each, span) for each, span in shaded.items()),
@@ -72,7 +72,7 @@ def _draw_outage(tree: ChainTree, outage: Band, span: Sequence[int]) -> Markup:
 
 
 def _describe_outages(outages: Sequence[Band]) -> str:
-    names = ", ".join(dict.fromkeys(each.name for each in outages))
+    names = ", ".join(dict.fromkeys(outage.name for outage in outages))
     return f" Shaded, by the times that the run states: {names}." if names else ""
 
 
@@ -145,7 +145,8 @@ def _draw_scores(tree: ChainTree, heights: Sequence[int]) -> Markup | None:
     if not shown:
         return None
 
-    high, span = max(shown), max(1, max(shown) - min(shown))
+    high = max(shown)
+    span = max(1, max(shown) - min(shown))
     marks: list[Markup] = []
     for index, branch in enumerate(tree.branches):
         current: list[tuple[str, str]] = []

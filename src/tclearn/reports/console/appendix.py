@@ -21,7 +21,7 @@ def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measuremen
     """Show the appendix of a study, after taking the measurements that are not saved yet."""
     if section.kind == "observers":
         cells = observe_cells(plan, saved)
-        return Output(["", *_observers(cells)], [asdict(each) for each in cells])
+        return Output(["", *_observers(cells)], [asdict(cell) for cell in cells])
     comparison = compare_with_paper(section, plan.study.seed, saved)
     tables = (
         _results(comparison.protocols),
@@ -37,14 +37,14 @@ def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
     yield bold("Data readable by each observer, in the first replication of each cell")
     rows = [
         (
-            each.label,
-            *map(_reads, (each.listener, each.auditor)),
-            str(each.member_updates),
-            percent(each.test_score),
-            seconds(each.round_us),
-            size(each.round_bytes),
+            cell.label,
+            *map(_reads, (cell.listener, cell.auditor)),
+            str(cell.member_updates),
+            percent(cell.test_score),
+            seconds(cell.round_us),
+            size(cell.round_bytes),
         )
-        for each in cells
+        for cell in cells
     ]
     yield Table(("", "eavesdropper", "auditor", "one member", "on T", "per round", "sent"), rows)
     yield dim("eavesdropper, auditor: models, individual updates. Time is simulated.")
@@ -133,7 +133,8 @@ def _security(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
     yield bold("Six security metrics")
 
     def cell(protocol: str, index: int, measure: str) -> str:
-        ours, quoted = percent(protocols[protocol].security[measure]), paper.PROTOCOLS.get(protocol)
+        ours = percent(protocols[protocol].security[measure])
+        quoted = paper.PROTOCOLS.get(protocol)
         return ours if quoted is None else f"{ours} ({10 * quoted.dimensions[index]})"
 
     rows = [

@@ -58,17 +58,17 @@ def members_output(state: ChainState) -> Output:
         }
         for node in sorted(state.members.nodes, key=natural_sort_key)
     ]
-    ever = {node for each in state.memberships for node in each.nodes}
+    ever = {node for membership in state.memberships for node in membership.nodes}
     former = sorted(ever - state.members.nodes.keys(), key=natural_sort_key)
 
     rows = [
         (
-            each["hospital"],
-            _STATUS_WORDS.get(each["status"], each["status"]),
-            str(each["since"]),
-            short_digest(each["key_sha256"]),
+            member["hospital"],
+            _STATUS_WORDS.get(member["status"], member["status"]),
+            str(member["since"]),
+            short_digest(member["key_sha256"]),
         )
-        for each in members
+        for member in members
     ]
     table = Table(("hospital", "status", "member since height", "voting key"), rows)
     left = ["", f"former members: {', '.join(former)}"] if former else []
@@ -95,7 +95,8 @@ def _joined_at(state: ChainState, node: NodeId) -> int:
 
 def data_output(state: ChainState) -> Output:
     """Show the data that the members may train on in the next round, and G."""
-    nodes, holdings = sorted(state.members.nodes, key=natural_sort_key), state.holdings
+    nodes = sorted(state.members.nodes, key=natural_sort_key)
+    holdings = state.holdings
     counts = {node: state.consented.get(node, 0) for node in nodes}
     data = _point(state) | {"rows": counts, "blocks": None, "global_blocks": None}
     if holdings is None:
@@ -117,8 +118,8 @@ def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
     return (
         name,
         str(len(blocks)),
-        str(sum(each.block.rows for each in blocks)),
-        str(sum(each.block.patients for each in blocks)),
+        str(sum(block.block.rows for block in blocks)),
+        str(sum(block.block.patients for block in blocks)),
         str(newest.height),
         "-" if quality is None else f"{quality} %",
         short_digest(newest.block.root.hex()),
@@ -127,8 +128,8 @@ def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
 
 def _list_blocks(blocks: Sequence[RecordedBlock]) -> list[dict[str, Any]]:
     return [
-        asdict(each.block) | {"root": each.block.root.hex(), "height": each.height}
-        for each in blocks
+        asdict(block.block) | {"root": block.block.root.hex(), "height": block.height}
+        for block in blocks
     ]
 
 

@@ -29,11 +29,11 @@ def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> O
     """Show the steps of the classical protocol, and how many records each party has read."""
     rows = [
         (
-            *_STEPS[each.step],
-            good("refused") if each.refusal else bad("accepted"),
-            size(each.size_bytes),
+            *_STEPS[step.step],
+            good("refused") if step.refusal else bad("accepted"),
+            size(step.size_bytes),
         )
-        for each in run.steps
+        for step in run.steps
     ]
 
     today = f"read {run.recorder_reads} of {run.records} records today"

@@ -136,7 +136,7 @@ def _parts(comparison: Comparison, *, verbose: bool) -> Iterator[Part]:
 
 def name_runs(runs: Sequence[str]) -> list[str]:
     """Name runs by their folders if those names are distinct, or else by their paths."""
-    names = [Path(each).name for each in runs]
+    names = [Path(run).name for run in runs]
     return names if len(set(names)) == len(names) else list(runs)
 
 

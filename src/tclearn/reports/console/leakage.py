@@ -18,7 +18,7 @@ def observers_output(
     data = {
         "run": str(run),
         "matrix": None if matrix is None else asdict(matrix),
-        "differences": [each.as_json() for each in report.findings],
+        "differences": [finding.as_json() for finding in report.findings],
         "unchecked": list(report.unchecked),
     }
 
@@ -58,7 +58,8 @@ def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
 def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     rows = []
     for row in matrix.rows:
-        cells, found = ["nothing"], row.reconstruction
+        cells = ["nothing"]
+        found = row.reconstruction
         if found is not None:
             cells = [
                 str(found.patients),

@@ -108,7 +108,8 @@ def csv_lines(replica: Path) -> Iterator[str]:
 
 def _whole(entry: Entry) -> dict[str, Any]:
     """All fields of a block, with digests and signatures in hexadecimal."""
-    seal, core = entry.block.seal, _plain(core_value(entry.block.core))
+    seal = entry.block.seal
+    core = _plain(core_value(entry.block.core))
     if seal.launch is not None:  # where programs written for earlier formats look for them
         core["body"] |= {"environment": dict(seal.launch.environment), "unreleased": None}
     return {
@@ -120,21 +121,21 @@ def _whole(entry: Entry) -> dict[str, Any]:
         "launch": None if seal.launch is None else _plain(LAUNCH.write(seal.launch)),
         "verdicts": [
             {
-                "node": each.node,
-                "accept": each.accept,
-                "reason": each.reason,
-                "scores": dict(each.scores),
-                "signature": each.signature.hex(),
+                "node": verdict.node,
+                "accept": verdict.accept,
+                "reason": verdict.reason,
+                "scores": dict(verdict.scores),
+                "signature": verdict.signature.hex(),
             }
-            for each in seal.verdicts
+            for verdict in seal.verdicts
         ],
         "votes": [
             {
-                "node": each.node,
-                "said": [each.said.kind, *each.said.numbers],
-                "signature": each.signature.hex(),
+                "node": vote.node,
+                "said": [vote.said.kind, *vote.said.numbers],
+                "signature": vote.signature.hex(),
             }
-            for each in seal.votes
+            for vote in seal.votes
         ],
         "exhibit": None if seal.exhibit is None else seal.exhibit.hex(),
         "attestations": [
@@ -154,7 +155,8 @@ def _plain(value: Any) -> Any:
 
 
 def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator[Part]:
-    core, seal = entry.block.core, entry.block.seal
+    core = entry.block.core
+    seal = entry.block.seal
     is_decided = not isinstance(core.body, Genesis)
     facts = [
         ("replica", entry.record.file.parent.name),
@@ -171,7 +173,7 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
         ]
     facts += [("time", seconds(core.time_us)), *_body_facts(entry.block, run), *_proof_facts(entry)]
     if is_decided:
-        signers = list_hospitals(each.node for each in seal.votes) or "nobody"
+        signers = list_hospitals(vote.node for vote in seal.votes) or "nobody"
         facts.append(("certificate", f"{signers} signed this outcome, whatever their verdicts"))
 
     where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
@@ -191,13 +193,13 @@ def _describe_proofs(entry: Entry) -> str:
     """The statement proven of the block's updates; empty if they have no proofs."""
     body = entry.block.core.body
     updates = body.updates if isinstance(body, ModelCandidate | CollectionCandidate) else ()
-    has_proofs = bool(updates) and all(each.proof is not None for each in updates)
+    has_proofs = bool(updates) and all(update.proof is not None for update in updates)
     return rule_words(entry.norm) if has_proofs and entry.norm is not None else ""
 
 
 def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
     if proven := _describe_proofs(entry):
-        judges = list_hospitals(each.node for each in entry.block.seal.verdicts)
+        judges = list_hospitals(verdict.node for verdict in entry.block.seal.verdicts)
         yield "proofs", f"{proven} for each update"
         yield "verified by", f"{judges} (by their verdicts)" if judges else "-"
 
@@ -209,13 +211,13 @@ def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
     elif isinstance(body, CollectionCandidate):
         yield "candidate", candidate_digest(body).hex()
         yield "base", body.base.hex()
-        yield "hidden", ", ".join(each.author for each in body.updates)
+        yield "hidden", ", ".join(update.author for update in body.updates)
     elif isinstance(body, ModelCandidate):
         yield "candidate", candidate_digest(body).hex()
         yield "model", f"{body.model.tensors.hex()}, {body.model.size_bytes} bytes"
         yield "base", body.base.hex()
         yield "G claimed", percent(body.global_score)
-        updates = (f"{each.author} ({each.sample_count} patients)" for each in body.updates)
+        updates = (f"{update.author} ({update.sample_count} patients)" for update in body.updates)
         yield "updates", ", ".join(updates)
         yield from describe_submitted(body)
         yield from _data_facts(body)

@@ -78,14 +78,16 @@ def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]
     """Describe the input and output of an exported model."""
     if preprocessing is None:
         return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
-    shape, count = preprocessing["image_shape"], len(preprocessing["columns"])
+    shape = preprocessing["image_shape"]
+    count = len(preprocessing["columns"])
     columns = (
         f"{'time series' if len(shape) == 2 else 'images'} of {' x '.join(map(str, shape))}, "
         "channels first, flattened"
         if shape
         else f"{count} columns"
     )
-    classes, outputs = preprocessing["classes"], preprocessing["outputs"]
+    classes = preprocessing["classes"]
+    outputs = preprocessing["outputs"]
     size = " x ".join(map(str, outputs["shape"]))
     output = f"{outputs['task']}, {size} per row: {outputs['meaning']}"
     return [

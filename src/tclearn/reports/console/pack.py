@@ -14,7 +14,8 @@ _SHARED = "The archive is not encrypted, and is as sensitive as the shared copy.
 
 def pack_output(packed: PackedRun) -> Output:
     """Show what an archive holds, and who may have it."""
-    path, warning = str(packed.path), _SHARED if packed.shared else _WHOLE
+    path = str(packed.path)
+    warning = _SHARED if packed.shared else _WHOLE
     data = {
         "archive": path,
         "size_bytes": packed.size_bytes,

@@ -15,13 +15,13 @@ _COVER = {"covered": good("covered"), "partly": unsure("partly"), "uncovered": b
 def principles_output(principles: Sequence[Principle], run: Path) -> Output:
     """Show each principle with its checks."""
     parts: list[Part] = []
-    for each in principles:
-        parts.append((bold(f"{each.number} {each.name}"), ": ", _COVER[each.cover]))
-        parts.append(f"    by       {each.mechanism}")
-        for check in each.checks:
+    for principle in principles:
+        parts.append((bold(f"{principle.number} {principle.name}"), ": ", _COVER[principle.cover]))
+        parts.append(f"    by       {principle.mechanism}")
+        for check in principle.checks:
             mark = good("met    ") if check.met else bad("not met")
             parts.append(("    ", mark, f"  {check.asks}: {check.metric}"))
-        parts.append(f"    see      {_command(each, run)}")
+        parts.append(f"    see      {_command(principle, run)}")
     covered = sum(each.cover == "covered" for each in principles)
     parts += ["", f"{covered} of {len(principles)} covered, as far as a run can test them"]
     return Output(parts, [_as_json(each, run) for each in principles])
@@ -38,7 +38,8 @@ def _as_json(principle: Principle, directory: Path) -> dict[str, Any]:
         "cover": principle.cover,
         "mechanism": principle.mechanism,
         "checks": [
-            {"asks": each.asks, "met": each.met, "found": each.metric} for each in principle.checks
+            {"asks": check.asks, "met": check.met, "found": check.metric}
+            for check in principle.checks
         ],
         "shown_by": _command(principle, directory),
     }

@@ -161,9 +161,9 @@ def _section(quorum_set: QuorumSet) -> dict[str, object]:
     """A quorum set in the syntax of a scenario."""
     section: dict[str, object] = {"threshold": quorum_set.threshold}
     if quorum_set.validators:
-        section["validators"] = [str(each) for each in quorum_set.validators]
+        section["validators"] = [str(validator) for validator in quorum_set.validators]
     if quorum_set.inner_sets:
-        section["inner_sets"] = [_section(each) for each in quorum_set.inner_sets]
+        section["inner_sets"] = [_section(inner_set) for inner_set in quorum_set.inner_sets]
     return section
 
 

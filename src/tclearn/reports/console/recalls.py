@@ -22,11 +22,11 @@ def recalls_output(rollbacks: Iterable[Rollback]) -> Output:
     """Show each request for a rollback with its evidence, its outcome and the members concerned."""
     parts: list[Part] = []
     data = []
-    for each in rollbacks:
-        decision = "accepted" if each.accepted else "rejected"
-        title = f"Height {each.height}: back to height {each.notice.height}, {decision}"
-        parts += ["", bold(title), Facts(list(_facts(each)))]
-        data.append(_data(each))
+    for rollback in rollbacks:
+        decision = "accepted" if rollback.accepted else "rejected"
+        title = f"Height {rollback.height}: back to height {rollback.notice.height}, {decision}"
+        parts += ["", bold(title), Facts(list(_facts(rollback)))]
+        data.append(_data(rollback))
     return Output(parts[1:] or ["this ledger contains no rollbacks"], data)
 
 
@@ -66,7 +66,8 @@ def _facts(rollback: Rollback) -> Iterator[tuple[str, str]]:
 
 
 def _data(rollback: Rollback) -> dict[str, Any]:
-    notice, evidence = rollback.notice, rollback.notice.recall
+    notice = rollback.notice
+    evidence = rollback.notice.recall
     return {
         "height": rollback.height,
         "time_us": rollback.time_us,

@@ -107,6 +107,6 @@ def _slots(page: Page) -> dict[str, Any] | None:
     for section in page.sections:
         for part in section.parts:
             if isinstance(part, Diagrams) and part.diagrams[0].slot is not None:
-                shown = sorted(each.slot or 0 for each in part.diagrams)
+                shown = sorted(diagram.slot or 0 for diagram in part.diagrams)
                 return {"shown": shown, "left_out": list(part.left_out)}
     return None

@@ -27,7 +27,8 @@ def share_output(copy: SharedCopy) -> Output:
 
 
 def _parts(copy: SharedCopy) -> Iterator[Part]:
-    report, path = copy.report, str(copy.path)
+    report = copy.report
+    path = str(copy.path)
     consent = ", with the count of withdrawn patients" if report.consent else ""
     locked = "L3 needs --files-key; " if report.level < Level.L3 else ""
     level = ["--level", report.level.name] if locked else []

@@ -40,7 +40,8 @@ def unlearning_output(result: UnlearningResult) -> Output:
 
 
 def _row(name: str, model: AttackedModel) -> tuple[str, ...]:
-    measured, excess = (name, percent(model.test_score), f"{model.auc:.3f}"), model.excess
+    measured = (name, percent(model.test_score), f"{model.auc:.3f}")
+    excess = model.excess
     if excess is None:
         return (*measured, "-", "-")
     return (*measured, f"{excess.mean:+.4f}", f"{excess.low:+.4f} to {excess.high:+.4f}")

@@ -32,7 +32,7 @@ _UNKNOWN: Final = "absent members are not listed, because the chain is broken; s
 
 def count_verdicts(verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | None) -> str:
     """Count the members that accepted, that rejected for each reason, and that are absent."""
-    reasons = Counter(each.reason for each in verdicts if not each.accept)
+    reasons = Counter(verdict.reason for verdict in verdicts if not verdict.accept)
     counts = [f"{len(verdicts) - reasons.total()} accepted"]
     counts += [
         f"{count} rejected ({_REASONS.get(why, why)})" for why, count in reasons.most_common()
@@ -57,7 +57,7 @@ def tabulate_verdicts(block: Block, absent: Sequence[NodeId] | None) -> Iterator
     if any(verdict.reason == "global-score" for verdict in verdicts):
         yield "a model that fails on G is not scored on L"
     for verdict in verdicts:
-        if others := [each for each in verdict.scores if each[0] not in _IN_COLUMNS]:
+        if others := [score for score in verdict.scores if score[0] not in _IN_COLUMNS]:
             yield f"{verdict.node} also states {format_scores(others).removeprefix(', ')}"
     if absent is None:
         yield _UNKNOWN

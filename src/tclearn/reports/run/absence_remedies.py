@@ -28,13 +28,13 @@ class Remedy(NamedTuple):
 def count_absent_at_once(missing: Collection[str], faults: Iterable[Fault]) -> int:
     """The most of the `missing` hospitals whose outages overlap; one without any always counts."""
     outages = [each for each in _list_outages(faults) if each.hospital in missing]
-    unexplained = set(missing) - {each.hospital for each in outages}
+    unexplained = set(missing) - {outage.hospital for outage in outages}
     # The overlap is largest where some outage begins, in rounds and in time.
     starts = product(
-        {each.rounds.first for each in outages}, {each.period.start_us for each in outages}
+        {outage.rounds.first for outage in outages}, {outage.period.start_us for outage in outages}
     )
     moments = (Span(round_number, time_us, time_us) for round_number, time_us in starts)
-    absent = ({each.hospital for each in outages if each.meets(moment)} for moment in moments)
+    absent = ({outage.hospital for outage in outages if outage.meets(moment)} for moment in moments)
     return len(unexplained) + max(map(len, absent), default=0)
 
 
@@ -56,10 +56,12 @@ def remedy_sum(scenario: Scenario, absent_count: int) -> Remedy:
     """The change after which the hospitals that came can form a masked or encrypted sum."""
     from tclearn.simulation.coalition.learning.combination.sum_sizes import count_encrypted_min
 
-    count, protection = len(scenario.founders), scenario.protection
+    count = len(scenario.founders)
+    protection = scenario.protection
     present_count = count - absent_count
     terms_min = count_encrypted_min(declared_quorum_sets(scenario.protocol, scenario.founders))
-    prices, settings = [], []
+    prices = []
+    settings = []
     if protection is not None and protection.encrypts and present_count >= terms_min:
         if (protection.openers or 0) > present_count:
             prices.append("fewer openers suffice, but withstand fewer colluders")
@@ -89,7 +91,7 @@ def remedy_key(scenario: Scenario, faults: Iterable[Fault]) -> Remedy | None:
 
 
 def _list_outages(faults: Iterable[Fault]) -> list[Crash | Silence]:
-    return [each for each in faults if isinstance(each, Crash | Silence)]
+    return [fault for fault in faults if isinstance(fault, Crash | Silence)]
 
 
 def _relax_defence(scenario: Scenario, absent_count: int) -> Iterator[str]:

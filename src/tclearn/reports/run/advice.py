@@ -47,7 +47,7 @@ class Advice:
     @property
     def options(self) -> str:
         """The proposed change as ``--set`` options for the command line."""
-        return command_line(word for each in self.settings for word in ("--set", each))
+        return command_line(word for setting in self.settings for word in ("--set", setting))
 
 
 def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Advice]:
@@ -107,7 +107,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
     if run.status == Ending.TIME_LIMIT or run.facts.reason == LATE:
         accounts = run.facts.accounts
         losses = [] if accounts is None else accounts.losses
-        empty = [each for each in losses if each.cause is not Cause.REJECTED]
+        empty = [loss for loss in losses if loss.cause is not Cause.REJECTED]
         if accounts is not None and 2 * sum(each.slots for each in empty) > len(run.rounds):
             # More time would only add more empty slots.
             return _explain_loss(run, accounts, max(empty, key=lambda each: each.slots))
@@ -158,7 +158,7 @@ def _failed_relays(run: RunResult) -> Iterator[Advice]:
     if network.relays_when_crashed or network.graph == "complete":
         return
     faults = find_acted_faults(run).values()
-    if down := {each.hospital for each in faults if isinstance(each, Crash) and each.stops}:
+    if down := {fault.hospital for fault in faults if isinstance(fault, Crash) and fault.stops}:
         why = f"no message passes through {list_names(down)} any more, which may divide the others"
         yield Advice(why, ("network.relays_when_crashed=true",))
 
@@ -229,7 +229,7 @@ def _explain_lost_rounds(run: RunResult) -> list[Advice]:
     accounts = run.facts.accounts
     if accounts is None:
         return []
-    losses = (each for each in accounts.losses if each.rounds)
+    losses = (loss for loss in accounts.losses if loss.rounds)
     return [advice for loss in losses for advice in _explain_loss(run, accounts, loss)]
 
 
@@ -265,7 +265,7 @@ def _list_absence_remedies(run: RunResult) -> list[Advice]:
 def _remedy_absences(run: RunResult, accounts: Accounts, loss: LossAccount) -> Advice | None:
     """The remedy for a loss; None unless the absence of honest hospitals caused it."""
     faults = find_acted_faults(run).values()
-    poisoners = {each.hospital for each in faults if isinstance(each, Poison)}
+    poisoners = {fault.hospital for fault in faults if isinstance(fault, Poison)}
     if (_find_byzantine(accounts) | poisoners).intersection(loss.hospitals):
         return None  # a weaker defence would reward those who withhold or spoil their updates
     absent_count = count_absent_at_once(loss.hospitals, faults)

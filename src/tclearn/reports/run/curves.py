@@ -21,7 +21,8 @@ Numbers = NDArray[np.float64]
 def group_by_rank(values: Numbers, most: int, least: int = ROWS_MIN) -> list[NDArray[np.intp]]:
     """Cut rows into about equal groups by rising value; equal values stay together."""
     order = np.argsort(values, kind="stable")
-    ranked, count = values[order], min(most, len(values) // least)
+    ranked = values[order]
+    count = min(most, len(values) // least)
     cuts = [0]
     for part in range(1, count):
         cut = int(ranked.searchsorted(ranked[len(values) * part // count - 1], "right"))
@@ -35,7 +36,7 @@ def roc_points(scores: Numbers, positive: NDArray[np.bool_]) -> list[tuple[float
     if min(positive.sum(), (~positive).sum()) < ROWS_MIN:
         return []
     groups = [positive[rows] for rows in reversed(group_by_rank(scores, STEPS_MAX))]
-    counts = np.cumsum([(0, 0), *(((~each).sum(), each.sum()) for each in groups)], axis=0)
+    counts = np.cumsum([(0, 0), *(((~group).sum(), group.sum()) for group in groups)], axis=0)
     return [(round(x, 2), round(y, 2)) for x, y in (counts / counts[-1]).tolist()]
 
 

@@ -33,7 +33,8 @@ _DEEDS: Final = {
 
 def describe_fate(ending: RunEnding) -> str:
     """Say in a clause what became of the ledger."""
-    words, rounds = _FATES[ending.fate], ending.rounds
+    words = _FATES[ending.fate]
+    rounds = ending.rounds
     if ending.left_behind:
         return f"a quorum finished and left {name_or_count(ending.left_behind, 'hospital')} behind"
     if rounds is not None and ending.fate in (LedgerFate.HALTED, LedgerFate.UNFINISHED):

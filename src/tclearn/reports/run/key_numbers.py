@@ -50,7 +50,8 @@ def list_model_numbers(facts: Summary) -> Iterator[KeyNumber]:
 def _list_gains(gain: Gain) -> Iterator[KeyNumber]:
     total = gain.total.joining
     if total.gain is not None:
-        value, note = f"{total.gain / 10_000:+z.1f} points", "too few patients"
+        value = f"{total.gain / 10_000:+z.1f} points"
+        note = "too few patients"
         if total.interval is not None:
             note = f"95 % CI {describe_interval(total.interval)}"
         if total.answer == "cannot tell":

@@ -28,7 +28,8 @@ _NAMES_MAX = 6
 
 def learning_table(run: RunResult) -> Table:
     """Describe the task, the data, the model and its training; older runs have no sizes."""
-    scenario, sizes = run.scenario, run.facts.dimensions
+    scenario = run.scenario
+    sizes = run.facts.dimensions
     rows = (
         ("task", ", ".join(_describe_task(run))),
         ("data", _describe_data(scenario, sizes)),
@@ -40,7 +41,8 @@ def learning_table(run: RunResult) -> Table:
 
 
 def _describe_task(run: RunResult) -> Iterator[str]:
-    scenario, facts = run.scenario, run.facts
+    scenario = run.scenario
+    facts = run.facts
     if scenario.learns_policy:
         yield "a dosing policy"
         return

@@ -33,7 +33,8 @@ class LedgerBackedRun(RunResult):
     """The results of a run with a single chain, taken from its ledger where that holds them."""
 
     def __init__(self, run: RunResult) -> None:
-        facts, reference = run.facts, run.reference
+        facts = run.facts
+        reference = run.reference
         self._blocks = [step.block for step in read_steps(reference)]
         if reference.state is not None:
             facts = _correct_summary(facts, self._blocks, reference.state)
@@ -118,7 +119,7 @@ def _core_cells(block: Block) -> dict[str, Any]:
 
 def _seal_cells(block: Block) -> dict[str, Any]:
     verdicts = block.seal.verdicts
-    reasons = Counter(each.reason for each in verdicts if not each.accept)
+    reasons = Counter(verdict.reason for verdict in verdicts if not verdict.accept)
     return {
         "accept_count": len(verdicts) - reasons.total(),
         "reject_count": reasons.total(),
@@ -161,7 +162,7 @@ def _apply_weights(
 
 def _update_rows(blocks: Sequence[Block]) -> Iterator[_Row]:
     collected_at = 0  # masked updates are submitted in the slot of their collection
-    for core in (each.core for each in blocks):
+    for core in (block.core for block in blocks):
         if isinstance(core.body, CollectionCandidate):
             collected_at = core.slot
         if isinstance(core.body, ModelCandidate):
@@ -170,4 +171,4 @@ def _update_rows(blocks: Sequence[Block]) -> Iterator[_Row]:
             fates = {entry.author: decision for entry in core.body.entries}
             fates |= dict.fromkeys(core.body.refused, "left-out")
             fates |= dict.fromkeys(core.body.outranked, "outranked")
-            yield from ({"slot": slot, "hospital": each, "fate": fates[each]} for each in fates)
+            yield from ({"slot": slot, "hospital": fate, "fate": fates[fate]} for fate in fates)

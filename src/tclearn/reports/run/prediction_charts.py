@@ -70,7 +70,8 @@ def _read_columns(table: "pd.DataFrame", prefix: str) -> dict[str, Numbers]:
 
 def _pair_targets(table: "pd.DataFrame") -> dict[str, tuple[Numbers, Numbers]]:
     """The truth and the prediction of each target."""
-    truths, predictions = _read_columns(table, "true"), _read_columns(table, "prediction")
+    truths = _read_columns(table, "true")
+    predictions = _read_columns(table, "prediction")
     if truths.keys() != predictions.keys():
         raise ReportError(f"{PREDICTIONS_FILE} is damaged: a target lacks one of its columns")
     return {name: (truths[name], predictions[name]) for name in truths}
@@ -107,8 +108,16 @@ def _chart_risks(name: str, positive: NDArray[np.bool_], risks: Numbers) -> Iter
         x=ChartAxis("mean predicted risk", low=0, percent=True),
         y=ChartAxis("observed rate", low=0, percent=True),
         lines=(
-            Line("group", predicted, observed, "global", "points", low=low, high=high),
-            Line("calibrated", diagonal, diagonal, "neutral", "theory"),
+            Line(
+                name="group",
+                x=predicted,
+                y=observed,
+                role="global",
+                look="points",
+                low=low,
+                high=high,
+            ),
+            Line(name="calibrated", x=diagonal, y=diagonal, role="neutral", look="theory"),
         ),
     )
 
@@ -129,7 +138,7 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
             if len(outcomes) > 1 and name not in saturated:
                 entry += f": {percent(mean_auroc(scores[:, None], positive[:, None]))}"
             x, y = zip(*points, strict=True)
-            lines.append(Line(entry, x, y, series(len(lines)), "line"))
+            lines.append(Line(name=entry, x=x, y=y, role=series(len(lines)), look="line"))
     if not lines:
         return Absent("The ROC curve", _TOO_FEW)
 
@@ -142,45 +151,48 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
         about += f" Of {len(outcomes)} outcomes, the rarest are omitted."
 
     return LineChart(
-        "roc",
-        "ROC curve on the test set",
-        about,
-        ChartAxis("false positive rate (1 - specificity)", 0, 1, percent=True),
-        ChartAxis("true positive rate (sensitivity)", 0, 1, percent=True),
-        (*lines, Line("chance", (0, 1), (0, 1), "neutral", "theory")),
+        key="roc",
+        title="ROC curve on the test set",
+        about=about,
+        x=ChartAxis("false positive rate (1 - specificity)", 0, 1, percent=True),
+        y=ChartAxis("true positive rate (sensitivity)", 0, 1, percent=True),
+        lines=(*lines, Line(name="chance", x=(0, 1), y=(0, 1), role="neutral", look="theory")),
     )
 
 
 def _is_saturated(positive: NDArray[np.bool_], risks: Numbers) -> bool:
     """Whether the risks that were rounded to 0 or 1 have lost an order that the AUROC needs."""
-    cases, controls = risks[positive], risks[~positive]
+    cases = risks[positive]
+    controls = risks[~positive]
     tied_pairs = sum(int((cases == end).sum()) * int((controls == end).sum()) for end in (0, 1))
     return tied_pairs > _TIED_SHARE_MAX * len(cases) * len(controls)
 
 
 def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
-    truths, predictions = _read_columns(table, "true"), _read_columns(table, "prediction")
+    truths = _read_columns(table, "true")
+    predictions = _read_columns(table, "prediction")
     if (len(truths), len(predictions)) != (2, 1):
         raise ReportError(f"{PREDICTIONS_FILE} is damaged: expected a time, an event and a risk")
     ((unit, times), (_, events)), (risks,) = truths.items(), predictions.values()
 
-    groups, grid = group_by_rank(risks, len(_RISKS), 4 * ROWS_MIN), choose_times(times)
+    groups = group_by_rank(risks, len(_RISKS), 4 * ROWS_MIN)
+    grid = choose_times(times)
     lines = []
     for rows, (name, role) in zip(groups, _RISKS.get(len(groups), {}).items(), strict=True):
         x, y = zip(*kaplan_meier_points(times[rows], events[rows] > 0, grid), strict=True)
         notes = tuple(f"{name}: {percent_of_one(s, 0)} at {t:g}" for t, s in zip(x, y, strict=True))
         lines.append(Line(name, x, y, role, notes=notes, size=0.5))
-    if all(len(each.x) == 1 for each in lines):
+    if all(len(line.x) == 1 for line in lines):
         yield Absent("The Kaplan-Meier curves", _TOO_FEW)
         return
 
     yield LineChart(
-        "kaplan-meier",
-        "Kaplan-Meier curves on the test set",
-        f"Groups of about equal size by predicted risk, estimated at round times. {_POOLED}",
-        ChartAxis("time" if unit.isdigit() else unit, low=0),
-        ChartAxis("without an event", 0, 1, percent=True),
-        tuple(lines),
+        key="kaplan-meier",
+        title="Kaplan-Meier curves on the test set",
+        about=f"Groups of about equal size by predicted risk, estimated at round times. {_POOLED}",
+        x=ChartAxis("time" if unit.isdigit() else unit, low=0),
+        y=ChartAxis("without an event", 0, 1, percent=True),
+        lines=tuple(lines),
     )
 
 
@@ -207,23 +219,26 @@ def _chart_calibration(key: str, name: str, truth: Numbers, predicted: Numbers) 
     y = tuple(float(truth[rows].mean()) for rows in groups)
     spreads = [float(truth[rows].std()) for rows in groups]
     means = Line(
-        "mean of a group",
-        x,
-        y,
-        "global",
-        "points",
+        name="mean of a group",
+        x=x,
+        y=y,
+        role="global",
+        look="points",
         low=tuple(mean - spread for mean, spread in zip(y, spreads, strict=True)),
         high=tuple(mean + spread for mean, spread in zip(y, spreads, strict=True)),
         notes=tuple(f"predicted {a:.4g}, observed {b:.4g}" for a, b in zip(x, y, strict=True)),
     )
 
     return LineChart(
-        key,
-        "Observed against predicted on the test set",
-        f"Groups of {ROWS_MIN} rows or more by prediction; bars are one standard deviation.",
-        ChartAxis(f"predicted {name}"),
-        ChartAxis(f"observed {name}"),
-        (means, Line("equal", (x[0], x[-1]), (x[0], x[-1]), "neutral", "theory")),
+        key=key,
+        title="Observed against predicted on the test set",
+        about=f"Groups of {ROWS_MIN} rows or more by prediction; bars are one standard deviation.",
+        x=ChartAxis(f"predicted {name}"),
+        y=ChartAxis(f"observed {name}"),
+        lines=(
+            means,
+            Line(name="equal", x=(x[0], x[-1]), y=(x[0], x[-1]), role="neutral", look="theory"),
+        ),
     )
 
 

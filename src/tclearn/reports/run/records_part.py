@@ -18,9 +18,9 @@ def records_section(run: RunResult) -> Iterator[PageSection]:
     if records is None or not records.years:
         return
 
-    years = tuple(each.year for each in records.years)
-    ours = tuple(each.coalition / PPM for each in records.years)
-    theirs = tuple(each.first_data / PPM for each in records.years)
+    years = tuple(year.year for year in records.years)
+    ours = tuple(year.coalition / PPM for year in records.years)
+    theirs = tuple(year.first_data / PPM for year in records.years)
     chart = LineChart(
         key="arrivals",
         title="Test score over the years",
@@ -37,4 +37,10 @@ def records_section(run: RunResult) -> Iterator[PageSection]:
 
     words = "A hospital commits to each new block of records before it trains on it. To list them:"
     command = command_line(["tclearn", "ledger", "data-at", str(run.path), f"year {years[-1]}"])
-    yield PageSection("records", "Arriving records", words, (chart, years_table(records)), command)
+    yield PageSection(
+        key="records",
+        title="Arriving records",
+        words=words,
+        parts=(chart, years_table(records)),
+        command=command,
+    )

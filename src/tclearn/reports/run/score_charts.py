@@ -51,7 +51,8 @@ def score_charts(run: RunResult) -> Iterator[Part]:
     Raises:
         ReportError: The table of predictions is needed, and is missing or damaged.
     """
-    performance, stated = run.facts.performance, run.facts.test_score or {}
+    performance = run.facts.performance
+    stated = run.facts.test_score or {}
     if performance is None:  # of an earlier release, or of a dosing policy
         if "coalition" in stated:
             name = run.facts.test_score_name or "score"
@@ -86,7 +87,8 @@ def score_charts(run: RunResult) -> Iterator[Part]:
 
 def gain_parts(run: RunResult) -> Iterator[Part]:
     """Yield a forest plot and a table of who gains, without sites of too few test patients."""
-    gain, performance = run.facts.gain, run.facts.performance
+    gain = run.facts.gain
+    performance = run.facts.performance
     if gain is None or not gain.sites or performance is None:
         return
     shown = {score.site for score in _list_shown(run, performance.scores)}
@@ -137,7 +139,7 @@ def score_table(run: RunResult) -> Iterator[Table]:
     metrics = list(dict.fromkeys(each.metric for each in stated))
     shown = {(each.site, each.metric): describe_score(each) for each in _list_shown(run, stated)}
     rows = [
-        (_ALL if site is None else site, *(shown.get((site, each), "-") for each in metrics))
+        (_ALL if site is None else site, *(shown.get((site, metric), "-") for metric in metrics))
         for site in dict.fromkeys(each.site for each in stated)
     ]
 
@@ -164,14 +166,14 @@ def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
     A run with arrivals or withdrawals states no row counts, so its predictions are counted instead.
     """
     counts = Counter[str | None]()
-    if any(each.row_count is None for each in scores):
+    if any(score.row_count is None for score in scores):
         table = run.predictions
         counts.update(table.get("site", ()))
         counts[None] = len(table)
     return [
-        each
-        for each in scores
-        if (counts[each.site] if each.row_count is None else each.row_count) >= ROWS_MIN
+        score
+        for score in scores
+        if (counts[score.site] if score.row_count is None else score.row_count) >= ROWS_MIN
     ]
 
 
@@ -180,12 +182,12 @@ def _chart(
 ) -> BarChart:
     scores = rows.values()
     coalition = Bars(
-        "coalition",
-        tuple(_fraction(each.score) for each in scores),
-        "global",
-        tuple(map(_describe, rows, scores)),
-        tuple(_fraction(each.interval[0]) if each.interval else None for each in scores),
-        tuple(_fraction(each.interval[1]) if each.interval else None for each in scores),
+        name="coalition",
+        values=tuple(_fraction(score.score) for score in scores),
+        role="global",
+        notes=tuple(map(_describe, rows, scores)),
+        low=tuple(_fraction(score.interval[0]) if score.interval else None for score in scores),
+        high=tuple(_fraction(score.interval[1]) if score.interval else None for score in scores),
     )
 
     names = _OWN_NAMES | (BASELINE_NAMES if run.facts.guide is None else GUIDED_BASELINE_NAMES)
@@ -193,16 +195,16 @@ def _chart(
     baselines = [
         Bars(
             names[name],
-            tuple(_fraction(each.baselines.get(name)) for each in scores),
+            tuple(_fraction(score.baselines.get(name)) for score in scores),
             role,
-            tuple(f"{names[name]}: {percent(each.baselines.get(name))}" for each in scores),
+            tuple(f"{names[name]}: {percent(score.baselines.get(name))}" for score in scores),
         )
         for name, role in (_AT_SITES if has_own else _BASELINES).items()
-        if any(name in each.baselines for each in scores)
+        if any(name in score.baselines for score in scores)
     ]
 
     about = "The final model."
-    if any(each.interval for each in scores):
+    if any(score.interval for score in scores):
         about += " Lines are its 95 % intervals."
     if has_own:
         about += " Each site trains its own models without the coalition."
@@ -210,13 +212,13 @@ def _chart(
         about += " The baselines train without a coalition; those of hospitals are averaged."
 
     return BarChart(
-        key,
-        title,
-        about,
-        ChartAxis(""),
-        ChartAxis(unit, percent=True),
-        tuple(shorten_names(list(rows), _NAME_MAX)),
-        (coalition, *baselines),
+        key=key,
+        title=title,
+        about=about,
+        x=ChartAxis(""),
+        y=ChartAxis(unit, percent=True),
+        categories=tuple(shorten_names(list(rows), _NAME_MAX)),
+        bars=(coalition, *baselines),
         horizontal=True,
         dots=True,
     )

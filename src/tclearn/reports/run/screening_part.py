@@ -44,7 +44,13 @@ def screening_section(run: RunResult) -> Iterator[PageSection]:
     if screening is not None:
         parts = (_tabulate_results(screening), _tabulate_visibility(screening))
     command = f"tclearn screen {quote_word(str(run.path))}"
-    yield PageSection("screening", "Screening under encryption", _WORDS, parts, command)
+    yield PageSection(
+        key="screening",
+        title="Screening under encryption",
+        words=_WORDS,
+        parts=parts,
+        command=command,
+    )
 
 
 def _tabulate_results(screening: Screening) -> Table:

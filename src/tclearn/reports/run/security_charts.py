@@ -22,7 +22,7 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> Iterator[Part]:
     """Yield the six measures of security with their formulas, and the table of principles."""
     metrics = score_security(measured)
-    yield radar_chart([("this run", {each.name: each.value for each in metrics})])
+    yield radar_chart([("this run", {metric.name: metric.value for metric in metrics})])
     yield _formulas(metrics)
     yield _principles(principles(measured, tolerated_loss_ppm))
 
@@ -31,12 +31,12 @@ def radar_chart(runs: Sequence[tuple[str, Mapping[str, float | None]]]) -> Radar
     """The radar chart of the article on ZKFL-PQ, from the measures of each run by name."""
     axes = tuple(dict.fromkeys(name for _, measures in runs for name in measures))
     return RadarChart(
-        "dimensions",
-        "Security metrics",
-        "The inner ring is 0 %, and the outer one 100 %, the best value. What was not measured "
-        "has no point.",
-        axes,
-        tuple(
+        key="dimensions",
+        title="Security metrics",
+        about="The inner ring is 0 %, and the outer one 100 %, the best value. What was not "
+        "measured has no point.",
+        axes=axes,
+        series=tuple(
             Bars(name, tuple(map(measures.get, axes)), series(number))
             for number, (name, measures) in enumerate(runs)
         ),
@@ -46,12 +46,12 @@ def radar_chart(runs: Sequence[tuple[str, Mapping[str, float | None]]]) -> Radar
 def _formulas(metrics: tuple[SecurityScore, ...]) -> Table:
     rows = tuple(
         (
-            each.name,
-            Span(describe_share(each.value), number=True),
-            each.sentence,
-            Span(each.formula, "neutral"),
+            metric.name,
+            Span(describe_share(metric.value), number=True),
+            metric.sentence,
+            Span(metric.formula, "neutral"),
         )
-        for each in metrics
+        for metric in metrics
     )
     columns = ("metric", "value", "in this run", "formula")
     return Table(columns, rows, key="formulas", title="Formulas and inputs")

@@ -35,8 +35,11 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
     columns = split_into_groups(sorted({slot for _, slot in ranked}), PLACES_MAX)
     hospitals = run.scenario.instances
     cells = [
-        [[ranked[each, slot] for slot in slots if (each, slot) in ranked] for slots in columns]
-        for each in hospitals
+        [
+            [ranked[hospital, slot] for slot in slots if (hospital, slot) in ranked]
+            for slots in columns
+        ]
+        for hospital in hospitals
     ]
 
     grouped = f" A cell covers {len(columns[0])} rounds." if len(columns[0]) > 1 else ""
@@ -65,7 +68,7 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
 
 
 def _count_left_out(updates: Sequence[Any]) -> int:
-    return sum(each.fate == "outranked" for each in updates)
+    return sum(update.fate == "outranked" for update in updates)
 
 
 def _share_left_out(updates: Sequence[Any]) -> float | None:
@@ -73,7 +76,7 @@ def _share_left_out(updates: Sequence[Any]) -> float | None:
 
 
 def _mark(updates: Sequence[Any]) -> str:
-    return POISON_MARK if any(each.poisoned for each in updates) else ""
+    return POISON_MARK if any(update.poisoned for update in updates) else ""
 
 
 def _note(hospital: str, slots: Sequence[int], updates: Sequence[Any]) -> str:

@@ -27,8 +27,8 @@ _SHOWN_ELSEWHERE: Final = frozenset(
 def faults_table(scenario: Scenario) -> Table:
     """List the faults of a scenario."""
     rows = tuple(
-        (each.kind, _who(each), _describe_timing(each), _describe_settings(each))
-        for each in scenario.faults
+        (fault.kind, _who(fault), _describe_timing(fault), _describe_settings(fault))
+        for fault in scenario.faults
     )
     return Table(("fault", "hospitals", "when", "settings"), rows, key="faults", title="Faults")
 

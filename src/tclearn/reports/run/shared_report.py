@@ -30,7 +30,8 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
         StoreError: It has no ledger that can be audited.
     """
     progress("auditing the ledgers")
-    audit, reference = audit_run(copy), open_chain(copy)
+    audit = audit_run(copy)
+    reference = open_chain(copy)
     replica = read_replica(reference)
     tree = None if replica is None else read_tree(copy, replica, audit)
     verdict = judge_audit(audit, head_audit(audit))
@@ -56,18 +57,26 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
 def _learning(replica: ReplicaBlocks) -> Iterator[PageSection]:
     scores = {
         core.height: core.body.global_score / MILLION
-        for core in (each.block.core for each in replica.blocks)
+        for core in (block.block.core for block in replica.blocks)
         if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate)
     }
     if scores:
         x, y = tuple(scores), tuple(scores.values())
         chart = LineChart(
-            "accuracy",
-            "Shared validation score of each accepted model",
-            "As its proposer signed it; this audit did not compute it again.",
-            ChartAxis("height", whole=True),
-            ChartAxis("validation score", percent=True),
-            (Line("accepted", x, y, "accepted", "line" if len(x) > POINTS_MAX else "line+points"),),
+            key="accuracy",
+            title="Shared validation score of each accepted model",
+            about="As its proposer signed it; this audit did not compute it again.",
+            x=ChartAxis("height", whole=True),
+            y=ChartAxis("validation score", percent=True),
+            lines=(
+                Line(
+                    name="accepted",
+                    x=x,
+                    y=y,
+                    role="accepted",
+                    look="line" if len(x) > POINTS_MAX else "line+points",
+                ),
+            ),
         )
         words = f"The replica of {replica.name} has {plural(len(scores), 'accepted model')}."
         yield PageSection("learning", "Learning", words, (chart,))

@@ -40,7 +40,7 @@ def trust_chart(
     excluded, quarantined = find_excluded(replica)
     crashed = {fault.hospital for fault in expanded.faults if isinstance(fault, Crash)}
     sets = {
-        "convicted": {each.node for each in charged},
+        "convicted": {fault.node for fault in charged},
         "excluded": excluded.keys(),
         "quarantined": quarantined.keys(),
         "lies": lying_hospitals(expanded.faults),
@@ -64,17 +64,19 @@ def trust_chart(
             notes.append(f"excluded for {excluded[hospital]}")
         if hospital in quarantined:
             notes.append(f"quarantined: {quarantined[hospital]}")
-        notes += [f"the audit: {each.code}" for each in charged if each.node == hospital]
+        notes += [f"the audit: {fault.code}" for fault in charged if fault.node == hospital]
         kind = kinds[0] if kinds else _KINDS["honest"]
         nodes[hospital] = ChartNode(hospital, kind, "\n".join(notes), groups.get(hospital, ""))
 
     return QuorumChart(
-        "trust",
-        "Quorum sets of the founders" if len(nodes) < len(scenario.hospitals) else "Quorum sets",
-        f"{_rule(scenario)} A box says how many of its entries must agree; a box inside it "
+        key="trust",
+        title="Quorum sets of the founders"
+        if len(nodes) < len(scenario.hospitals)
+        else "Quorum sets",
+        about=f"{_rule(scenario)} A box says how many of its entries must agree; a box inside it "
         "counts as one entry.",
-        nodes,
-        declared_quorum_sets(scenario.protocol, scenario.founders),
+        nodes=nodes,
+        quorum_sets=declared_quorum_sets(scenario.protocol, scenario.founders),
     )
 
 

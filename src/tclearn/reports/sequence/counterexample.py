@@ -40,20 +40,20 @@ def write_case(
 def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
     """Lay out one case of an exploration; `command` repeats it."""
     result, *convictions = played.conclusion()
-    evidence = " ".join(f"{each}." for each in convictions)
+    evidence = " ".join(f"{conviction}." for conviction in convictions)
 
     violation = played.violation
     if violation is None and played.livelock is not None:
         words = "A livelock, which this protocol allows"
-        kind, verdict = (
-            "Livelock",
-            Verdict("unsure", words, f"{played.livelock.reason}. {evidence}"),
-        )
+        kind = "Livelock"
+        verdict = Verdict("unsure", words, f"{played.livelock.reason}. {evidence}")
     elif violation is None:
-        kind, verdict = "Case", Verdict("unsure", "Nothing is violated in this case", evidence)
+        kind = "Case"
+        verdict = Verdict("unsure", "Nothing is violated in this case", evidence)
     else:
         words = f"{violation.property.value.capitalize()} is violated"
-        kind, verdict = "Counterexample", Verdict("bad", words, f"{violation.reason}. {evidence}")
+        kind = "Counterexample"
+        verdict = Verdict("bad", words, f"{violation.reason}. {evidence}")
 
     diagram = replace(make_diagram(kind.lower(), kind, played.history), command=command)
     about = (
@@ -61,13 +61,13 @@ def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
         "hospitals say. A, B and so on are the values that can be decided."
     )
     return Page(
-        "tclearn · explore",
-        scenario.name,
-        "",
-        f"{plural(len(scenario.hospitals), 'hospital')} agree on one slot by "
+        kicker="tclearn · explore",
+        title=scenario.name,
+        story="",
+        description=f"{plural(len(scenario.hospitals), 'hospital')} agree on one slot by "
         f"{scenario.protocol.name}." + (f" Result: {result}." if violation is None else ""),
-        verdict,
-        (),
-        (PageSection("messages", "Messages and votes", about, (Diagrams((diagram,)),)),),
-        (),
+        verdict=verdict,
+        facts=(),
+        sections=(PageSection("messages", "Messages and votes", about, (Diagrams((diagram,)),)),),
+        repeat=(),
     )

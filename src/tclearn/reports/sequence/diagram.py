@@ -58,7 +58,8 @@ class Diagrams:
 
 def make_diagram(key: str, title: str, history: History, finding: str = "") -> Diagram:
     """Cut a history to a readable size, and give it a caption that begins with `finding`."""
-    lanes, notes = _choose_lanes(history), list(history.notes)
+    lanes = _choose_lanes(history)
+    notes = list(history.notes)
     if len(lanes) < len(history.lanes):
         notes.append(
             f"{len(lanes)} of {len(history.lanes)} lanes are drawn, chosen to show different "
@@ -127,7 +128,8 @@ def _choose_lanes(history: History) -> tuple[str, ...]:
 def _shorten(steps: Sequence[Step]) -> list[Step]:
     if len(steps) <= STEPS_MAX:
         return list(steps)
-    head, tail = 2 * STEPS_MAX // 3, STEPS_MAX // 3
+    head = 2 * STEPS_MAX // 3
+    tail = STEPS_MAX // 3
     middle: list[Step] = []
     for kept, run in groupby(steps[head:-tail], lambda step: step.kind in _TURNING_POINTS):
         some = list(run)

@@ -56,19 +56,23 @@ def draw_figure(diagram: Diagram) -> str:
     history = diagram.history
     lanes = _Lanes(diagram, interactive=False)
 
-    texts, depth = [], 1
+    texts = []
+    depth = 1
     names = [wrap(printable(lane), LABEL_MAX) for lane in history.lanes]
     top = LINE_PX * (max(map(len, names)) + bool(history.faulty)) + 6
     for lane, name in zip(history.lanes, names, strict=True):
-        x, lies = lanes.x(lane), lane in history.faulty
+        x = lanes.x(lane)
+        lies = lane in history.faulty
         state = wrap(printable(history.states.get(lane, "")), 23, max_lines=8, placeholder=" …")
-        fill, depth = _colour("rejected" if lies else "text"), max(depth, len(state))
+        fill = _colour("rejected" if lies else "text")
+        depth = max(depth, len(state))
         lines = [*name, f"({history.faulty[lane]})"] if lies else name
         heading = _write_lines(lines, x, LINE_PX + 2)
         texts.append(tag("g", *heading, fill=fill, font_size="12", font_weight="bold"))
         texts += _write_lines(state, x, top + lanes.height + LINE_PX)
 
-    width, height = LANE_PX * len(history.lanes), top + lanes.height + LINE_PX * depth + 8
+    width = LANE_PX * len(history.lanes)
+    height = top + lanes.height + LINE_PX * depth + 8
     return tag(
         "svg",
         tag("title", printable(f"{diagram.title}. {diagram.summary}")),
@@ -158,11 +162,13 @@ class _Lanes:
     def _draw_lifelines(self) -> Iterator[Markup]:
         """Draw the vertical line of each lane, dotted while its hospital is down."""
         for lane in self._columns:
-            top, dashes = 0, None
+            top = 0
+            dashes = None
             for box in self._boxes:
                 if box.step.lane == lane and box.step.kind in (StepKind.CRASH, StepKind.RECOVER):
                     yield _draw_vertical(self.x(lane), top, box.top, dashes)
-                    top, dashes = box.top, "2 6" if box.step.kind is StepKind.CRASH else None
+                    top = box.top
+                    dashes = "2 6" if box.step.kind is StepKind.CRASH else None
             yield _draw_vertical(self.x(lane), top, self.height, dashes)
 
     def _draw_messages(self) -> Iterator[Markup]:
@@ -206,7 +212,8 @@ class _Lanes:
 
     def _draw_step(self, box: Box) -> Markup:
         step = box.step
-        colour, filled = _colour(_role(step)), step.kind in _FILLED
+        colour = _colour(_role(step))
+        filled = step.kind in _FILLED
         middle = self.x(step.lane) if step.lane else "50%"
         frame = tag(
             "rect",

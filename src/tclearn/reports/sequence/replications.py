@@ -40,9 +40,9 @@ def _choose_cells(results: StudyFacts) -> Iterator[tuple[str, CellResult, bool]]
     """Yield each failed property, a cell in which it failed, and whether that defies theory."""
     for of in PROPERTIES:
         failed = [
-            each
-            for each in results.cells
-            if any(each.measures.get(of, {}).get(status) for status in _list_failures(of, each))
+            cell
+            for cell in results.cells
+            if any(cell.measures.get(of, {}).get(status) for status in _list_failures(of, cell))
         ]
         surprising = [each for each in failed if _contradicts_theory(results, of, each)]
         if failed:
@@ -57,21 +57,24 @@ def _list_failures(of: str, cell: CellResult) -> tuple[str, ...]:
 def _contradicts_theory(results: StudyFacts, of: str, cell: CellResult) -> bool:
     faulty = cell.axes.get("faulty")
     return isinstance(faulty, int) and any(
-        each.of == of and faulty <= each.theory and each.axes.items() <= cell.axes.items()
-        for each in results.thresholds
-        if each.theory is not None
+        threshold.of == of
+        and faulty <= threshold.theory
+        and threshold.axes.items() <= cell.axes.items()
+        for threshold in results.thresholds
+        if threshold.theory is not None
     )
 
 
 def _measure_size(cell: CellResult) -> list[int]:
     counts = (cell.axes.get(axis) for axis in ("hospitals", "faulty"))
-    return [each if isinstance(each, int) else 0 for each in counts]
+    return [count if isinstance(count, int) else 0 for count in counts]
 
 
 def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
     rows = [row for row in study.read_rows(result) if row.get(of) in _list_failures(of, result)]
     row = min(rows, key=_is_search, default={})
-    cell, index = read_cell(study.path, result.id), row.get("replication")
+    cell = read_cell(study.path, result.id)
+    index = row.get("replication")
     if type(index) is not int or index < 0:
         raise ReportError(f"the files of cell {result.id} disagree with the study's results")
     history, violations = record_replication(cell, index)

@@ -87,7 +87,7 @@ def draw_slots(
 def link_slots(tree: ChainTree | None, section: PageSection) -> ChainTree | None:
     """Return a copy of the tree that knows which slots have a diagram in `section`."""
     parts = (part for part in section.parts if isinstance(part, Diagrams))
-    slots = frozenset(each.slot or 0 for part in parts for each in part.diagrams)
+    slots = frozenset(diagram.slot or 0 for part in parts for diagram in part.diagrams)
     return tree and replace(tree, drawn_slots=slots)
 
 
@@ -101,7 +101,7 @@ def _make_slot_diagram(
     slot: int, history: History, tree: ChainTree | None, reason: str | None
 ) -> Diagram:
     blocks = [] if tree is None else [stored for _, _, stored in tree.own_blocks([slot])]
-    reason = reason or next((block_look(each).words for each in blocks), "no block")
+    reason = reason or next((block_look(block).words for block in blocks), "no block")
     culprits: dict[str, list[str]] = {}
     for fault in () if tree is None else tree.faults:
         if fault.conviction.slot == slot:
@@ -119,7 +119,7 @@ def _name_blocks(
     values: Mapping[str, str], blocks: Sequence[StoredBlock]
 ) -> Iterator[tuple[str, tuple[str, str | None]]]:
     for letter, digits in values.items():
-        stored = next((each for each in blocks if each.core_hash.hex().startswith(digits)), None)
+        stored = next((block for block in blocks if block.core_hash.hex().startswith(digits)), None)
         if stored is None:
             yield letter, (f"block {digits[:8]}, not in the ledger", None)
         else:
@@ -140,7 +140,7 @@ def _choose_notable(run: RunResult, tree: ChainTree | None) -> dict[int, str]:
 def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
     """Slots with the reason to look at them, the most important first."""
     blocks = tree.branches[0].blocks[1:]
-    cores = [each.block.core for each in blocks]
+    cores = [block.block.core for block in blocks]
 
     # What went wrong with the ledger or an invariant.
     for height in tree.split_heights:
@@ -157,9 +157,9 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
 
     # What the protocol has coped with.
-    for each in blocks:
-        if len({verdict.accept for verdict in each.block.seal.verdicts}) > 1:
-            yield each.block.core.slot, f"{block_look(each).words}, disputed"
+    for block in blocks:
+        if len({verdict.accept for verdict in block.block.seal.verdicts}) > 1:
+            yield block.block.core.slot, f"{block_look(block).words}, disputed"
     rejected_first = sorted(blocks, key=lambda each: block_look(each).role != "rejected")
     for each in rejected_first:
         if each.block.core.type not in _ORDINARY:
@@ -175,7 +175,7 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
 
 def _find_slot(blocks: Sequence[StoredBlock], time_us: int) -> int:
     """The first slot whose block was proposed at `time_us` or later, or else the last slot."""
-    cores = (each.block.core for each in blocks)
+    cores = (block.block.core for block in blocks)
     return next((core.slot for core in cores if core.time_us >= time_us), len(blocks))
 
 

@@ -47,9 +47,11 @@ def attacker_parts(results: StudyFacts) -> Iterator[Part]:
     """Yield the curves of a study that has an axis of faulty hospitals, one chart at a time."""
     axes = [axis for axis in axes_of(results) if axis[0] != FAULTY]
     if _asks_for_rate(results):
-        key, lines = "rates", lines_axis(axes, FAULTY)
+        key = "rates"
+        lines = lines_axis(axes, FAULTY)
     elif results.varies_attackers:
-        key, lines = "attackers", _choose_defence_axis(results, axes)
+        key = "attackers"
+        lines = _choose_defence_axis(results, axes)
     else:
         return
     yield from draw_selectable(key, axes, [lines], lambda where: _draw(results, where, lines))
@@ -98,10 +100,12 @@ def _draw_panels(results: StudyFacts, where: Where, lines: str | None, axes: Axe
 
     # Most rates are equal, so the bars of their intervals would hide the points.
     scale = find_scale(shown)
-    about, footnote = describe_intervals(shown), scale.footnote
+    about = describe_intervals(shown)
+    footnote = scale.footnote
     if results.question.kind == "rate":
         panels = list(map(_drop_intervals, panels))
-        about, footnote = "", f"{describe_points(shown)} {footnote}".rstrip()
+        about = ""
+        footnote = f"{describe_points(shown)} {footnote}".rstrip()
     columns = len(axes[-1][1])
     return PanelChart(
         key="panels",
@@ -212,5 +216,13 @@ def _draw_theory_step(
     for threshold in select_at(results.thresholds, where):
         if threshold.theory is not None:
             x = (threshold.theory + 0.5) / size
-            return [Line(theory_name(drawn), (x, x), (0.0, 1.0), series(number), "theory")]
+            return [
+                Line(
+                    name=theory_name(drawn),
+                    x=(x, x),
+                    y=(0.0, 1.0),
+                    role=series(number),
+                    look="theory",
+                )
+            ]
     return []

@@ -34,7 +34,7 @@ CHARTS_MAX: Final = 60
 
 def axes_of(results: StudyFacts) -> list[tuple[str, list[Value]]]:
     """Every axis with its values."""
-    return [(each.name, list(each.values)) for each in results.axes]
+    return [(axis.name, list(axis.values)) for axis in results.axes]
 
 
 def value_words(value: object) -> str:
@@ -141,11 +141,11 @@ def _make_key(key: str, words: Sequence[str], number: int) -> str:
 def select_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
     """The entries at a point; values match only if they have the same type."""
     return [
-        each
-        for each in entries
+        entry
+        for entry in entries
         if all(
-            each.axes.get(name) == value
-            and isinstance(each.axes.get(name), bool) == isinstance(value, bool)
+            entry.axes.get(name) == value
+            and isinstance(entry.axes.get(name), bool) == isinstance(value, bool)
             for name, value in where.items()
         )
     ]

@@ -42,15 +42,15 @@ def draw_measured(
     name: str, places: Sequence[float], cells: Sequence[CellResult], scale: Scale, number: int
 ) -> Line:
     """The estimates of some cells with their intervals, as the series with this `number`."""
-    estimates = [each.estimate for each in cells]
+    estimates = [cell.estimate for cell in cells]
     return Line(
         name,
         tuple(places),
-        tuple(scale.of(each.value) for each in estimates),
+        tuple(scale.of(estimate.value) for estimate in estimates),
         series(number),
-        low=tuple(scale.of(each.low) for each in estimates),
-        high=tuple(scale.of(each.high) for each in estimates),
-        notes=tuple(annotate_estimate(each, scale.quantity) for each in cells),
+        low=tuple(scale.of(estimate.low) for estimate in estimates),
+        high=tuple(scale.of(estimate.high) for estimate in estimates),
+        notes=tuple(annotate_estimate(cell, scale.quantity) for cell in cells),
     )
 
 
@@ -66,7 +66,7 @@ def draw_theory(
     if not predictions:
         return []
     x, y = zip(*predictions, strict=True)
-    return [Line(theory_name(drawn), x, y, series(number), "theory")]
+    return [Line(name=theory_name(drawn), x=x, y=y, role=series(number), look="theory")]
 
 
 def estimate_parts(results: StudyFacts) -> Iterator[Part]:
@@ -74,7 +74,7 @@ def estimate_parts(results: StudyFacts) -> Iterator[Part]:
 
     Rates along an axis of faulty hospitals are left to `attacker_parts`.
     """
-    by_faulty = any(is_number(each.axes.get(FAULTY)) for each in results.cells)
+    by_faulty = any(is_number(cell.axes.get(FAULTY)) for cell in results.cells)
     if by_faulty and results.question.kind in ("rate", "threshold"):
         return
     axes = axes_of(results)
@@ -126,7 +126,7 @@ def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Pa
         return _draw_estimates(by_measure[str(where["measure"])], rest, along, lines)
 
     headings: dict[tuple[str, Value], str] = {
-        ("measure", each): name_measure(results, each) for each in measures
+        ("measure", measure): name_measure(results, measure) for measure in measures
     }
     yield from draw_selectable("measures", chosen, (along, lines), draw, headings)
 
@@ -148,7 +148,7 @@ def _draw_estimates(
         ]
         if not cells:
             continue
-        places = [position(each, along) for each in cells]
+        places = [position(cell, along) for cell in cells]
         name = line_name(results, lines, value) or "measured"
         drawn.append(draw_measured(name, places, cells, scale, number))
         drawn += draw_theory(places, cells, number, drawn)
@@ -156,12 +156,12 @@ def _draw_estimates(
         return None
 
     return LineChart(
-        "estimates",
-        make_title(scale.title, where, results),
-        describe_intervals(results),
-        ChartAxis(along, whole=_are_counts(results, along)),
-        scale.axis,
-        tuple(drawn),
+        key="estimates",
+        title=make_title(scale.title, where, results),
+        about=describe_intervals(results),
+        x=ChartAxis(along, whole=_are_counts(results, along)),
+        y=scale.axis,
+        lines=tuple(drawn),
         footnote=scale.footnote,
     )
 
@@ -180,31 +180,35 @@ def _draw_estimate_bars(
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         by_place = {value_words(each.axes[along]): each for each in select_at(results.cells, point)}
-        cells = [by_place.get(value_words(each)) for each in categories]
+        cells = [by_place.get(value_words(category)) for category in categories]
         if not by_place:
             continue
         name = line_name(results, lines, value) or "measured"
         drawn.append(
             Bars(
-                name,
-                tuple(None if each is None else scale.of(each.estimate.value) for each in cells),
-                series(number),
-                tuple(
-                    "" if each is None else annotate_estimate(each, scale.quantity)
-                    for each in cells
+                name=name,
+                values=tuple(
+                    None if cell is None else scale.of(cell.estimate.value) for cell in cells
                 ),
-                tuple(None if each is None else scale.of(each.estimate.low) for each in cells),
-                tuple(None if each is None else scale.of(each.estimate.high) for each in cells),
+                role=series(number),
+                notes=tuple(
+                    "" if cell is None else annotate_estimate(cell, scale.quantity)
+                    for cell in cells
+                ),
+                low=tuple(None if cell is None else scale.of(cell.estimate.low) for cell in cells),
+                high=tuple(
+                    None if cell is None else scale.of(cell.estimate.high) for cell in cells
+                ),
             )
         )
     return BarChart(
-        "estimates",
-        make_title(scale.title, where, results),
-        describe_intervals(results),
-        ChartAxis(along),
-        scale.axis,
-        tuple(map(value_words, categories)),
-        tuple(drawn),
+        key="estimates",
+        title=make_title(scale.title, where, results),
+        about=describe_intervals(results),
+        x=ChartAxis(along),
+        y=scale.axis,
+        categories=tuple(map(value_words, categories)),
+        bars=tuple(drawn),
         horizontal=True,
         footnote=scale.footnote,
     )
@@ -216,7 +220,7 @@ def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
     several = [name for name, values in _list_drawable_axes(results) if len(values) > 1]
     if len(several) < 2 or results.question.kind == "threshold":
         return
-    along = along_axis([each for each in axes if each[0] in several]) or several[0]
+    along = along_axis([axis for axis in axes if axis[0] in several]) or several[0]
     along = FAULTY if FAULTY in several else along
     down = next(name for name in several if name != along)
     yield from draw_selectable(
@@ -230,7 +234,8 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
         return None
 
     scale = find_scale(results.restrict(matching))
-    columns, rows = values_of(results, along), values_of(results, down)
+    columns = values_of(results, along)
+    rows = values_of(results, down)
     by_point = {
         (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
         for each in matching
@@ -248,16 +253,16 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
         )
 
     return HeatMap(
-        "heat",
-        make_title(scale.title, where, results),
-        f"The estimate of each cell, by {down} and {along}.",
-        ChartAxis(along),
-        ChartAxis(down),
-        tuple(map(value_words, columns)),
-        tuple(map(value_words, rows)),
-        tuple(values),
-        scale.axis,
-        tuple(marks),
-        tuple(notes),
+        key="heat",
+        title=make_title(scale.title, where, results),
+        about=f"The estimate of each cell, by {down} and {along}.",
+        x=ChartAxis(along),
+        y=ChartAxis(down),
+        columns=tuple(map(value_words, columns)),
+        rows=tuple(map(value_words, rows)),
+        values=tuple(values),
+        unit=scale.axis,
+        marks=tuple(marks),
+        notes=tuple(notes),
         footnote=scale.footnote,
     )

@@ -34,7 +34,7 @@ def curve_parts(results: StudyFacts) -> Iterator[Part]:
         return
     axes = axes_of(results)
     methods = lay_out(results).methods
-    lines = lines_axis([each for each in axes if each[0] in methods], "")
+    lines = lines_axis([axis for axis in axes if axis[0] in methods], "")
     scores = [each for curve in curves for each in (*curve["mean"], *curve["low"], *curve["high"])]
     known = [each for each in _as_shares(scores) if each is not None]
     y = ChartAxis("", min(known), max(known), percent=True)
@@ -57,12 +57,12 @@ def _draw(results: StudyFacts, where: Where, lines: str | None, y: ChartAxis) ->
         return None
     description = describe_curves(results.restrict(select_at(results.cells, where)))
     return LineChart(
-        "learning",
-        make_title("Learning curves", where, results),
-        describe_bands(results),
-        ChartAxis("round", whole=True),
-        replace(y, title=description.name),
-        tuple(drawn),
+        key="learning",
+        title=make_title("Learning curves", where, results),
+        about=describe_bands(results),
+        x=ChartAxis("round", whole=True),
+        y=replace(y, title=description.name),
+        lines=tuple(drawn),
         footnote=description.footnote,
     )
 

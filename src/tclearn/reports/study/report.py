@@ -98,7 +98,7 @@ def study_page(study: StudyResults) -> Page:
             f"The greatest number of faulty {results.unit}s with which the property still holds, "
             "as measured and as predicted by theory."
         )
-        properties = dict.fromkeys(each.of for each in results.thresholds)
+        properties = dict.fromkeys(threshold.of for threshold in results.thresholds)
         words = " ".join([words, *(find_measure(of).detail for of in properties)]).rstrip()
         parts = (*thresholds, tabulate_thresholds(results))
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
@@ -131,15 +131,15 @@ def study_page(study: StudyResults) -> Page:
     # The first screen states each condition once.
     footnote = picture.footnote if isinstance(picture, VegaChart) else ""
     return Page(
-        "tclearn · report of a study",
-        results.study,
-        describe_finding(results, omits_numbers=True, stated=footnote),
-        results.description,
-        Verdict(*word_verdict(results)),
-        tuple(list_facts(results)),
-        tuple(sections),
-        tuple(_read_provenance(study)),
-        picture,
+        kicker="tclearn · report of a study",
+        title=results.study,
+        story=describe_finding(results, omits_numbers=True, stated=footnote),
+        description=results.description,
+        verdict=Verdict(*word_verdict(results)),
+        facts=tuple(list_facts(results)),
+        sections=tuple(sections),
+        repeat=tuple(_read_provenance(study)),
+        picture=picture,
         numbers=tuple(KeyNumber(*result) for result in list_key_results(results)),
         extra_charts=_draw_extra_charts(results),
     )
@@ -164,7 +164,7 @@ def _draw_extra_charts(results: StudyFacts) -> tuple[Chart, ...]:
 
 def _make_expectations(results: StudyFacts) -> PageSection:
     words = "The expectations of the study's author, compared with the results."
-    words += "".join(f" {each}." for each in results.notes)
+    words += "".join(f" {note}." for note in results.notes)
     absent = Absent("Expectations", "the author of the study states none")
     table = tabulate_expectations(results) if results.expectations else absent
     return PageSection("expectations", "Expectations", words, (table,))

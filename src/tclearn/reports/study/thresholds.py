@@ -73,21 +73,23 @@ def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart |
         thresholds = sorted(
             select_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
         )
-        theory = [each for each in thresholds if each.theory is not None]
+        theory = [threshold for threshold in thresholds if threshold.theory is not None]
         name = line_name(results, lines, value) or "measured"
         drawn += _draw_points(name, thresholds, number, size=1 + 0.5 * (count - 1 - number))
         drawn.append(
             Line(
-                theory_name(drawn),
-                tuple(position(each, HOSPITALS) for each in theory),
-                tuple((each.theory or 0) / position(each, HOSPITALS) for each in theory),
-                series(number),
-                "theory",
+                name=theory_name(drawn),
+                x=tuple(position(each, HOSPITALS) for each in theory),
+                y=tuple((each.theory or 0) / position(each, HOSPITALS) for each in theory),
+                role=series(number),
+                look="theory",
             )
         )
 
     sizes = [each for each in values_of(results, HOSPITALS) if isinstance(each, int | float)]
-    third = Line("a third", (min(sizes), max(sizes)), (1 / 3, 1 / 3), "neutral", "theory")
+    third = Line(
+        name="a third", x=(min(sizes), max(sizes)), y=(1 / 3, 1 / 3), role="neutral", look="theory"
+    )
     drawn = [line for line in drawn if line.x]
     if not drawn:
         return None
@@ -100,12 +102,12 @@ def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart |
     description = describe_thresholds(results.model_copy(update=shown), as_shares=True)
     meanings = dict.fromkeys(_SYMBOLS[line.symbol] for line in drawn)
     return LineChart(
-        "thresholds",
-        make_title(capitalise(description.name), where, results),
-        "Points are measured by simulation, dashed lines computed from the quorum sets.",
-        ChartAxis("hospitals", whole=True),
-        ChartAxis(description.name, 0.0, max(0.5, most) * 1.08, percent=True),
-        (*drawn, third),
+        key="thresholds",
+        title=make_title(capitalise(description.name), where, results),
+        about="Points are measured by simulation, dashed lines computed from the quorum sets.",
+        x=ChartAxis("hospitals", whole=True),
+        y=ChartAxis(description.name, 0.0, max(0.5, most) * 1.08, percent=True),
+        lines=(*drawn, third),
         footnote=" ".join(filter(None, (*meanings, description.footnote))),
     )
 
@@ -139,26 +141,28 @@ def _draw_bars(results: StudyFacts) -> Chart | None:
     thresholds = results.thresholds
     several = [name for name, values in axes_of(results) if len(values) > 1 and name != FAULTY]
     names = tuple(
-        ", ".join(line_name(results, name, each.axes.get(name)) for name in several)
+        ", ".join(line_name(results, name, threshold.axes.get(name)) for name in several)
         or results.study
-        for each in thresholds
+        for threshold in thresholds
     )
 
-    held = tuple(each.held for each in thresholds)
+    held = tuple(threshold.held for threshold in thresholds)
     bars = [Bars("measured", held, "series-1", marks=tuple(map(mark_tolerated, thresholds)))]
     if any(marks := tuple(map(mark_predicted, thresholds))):
-        predicted = tuple((each.theory_interval or [each.theory])[0] for each in thresholds)
+        predicted = tuple(
+            (threshold.theory_interval or [threshold.theory])[0] for threshold in thresholds
+        )
         bars.append(Bars("theory", predicted, "faint", marks=marks))
 
     description = describe_thresholds(results)
     return BarChart(
-        "thresholds",
-        capitalise(description.name),
-        "Measured by simulation.",
-        ChartAxis(""),
-        ChartAxis(description.name, whole=True),
-        names,
-        tuple(bars),
+        key="thresholds",
+        title=capitalise(description.name),
+        about="Measured by simulation.",
+        x=ChartAxis(""),
+        y=ChartAxis(description.name, whole=True),
+        categories=names,
+        bars=tuple(bars),
         horizontal=True,
         footnote=description.footnote,
     )

@@ -88,7 +88,8 @@ def explain_doubt(model: Tolerance, scores: ModelScores | None) -> str:
 
 def tabulate_attackers(rows: Mapping[str, Tolerance], scores: ModelScores | None) -> Table:
     """A row for one attacker, for the most that are tolerated, and for each that breaks more."""
-    halt, model = rows["halt"], rows["model"]
+    halt = rows["halt"]
+    model = rows["model"]
     effects = {**_EFFECTS, "halt": "cuts off a hospital"} if halt.stranded else _EFFECTS
     # A ledger that can be halted has already failed, so wrong votes matter only before that.
     halts_at = inf if halt.breaks is None else halt.breaks

@@ -15,7 +15,8 @@ from .model import describe_attack, describe_points, name_metric
 
 def chart_scores(facts: ToleranceFacts) -> LineChart | None:
     """Draw the scores under attack; None if no attack on the model was measured."""
-    scores, size = facts.scores, facts.hospitals
+    scores = facts.scores
+    size = facts.hospitals
     if scores is None or scores.honest is None or size < 1:
         return None
     if scores.drops:
@@ -36,7 +37,10 @@ def chart_scores(facts: ToleranceFacts) -> LineChart | None:
         about=" ".join(_describe_curve(facts, scores)),
         x=ChartAxis(f"malicious share of {plural(size, 'hospital')}", 0, end, percent=True),
         y=ChartAxis(f"test {name_metric(scores)}", percent=True),
-        lines=(*lines, Line("margin", (0, end), (least, least), "rejected", "theory")),
+        lines=(
+            *lines,
+            Line(name="margin", x=(0, end), y=(least, least), role="rejected", look="theory"),
+        ),
         bands=() if ledger_share is None else (Band("ledger fails", ledger_share, end),),
         reference=THIRD_MARK,
     )
@@ -80,7 +84,8 @@ def _draw_worst(honest: float, scores: ModelScores, size: int) -> Line:
 
 def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
     """The chosen defence, at the one number of attackers against which it was tried."""
-    defence, count = facts.defence, facts.thresholds["model"].breaks
+    defence = facts.defence
+    count = facts.thresholds["model"].breaks
     if defence is None or count is None:
         return
     gain = describe_points(defence.after - defence.before, defence.low, defence.high)

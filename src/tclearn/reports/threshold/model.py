@@ -201,8 +201,8 @@ def _describe_loss(group: GroupDrop) -> str:
 def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
     """Yield what the drops do not cover: other patients, rare runs, and other attacks."""
     drops = scores.drops
-    if scores.test_set is not None and any(each.low_here is not None for each in drops):
-        intervals = join_names([describe_interval(each.low, each.high) for each in drops])
+    if scores.test_set is not None and any(drop.low_here is not None for drop in drops):
+        intervals = join_names([describe_interval(drop.low, drop.high) for drop in drops])
         subject = "the interval is" if len(drops) == 1 else "the intervals are"
         whom = "test patients" if scores.test_set.origin == "given" else "patients"
         yield "others", f"for other {whom}, {subject} {intervals}; more patients narrow this"
@@ -235,4 +235,4 @@ def describe_interval(low: float | None, high: float | None) -> str:
 
 
 def _write_faults(faults: Sequence[Mapping[str, Any]]) -> str:
-    return as_yaml({"faults": [dict(each) for each in faults]}, compact=True)
+    return as_yaml({"faults": [dict(fault) for fault in faults]}, compact=True)

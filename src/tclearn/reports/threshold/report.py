@@ -104,7 +104,8 @@ def tolerance_page(folder: Path) -> Page:
     words = "More and more hospitals are malicious, and the others have no faults."
 
     # The curve opens the page if there is one, and otherwise the bars do.
-    curve, bars = chart_scores(facts), _chart_thresholds(facts)
+    curve = chart_scores(facts)
+    bars = _chart_thresholds(facts)
     overview = (table, evidence) if curve is None else (bars, table, evidence)
     return Page(
         kicker="tclearn · thresholds of a scenario",
@@ -118,11 +119,11 @@ def tolerance_page(folder: Path) -> Page:
             PageSection("thresholds", "Thresholds", words, overview),
             *_show_votes(facts),
             PageSection(
-                "model",
-                "Attacks on the model",
-                "Each study in this folder has a page of its own:",
-                tuple(_show_plans(facts)),
-                command_line(["tclearn", "report", str(folder / "model")]),
+                key="model",
+                title="Attacks on the model",
+                words="Each study in this folder has a page of its own:",
+                parts=tuple(_show_plans(facts)),
+                command=command_line(["tclearn", "report", str(folder / "model")]),
             ),
             *_show_fork(facts, folder),
         ),
@@ -164,7 +165,11 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
     run = folder / facts.fork_run.path.name
     words = "A full run with a smallest splitting set. For its whole report:"
     section = PageSection(
-        "fork", "The fork", words, (), command_line(["tclearn", "report", str(run)])
+        key="fork",
+        title="The fork",
+        words=words,
+        parts=(),
+        command=command_line(["tclearn", "report", str(run)]),
     )
 
     try:
@@ -186,7 +191,8 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
 
 def _list_numbers(facts: ToleranceFacts) -> Iterator[KeyNumber]:
     """What the ledger and the model tolerate, the honest score, and the harms that remain."""
-    rows, scores = facts.thresholds, facts.scores
+    rows = facts.thresholds
+    scores = facts.scores
     for subject, row, is_settled in (
         ("Ledger", find_weakest_of_ledger(rows), is_ledger_settled(rows)),
         (capitalise(name_metric(scores)), rows["model"], rows["model"].certainty.is_settled),
@@ -213,16 +219,17 @@ def _list_numbers(facts: ToleranceFacts) -> Iterator[KeyNumber]:
 
 def _label_measurement(facts: ToleranceFacts) -> str:
     rows = facts.thresholds.values()
-    if any(each.agrees is False for each in rows):
+    if any(row.agrees is False for row in rows):
         return "Not as theory predicts"
     # The rows may be decided before the full runs that have to confirm them.
-    is_decided = facts.extent != "stopped" and all(each.decided for each in rows)
+    is_decided = facts.extent != "stopped" and all(row.decided for row in rows)
     return "Measured" if is_decided else "Undecided"
 
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
     """The answer; it is favourable only if all holds below one third, without a serious harm."""
-    rows, size = facts.thresholds, facts.hospitals
+    rows = facts.thresholds
+    size = facts.hospitals
     answer = capitalise(state_answer(rows, size, facts.scores))
     is_unfinished = facts.extent == "stopped"
     if is_unfinished:  # `tclearn report` prints nothing but these words
@@ -242,7 +249,8 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
 
 def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
-    count, measured = facts.hospitals, facts.thresholds.values()
+    count = facts.hospitals
+    measured = facts.thresholds.values()
     tolerated = tuple(map(_count_tolerated, measured))
     broken = tuple(
         count - row.breaks if row.breaks is not None and not row.may_tolerate_break else 0

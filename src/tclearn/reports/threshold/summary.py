@@ -58,7 +58,8 @@ def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterato
 
 def _summarise_attacks(result: FaultTolerance) -> Iterator[tuple[str, str]]:
     """Yield what broke the model, and what the tolerated attackers can still do."""
-    scores, model = result.scores, result.thresholds["model"]
+    scores = result.scores
+    model = result.thresholds["model"]
     if scores is None:
         return
     if model.breaks and scores.drops:
@@ -74,7 +75,8 @@ def _summarise_attacks(result: FaultTolerance) -> Iterator[tuple[str, str]]:
 
 def _list_limits(result: FaultTolerance) -> Iterator[str]:
     """Yield the clauses without which the answer would mislead."""
-    rows, model = result.thresholds, result.thresholds["model"]
+    rows = result.thresholds
+    model = result.thresholds["model"]
     yield from (f"'{name}' differs from theory" for name in rows if rows[name].agrees is False)
     if result.scores is not None and result.scores.drops:
         yield f"a loss of up to {word_margin(result.scores)} counts as tolerated (--margin)"

@@ -46,7 +46,8 @@ def tolerance_table(
         theory = str(row.theory)
         if row.theory is None:
             theory = _EMPTY if row.agrees is None else "never"
-        attack, attackers = row.attack, list_hospitals(row.hospitals)
+        attack = row.attack
+        attackers = list_hospitals(row.hospitals)
         if name == "model":
             attack, attackers = _name_model_attack(row, scores)
         line = (
@@ -71,7 +72,7 @@ def name_failure(name: str, row: Tolerance) -> str:
 def _name_model_attack(model: Tolerance, scores: ModelScores | None) -> tuple[str, str]:
     """The attacks that broke the model and their hospitals, in words; empty if none did."""
     drops = () if scores is None else scores.drops
-    breaking = next((each for each in drops if len(each.hospitals) == model.breaks), None)
+    breaking = next((drop for drop in drops if len(drop.hospitals) == model.breaks), None)
     labels = [model.attack] if breaking is None else group_attackers(breaking)
     attackers = list_hospitals(model.hospitals) if breaking is None else name_attackers(breaking)
     return ", ".join(word_attack(label) for label in labels if label), attackers
@@ -236,7 +237,7 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:
 
 
 def _as_options(settings: Sequence[str]) -> str:
-    return command_line([word for each in settings for word in ("--set", each)])
+    return command_line([word for setting in settings for word in ("--set", setting)])
 
 
 def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:

@@ -19,13 +19,13 @@ def tabulate_counts(votes: RealVotes) -> Table:
     rows = [
         (
             name,
-            str(each.liars),
-            f"{each.count} of {each.models}",
-            _describe_share(each),
-            _EMPTY if each.score is None else percent_of_one(each.score),
+            str(share.liars),
+            f"{share.count} of {share.models}",
+            _describe_share(share),
+            _EMPTY if share.score is None else percent_of_one(share.score),
         )
         for name, shares in _name_series(votes).items()
-        for each in shares
+        for share in shares
     ]
     columns = ("real votes", "attackers", "models", "share (95 % interval)", "test score")
     return Table(columns, rows, key="vote-counts")
@@ -35,14 +35,14 @@ def chart_votes(votes: RealVotes, hospital_count: int) -> LineChart:
     """Each share against the share of liars."""
     lines = []
     for number, (name, shares) in enumerate(_name_series(votes).items()):
-        points = [each for each in shares if each.models]
+        points = [share for share in shares if share.models]
         line = Line(
             name=name,
-            x=tuple(each.liars / hospital_count for each in points),
-            y=tuple(each.share for each in points),
+            x=tuple(point.liars / hospital_count for point in points),
+            y=tuple(point.share for point in points),
             role=series(number),
-            low=tuple(each.low for each in points),
-            high=tuple(each.high for each in points),
+            low=tuple(point.low for point in points),
+            high=tuple(point.high for point in points),
             notes=tuple(f"{plural(e.liars, 'attacker')}: {_describe_share(e)}" for e in points),
         )
         lines.append(line)

@@ -130,7 +130,9 @@ class Quorums:
     def _count_deciding(self, hospitals: Set[str]) -> int:
         """The size of the greatest quorum among some hospitals."""
         while hospitals:
-            satisfied = {each for each in hospitals if satisfies(hospitals, self._trust[each])}
+            satisfied = {
+                hospital for hospital in hospitals if satisfies(hospitals, self._trust[hospital])
+            }
             if satisfied == hospitals:
                 break
             hospitals = satisfied
@@ -153,7 +155,8 @@ def quorum_size(rule: str, hospital_count: int) -> int:
 
 def quorums_of(scenario: Scenario, down: Set[str] = frozenset()) -> Quorums:
     """The quorums that a scenario declares, among the hospitals that are not `down`."""
-    protocol, names = scenario.protocol, frozenset(scenario.hospitals)
+    protocol = scenario.protocol
+    names = frozenset(scenario.hospitals)
     trust = tuple(
         (name, without(_declared(protocol, name, names), down))
         for name in scenario.hospitals

@@ -35,7 +35,7 @@ class Subsets:
 
     def split_by(self, liars: Set[str]) -> bool:
         """Whether these liars split the coalition."""
-        lying = sum(self._bits[each] for each in liars)
+        lying = sum(self._bits[liar] for liar in liars)
         excused = lying if self._deletion else 0
         is_quorum = (self._unsatisfied & ~excused == 0) & (self._all & ~lying != 0)
         contains_quorum = is_quorum.copy()
@@ -65,7 +65,8 @@ def least_overlap(trust: Mapping[str, AtLeast], *, deletion: bool) -> int | None
 
     @cache
     def satisfied(formula: AtLeast, side: int) -> int:
-        variable, names = next(variables), sorted(formula.members & trust.keys())
+        variable = next(variables)
+        names = sorted(formula.members & trust.keys())
         entries = [role[name] for name in names for role in (liar, honest_in[side])]
         entries += [satisfied(each, side) for each in formula.inner]
         rows.append(({**dict.fromkeys(entries, 1), variable: -formula.threshold}, 0))

@@ -24,7 +24,7 @@ def _read_where(value: object) -> object:
         )
     for axis, wanted in value.items():
         entries = wanted if isinstance(wanted, (list, tuple)) else [wanted]
-        if not entries or not all(isinstance(each, (str, int, float)) for each in entries):
+        if not entries or not all(isinstance(entry, (str, int, float)) for entry in entries):
             raise refusal(
                 f"{sanitise_input(str(axis))}: expected a value of the axis, or a list of some"
             )

@@ -109,7 +109,11 @@ class Family:
         """Return the cell with a number of faulty hospitals."""
         if faulty is None:
             return Cell(
-                f"{self.number:04d}", self.axes, self.task, self.question, self.replications
+                id=f"{self.number:04d}",
+                axes=self.axes,
+                task=self.task,
+                question=self.question,
+                replications=self.replications,
             )
         task = replace(self.task, faulty=faulty)
         axes = {**self.axes, FAULTY_AXIS: faulty}

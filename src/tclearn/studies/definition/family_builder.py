@@ -127,7 +127,7 @@ class FamilyBuilder:
             return
         from tclearn.simulation.coalition.fl_only import unsupported_reason
 
-        if any(each.kind in FULL_RUN_FAULTS for each in scenario.faults):
+        if any(fault.kind in FULL_RUN_FAULTS for fault in scenario.faults):
             return
         more = unsupported_reason(scenario)
         if more is not None:
@@ -136,7 +136,8 @@ class FamilyBuilder:
     def _build_task(self, scenario: Scenario, own: OwnKeys, question: Question) -> CellTask:
         study = self.file.study
         section = own.verdicts or VerdictsSection()
-        good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
+        good_ppm = section.good_ppm
+        poisoned_ppm = section.poisoned_ppm
         if study.calibration is not None:
             good_ppm, poisoned_ppm = _load_acceptance_rates(self.file, study.calibration)
         stated = own.verdicts is not None or study.calibration is not None
@@ -230,7 +231,7 @@ class FamilyBuilder:
         if (
             len(fault) > 1
             or not _is_list_of(roles, list)
-            or not all(_is_list_of(each, dict) for each in roles)
+            or not all(_is_list_of(role, dict) for role in roles)
         ):
             raise self.refuse(path, "expected a list of faults for each role, and no other key")
         return [each for role in roles for each in role]
@@ -310,7 +311,8 @@ class FamilyBuilder:
 
     def _check_beside_own(self, fault: Mapping[str, Any], family: Family, count: int) -> None:
         """Check the scenario in which some hospitals have the study's fault."""
-        scenario, placement = family.task.scenario, family.task.placement
+        scenario = family.task.scenario
+        placement = family.task.placement
         named = placement if isinstance(placement, tuple) else ()
         tree = deepcopy(self.scenario_document.tree)
         own: Any = tree.get("faults", [])
@@ -379,11 +381,11 @@ def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
 def _keep_suitable(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[str, ...]:
     """Keep the adversaries that suit a coalition; `exploration` needs a small one."""
     # A search would fork the ledger with the votes of hospitals that are down.
-    heeding = tuple(each for each in adversaries if each not in SEARCHES)
+    heeding = tuple(adversary for adversary in adversaries if adversary not in SEARCHES)
     if heeding and find_unusable(scenario):
         return heeding
     small = len(scenario.hospitals) <= HOSPITALS_MAX
-    return tuple(each for each in adversaries if small or each != "exploration")
+    return tuple(adversary for adversary in adversaries if small or adversary != "exploration")
 
 
 def give_counts(family: Family, counts: tuple[int, ...], study: Study) -> Family:

@@ -197,7 +197,8 @@ class AxisCombination:
             self._data_check(scenario)
 
     def _set(self, setting: Setting) -> None:
-        key, roots = setting.path, (*SCENARIO_KEYS, *OWN_KEYS)
+        key = setting.path
+        roots = (*SCENARIO_KEYS, *OWN_KEYS)
         if find_root(key) not in roots:
             if len(self.mistakes) > ERRORS_MAX:
                 self._note([(setting.origin, "unknown key")])  # it is only counted

@@ -66,20 +66,20 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
 
     allows_no_failure = section.of in SAFETY or _level(section) == 1
     return Question(
-        section.kind,
-        section.of,
-        section.status or "held",
-        section.quantile_ppm / 1e6,
-        _level(section),
-        section.confidence_ppm / 1e6,
-        "clopper-pearson" if allows_no_failure else section.interval,
-        section.search,
-        section.adversaries,
-        section.budget or 0,
-        (section.against or {}) if compares else {},
-        section.worst_over,
-        section.margin_ppm,
-        section.turns,
+        kind=section.kind,
+        of=section.of,
+        status=section.status or "held",
+        quantile=section.quantile_ppm / 1e6,
+        level=_level(section),
+        confidence=section.confidence_ppm / 1e6,
+        method="clopper-pearson" if allows_no_failure else section.interval,
+        search=section.search,
+        adversaries=section.adversaries,
+        budget=section.budget or 0,
+        against=(section.against or {}) if compares else {},
+        worst_over=section.worst_over,
+        margin_ppm=section.margin_ppm,
+        turns=section.turns,
     )
 
 
@@ -135,7 +135,8 @@ def _level(section: QuestionSection) -> float:
 
 def _check_worst(section: QuestionSection, file: StudyFile) -> None:
     """Check that `worst_over` names an axis, and that the question asks for a mean score."""
-    axis, path = section.worst_over, ("question", "worst_over")
+    axis = section.worst_over
+    path = ("question", "worst_over")
     if axis is None:
         return
     axis_names = [each.name for each in file.axes]
@@ -157,7 +158,7 @@ def _resolve_against(section: QuestionSection, file: StudyFile) -> QuestionSecti
 
 def _reference_was_removed(section: QuestionSection, file: StudyFile) -> bool:
     """Whether `--set` has removed the cells with which a mean is compared."""
-    labels = {each.name: each.labels for each in file.axes}
+    labels = {axis.name: axis.labels for axis in file.axes}
     overridden = file.document.set_on_command_line
     return (
         section.kind == "mean"

@@ -314,7 +314,9 @@ def _scenario(
         if _is_other_kind(old := find(base, path), section):
             remedy = "another kind replaces the section of the base, so repeat there what you need"
             place = ("scenario", *path)
-            document.assignments.append(Assignment(dotted(place), place, old, section, remedy))
+            document.assignments.append(
+                Assignment(author=dotted(place), path=place, old=old, new=section, remedy=remedy)
+            )
     if not isinstance(merged, dict):
         raise ScenarioError(
             f"{document.file}: scenario: expected keys, found {describe_value(merged)}"

@@ -79,10 +79,11 @@ def _resplits_full_batches(tasks: Sequence[CellTask]) -> bool:
     """Whether FedSGD, which in theory ignores the split, meets splits with other training rows."""
     scenarios = [task.scenario for task in tasks if task.fidelity != "protocol"]
     splits = {
-        (len(each.hospitals), each.data.partition, each.data.alpha)
-        for each in scenarios
-        if each.training.batch_size == "all" and (each.training.steps or each.training.epochs) == 1
-        if each.data.local_fraction_ppm
+        (len(scenario.hospitals), scenario.data.partition, scenario.data.alpha)
+        for scenario in scenarios
+        if scenario.training.batch_size == "all"
+        and (scenario.training.steps or scenario.training.epochs) == 1
+        if scenario.data.local_fraction_ppm
     }
     return len(splits) > 1
 

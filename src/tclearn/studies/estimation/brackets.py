@@ -58,7 +58,8 @@ class ProbeCounts:
 
 def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
-    question, of = family.question, family.question.of
+    question = family.question
+    of = family.question.of
     idle = describe_idle(rows)
     # A failure counts even if only some faults acted, and a success only if all did.
     rows = [row for row in rows if IDLE not in row or not count_successes([row], question)]
@@ -126,7 +127,8 @@ def threshold_result(
 
     decided = not undecided
     located = bounds.located if decided else None
-    size, tried = family.size, _total_attacks(probes.values())
+    size = family.size
+    tried = _total_attacks(probes.values())
     return ThresholdResult(
         axes=dict(family.axes),
         of=family.question.of,
@@ -166,7 +168,8 @@ def _explain_provisional(
     question = family.question
     if not question.breaks_once or question.of in SAFETY or held is None:
         return None
-    probe, rate = probes[held], _required_rate(len(family.task.scenario.hospitals))
+    probe = probes[held]
+    rate = _required_rate(len(family.task.scenario.hospitals))
     if probe.at_most is None or probe.at_most <= 1 - rate:
         return None
     needed = runs_to_show(rate, question.confidence)
@@ -218,7 +221,8 @@ def _describe_failures(
         limit = limit_words(last.at_most, last.distinct)
         words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
     if bounds.broken is not None:
-        cell, first = family.cell(bounds.broken).id, probes[bounds.broken].first
+        cell = family.cell(bounds.broken).id
+        first = probes[bounds.broken].first
         words.append(f"first violation: --show {cell} {first}")
     return "; ".join(words)
 

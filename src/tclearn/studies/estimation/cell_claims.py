@@ -47,7 +47,8 @@ def judge_means(where: Selection, cells: Sequence[CellResult], results: StudyFac
     """Judge whether each cell's mean equals its closed form."""
 
     def fits(cell: CellResult, _: int) -> bool:
-        mean, theory = cell.estimate.value, cell.estimate.theory
+        mean = cell.estimate.value
+        theory = cell.estimate.theory
         if mean is None or theory is None or cell.count_missing(cell.estimate.of):
             return False
         return isclose(mean, theory, abs_tol=1e-9)
@@ -81,7 +82,8 @@ def _compute_p_value(cell: CellResult) -> float:
     """The p-value of a cell's rate under theory's rate, by an exact two-sided binomial test."""
     from scipy.stats import binomtest
 
-    count, rate = cell.replications, cell.estimate.theory or 0
+    count = cell.replications
+    rate = cell.estimate.theory or 0
     successes = round((cell.estimate.value or 0) * count)
     if rate <= 0 or rate >= 1:
         return float(successes == round(rate * count))
@@ -170,7 +172,8 @@ class _CellJudge:
 
     def judge(self, check: CellCheck) -> tuple[Status, str]:
         """The status of a check, and the evidence."""
-        reading, reference = check.reading, check.reference
+        reading = check.reading
+        reference = check.reference
         place = name_place(self._cells[reading.cell])
         if check.mistake:
             return "not met", f"{place}: {check.mistake}"
@@ -182,7 +185,8 @@ class _CellJudge:
             return "not met", refusal
 
         if reference is None:
-            mean, evidence = self._read_mean(reading), self._describe(reading)
+            mean = self._read_mean(reading)
+            evidence = self._describe(reading)
             least = check.bound if claims_higher else -check.bound
         else:
             mean, evidence = self._subtract(reading, reference)
@@ -238,7 +242,8 @@ class _CellJudge:
     def _restore_infinite(self, reading: Reading, stored: Mean) -> Mean:
         """An infinite quantile. The count of failed runs tells whether its lower limit is, too."""
         cell = self._cells[reading.cell]
-        question, failed_count = self._question_of(cell), cell.count_missing(reading.of)
+        question = self._question_of(cell)
+        failed_count = cell.count_missing(reading.of)
         values = [0.0] * (cell.replications - failed_count) + [inf] * failed_count
         _, interval = quantile_interval(values, question.quantile or 0, question.confidence or 0)
         is_certain = interval is not None and interval.low == inf
@@ -249,7 +254,8 @@ class _CellJudge:
 
         A mean that leaves out failed runs is too good. A quantile counts them as infinite.
         """
-        measure, cell = find_measure(reading.of), self._cells[reading.cell]
+        measure = find_measure(reading.of)
+        cell = self._cells[reading.cell]
         is_quantile = self._kind == "quantile" and reading.is_asked
         claims_better = measure.better == ("higher" if claims_higher else "lower")
         if is_quantile or not measure.missing_is_failure or not claims_better:

@@ -111,9 +111,16 @@ def subtract_unpaired(mean: Mean, other: Mean) -> Mean:
     if mean.value is None or other.value is None:
         return Mean(None, None, None, None)
     value = mean.value - other.value
-    first, second = _find_limits(mean), _find_limits(other)
+    first = _find_limits(mean)
+    second = _find_limits(other)
     if first is None or second is None or not (mean.interval or other.interval):
-        return Mean(value, None, None, None, min(mean.identical_seeds, other.identical_seeds))
+        return Mean(
+            value=value,
+            here=None,
+            interval=None,
+            origin=None,
+            identical_seeds=min(mean.identical_seeds, other.identical_seeds),
+        )
     return Mean(value, None, Interval(first.low - second.high, first.high - second.low), None)
 
 

@@ -105,7 +105,8 @@ class _Contest:
 
 def find_winner(method: Method, ranking: Ranking) -> Method | None:
     """The method that is shown to beat another on these patients; None if none is."""
-    results, best = ranking.results, ranking.methods[0]
+    results = ranking.results
+    best = ranking.methods[0]
     if results.beaten_by is not None:
         winner_id = results.beaten_by.get(method.worst.id)
         return next((rival for rival in ranking.methods if rival.worst.id == winner_id), None)

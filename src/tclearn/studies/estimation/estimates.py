@@ -123,7 +123,8 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
             return CellEstimate(of=question.of, **mean, theory=predict_cell(cell))
         case "difference":
             gap = difference(question.of, question, rows, others)
-            value, interval = gap.value, gap.interval
+            value = gap.value
+            interval = gap.interval
         case _:
             ordered = _order_for_quantiles(question.of, rows)
             value, interval = quantile_interval(ordered, question.quantile, question.confidence)
@@ -168,8 +169,10 @@ def difference(of: str, question: Question, rows: Rows, others: Rows) -> Mean:
         matches = _match_status(of, question, rows)
         pairs = list(zip(matches, _match_status(of, question, others), strict=False))
         table = Counter(pairs)
-        only, missing = table[True, False], table[False, True]
-        both, neither = table[True, True], table[False, False]
+        only = table[True, False]
+        missing = table[False, True]
+        both = table[True, True]
+        neither = table[False, False]
         rates_interval = paired_rates_interval(both, only, missing, neither, question.confidence)
         value = (only - missing) / len(pairs) if pairs else None
         return Mean(value, rates_interval, rates_interval, None)
@@ -246,9 +249,9 @@ def _estimate_curve(cell: Cell, rows: Rows) -> Curve:
         stopped = [{**row, "final_score": row[CURVE][index]} for row in rows]
         means.append(summarise_mean("final_score", cell, stopped))
     return {
-        "mean": [each["value"] for each in means],
-        "low": [each["low"] for each in means],
-        "high": [each["high"] for each in means],
+        "mean": [mean["value"] for mean in means],
+        "low": [mean["low"] for mean in means],
+        "high": [mean["high"] for mean in means],
     }
 
 

@@ -56,7 +56,8 @@ def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
         # The guided search checks termination only where the protocol promises it.
         for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
             if row.get(of) == "violated" and is_within_bound(of, cell.task, row["seed"]):
-                liars, own = _count_liars(cell.task, row["seed"]), is_plugin(protocol)
+                liars = _count_liars(cell.task, row["seed"])
+                own = is_plugin(protocol)
                 livelock = row.get("livelock", {}).get("found", False)
                 yield Breach(
                     of=of,
@@ -97,6 +98,7 @@ def is_within_bound(of: str, task: CellTask, seed: int) -> bool:
         return True
     if task.scenario.notices:
         return False  # membership may change, and the bound with it
-    quorums, liars = quorums_of(task.scenario), _count_liars(task, seed)
+    quorums = quorums_of(task.scenario)
+    liars = _count_liars(task, seed)
     unsplit = liars < (quorums.fewest_splitting or 0)
     return unsplit and (of == "agreement" or liars < quorums.fewest_blocking)

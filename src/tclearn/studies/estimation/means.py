@@ -212,7 +212,7 @@ def _estimate_covariance(table: _Jackknife) -> float:
 def _estimate_variance(scores: Sequence[float]) -> float:
     """The jackknife's variance of a score, from its values without each group of patients."""
     middle = fmean(scores)
-    return (len(scores) - 1) * fmean([(each - middle) ** 2 for each in scores])
+    return (len(scores) - 1) * fmean([(score - middle) ** 2 for score in scores])
 
 
 def _combine(value: float, one: Interval, other: Interval) -> Interval:

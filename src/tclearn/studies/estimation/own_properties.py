@@ -63,7 +63,8 @@ class PropertyTallies:
         It may be reachable even then, so the expectation is undecided.
         """
         for (protocol, kind, name), tally in self._tallies.items():
-            is_wanted, is_seen = kind == "sometimes", tally.first is not None
+            is_wanted = kind == "sometimes"
+            is_seen = tally.first is not None
             if is_wanted and not (is_seen or tally.searched):
                 continue
             event = "reached" if is_wanted else "violated"

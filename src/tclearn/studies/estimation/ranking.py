@@ -102,7 +102,8 @@ def find_condition_axes(results: StudyFacts, cells: Sequence[Cell]) -> list[str]
 
 def _describe_condition(cell: Cell, test_metric: str | None) -> str:
     """A text that two cells share if their means can be ranked."""
-    scenario, question = cell.task.scenario, cell.question
+    scenario = cell.task.scenario
+    question = cell.question
     data = scenario.data.model_dump_json(exclude=_CHOSEN_WITH_METHOD)
     asked = question.of, question.confidence, find_metric(question.of, cell, test_metric)
     return repr([data, scenario.task, len(scenario.hospitals), asked])

@@ -69,7 +69,8 @@ _Rule = Power | _OutvoteAsLeader | Literal["nothing"]
 
 def family_theory(family: Family) -> ThresholdBracket | None:
     """Return the threshold that theory predicts for a family; None if it predicts none."""
-    question, counts = family.question, family.counts or ()
+    question = family.question
+    counts = family.counts or ()
     rate = _predict_task(family.task, question)
     # Theory may break with fewer hospitals than the study has tried.
     return None if rate is None else _locate(rate, question.level, 0, max(counts))
@@ -197,10 +198,8 @@ def _predict_task(task: CellTask, question: Question) -> _Rate | None:
     """Return the predicted rate as a function of the number of faulty hospitals or groups."""
     if not _has_theory(task, question):
         return None
-    scenario, verdicts = (
-        _heal_network(task, question.of),
-        Verdicts(task.good_ppm, task.poisoned_ppm),
-    )
+    scenario = _heal_network(task, question.of)
+    verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
     if (chance := task.chance) is not None:
         return lambda _: chance_theory(scenario, question.of, task.fault or {}, chance, verdicts)
     if (by := task.by) is not None:
@@ -226,7 +225,8 @@ def _in_time(task: CellTask, count: int) -> int:
 
 def _predict_price(task: CellTask, of: str) -> float | None:
     """The price of a split by its closed form: m = 2T - n are bribed, and all are convicted."""
-    utilities, quorums = task.incentives, _running_quorums(task.scenario)
+    utilities = task.incentives
+    quorums = _running_quorums(task.scenario)
     is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
     if utilities is None or not is_split or not _is_plain(task.scenario):
         return None
@@ -247,7 +247,8 @@ def _find_rule_for_given(
     """The rule that breaks a property if a split cannot choose its own hospitals."""
     if not _is_plain(scenario):
         return None
-    quorums, parsed = _running_quorums(scenario), _parse_fault(fault, scenario)
+    quorums = _running_quorums(scenario)
+    parsed = _parse_fault(fault, scenario)
     if of != "agreement":
         return _find_rule(scenario, of, quorums, parsed, verdicts)
     if isinstance(parsed, Split):

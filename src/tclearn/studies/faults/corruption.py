@@ -39,7 +39,7 @@ def corrupt_gradually(scenario: Scenario, corruption: CorruptionSection) -> Scen
     cuts = [cut.model_copy(update={"heal_us": corruption.heal_us})]
     twins = [twin_of(each.hospital) for each in lies if isinstance(each, Twin)]
     for number, twin in enumerate(twins, 1):
-        rest = tuple(each for each in attacked.instances if each != twin)
+        rest = tuple(instance for instance in attacked.instances if instance != twin)
         isolated = {"groups": ((twin,), rest), "heal_us": number * corruption.every_us}
         cuts.append(cut.model_copy(update=isolated))
     return scenario.model_copy(update={"faults": (*others, *lies, *cuts)})

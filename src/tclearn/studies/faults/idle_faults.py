@@ -18,13 +18,13 @@ _LEADER_KINDS: Final = frozenset({"hide", "frame"})
 
 def count_idle_faults(faults: Sequence[FaultAccount]) -> Row:
     """The part of a row that counts, by kind, the faults that never acted; empty if all did."""
-    acted = {each.hospitals for each in faults if each.acted}
-    kinds = {each.kind for each in faults if each.acted}
+    acted = {fault.hospitals for fault in faults if fault.acted}
+    kinds = {fault.kind for fault in faults if fault.acted}
     counts: dict[str, int] = defaultdict(int)
-    for each in faults:
-        is_spare = each.kind in _LEADER_KINDS & kinds and each.hospitals in acted
-        if not each.acted and not is_spare:
-            counts[each.kind] += 1
+    for fault in faults:
+        is_spare = fault.kind in _LEADER_KINDS & kinds and fault.hospitals in acted
+        if not fault.acted and not is_spare:
+            counts[fault.kind] += 1
     return {IDLE: dict(counts)} if counts else {}
 
 

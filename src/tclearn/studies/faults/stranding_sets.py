@@ -26,8 +26,12 @@ def _find_blocking_set(
 ) -> Sequence[NodeId] | None:
     """A smallest set of others that hits every slice; None if the owner alone is a slice."""
     # A quorum set names each hospital once, so its entries are blocked independently.
-    singles = [(each,) if each in sets else () for each in quorum_set.validators if each != owner]
-    inner = [_find_blocking_set(each, owner, sets) for each in quorum_set.inner_sets]
+    singles = [
+        (validator,) if validator in sets else ()
+        for validator in quorum_set.validators
+        if validator != owner
+    ]
+    inner = [_find_blocking_set(inner_set, owner, sets) for inner_set in quorum_set.inner_sets]
     entries = sorted([*singles, *(entry for entry in inner if entry is not None)], key=len)
     needed = quorum_set.entry_count - quorum_set.threshold + 1
     return None if len(entries) < needed else tuple(chain(*entries[:needed]))

@@ -31,7 +31,9 @@ def judge_decisions(trial: Trial, outcome: TrialOutcome) -> Status:
     if trial.mode == "bare":
         return Status.HELD  # nobody judges anything
     timeline = trial.build_timeline()
-    correct = [each for each in trial.instances if hospital_of(each) not in outcome.faulty]
+    correct = [
+        instance for instance in trial.instances if hospital_of(instance) not in outcome.faulty
+    ]
     for slot in range(1, trial.slots + 1):
         wanted = _unanimous(trial, timeline, slot, correct)
         if wanted is None:

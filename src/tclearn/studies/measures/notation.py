@@ -48,7 +48,9 @@ def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
 
     The ± gives the longer side. A skewed interval shows its limits: `0.0 (0.0 to 7.1)`.
     """
-    value, low, high = estimate["value"], estimate["low"], estimate["high"]
+    value = estimate["value"]
+    low = estimate["low"]
+    high = estimate["high"]
     if value is None or quantity.is_rate:
         return format_estimate(estimate, quantity)
     decimals = _count_decimals(estimate, quantity)
@@ -65,7 +67,7 @@ def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
 def _write_numbers(estimate: Estimate, quantity: Quantity) -> list[str]:
     decimals = _count_decimals(estimate, quantity)
     numbers = estimate["value"], estimate["low"], estimate["high"]
-    return [_write(each, quantity, decimals) for each in numbers]
+    return [_write(number, quantity, decimals) for number in numbers]
 
 
 def _write(number: float | None, quantity: Quantity, decimals: int) -> str:

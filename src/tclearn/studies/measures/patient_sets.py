@@ -147,4 +147,4 @@ def _score_subsets(models: Sequence[Evaluation], score: Score, subsets: _Subsets
 def _find_lowest_recall(model: Evaluation, rows: NDArray[np.intp]) -> int | None:
     labels = np.unique(model.samples.labels).tolist()
     recalls = (model.score(Metric("recall", "accuracy", label), rows) for label in labels)
-    return min((each for each in recalls if each is not None), default=None)
+    return min((recall for recall in recalls if recall is not None), default=None)

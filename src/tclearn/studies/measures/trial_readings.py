@@ -67,7 +67,7 @@ def _compute_accepted_share(trial: Trial, outcome: TrialOutcome) -> float | None
 
 def _all_held(findings: Iterable[InvariantFinding]) -> Status:
     """The joint status of some properties: violated if one is, otherwise held if one is."""
-    statuses = {each.status for each in findings}
+    statuses = {finding.status for finding in findings}
     if Status.VIOLATED in statuses:
         return Status.VIOLATED
     return Status.HELD if Status.HELD in statuses else Status.UNDECIDED
@@ -84,7 +84,9 @@ def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | N
     The three times end when the first correct hospital has decided, when more than two thirds of
     all hospitals have, and when the last one that termination requires has.
     """
-    correct = [each for each in trial.instances if hospital_of(each) not in outcome.faulty]
+    correct = [
+        instance for instance in trial.instances if hospital_of(instance) not in outcome.faulty
+    ]
     two_thirds = 2 * len(trial.hospitals) // 3
     slots: list[list[int]] = []
     for index in range(trial.slots):

@@ -63,7 +63,8 @@ class TwinsAdversary:
     name: Final = "exploration"
 
     def __init__(self, task: CellTask) -> None:
-        system, faulty = build_system(task.scenario), task.faulty
+        system = build_system(task.scenario)
+        faulty = task.faulty
         slow = Lockstep(system, RoundTiming())
         sudden = Lockstep(system, RoundTiming(free=True))
         long = Bounds(2, faulty, decision_rounds(slow))
@@ -119,7 +120,8 @@ class GuidedAdversary:
     name: Final = "guided"
 
     def __init__(self, task: CellTask) -> None:
-        protocol, count = task.scenario.protocol.name, len(task.scenario.hospitals)
+        protocol = task.scenario.protocol.name
+        count = len(task.scenario.hospitals)
         live = protocol_kind(protocol).terminates is not False
         self._testbed = prepare_testbed(build_system(task.scenario), live=live)
         self._task = task
@@ -178,7 +180,8 @@ class GuidedAdversary:
         return max(self._runs, count_default_runs(len(self._testbed.hospitals))), self._task.seed
 
     def _run_searches(self, turn: int, seed: int) -> _Searched:
-        testbed, faulty = self._testbed, self._task.faulty
+        testbed = self._testbed
+        faulty = self._task.faulty
         runs, seed = self._plan(turn, seed)
         guided = GuidedSearch(testbed, faulty, seed)
         last = next(e for e in guided.runs() if e.violation or guided.coverage.runs == runs)

@@ -150,7 +150,8 @@ def split_by_statistic(results: StudyFacts) -> list[StudyFacts]:
 
 
 def _identify_statistic(results: StudyFacts, cell: CellResult) -> str:
-    question, measure = results.question_of(cell), find_measure(cell.estimate.of)
+    question = results.question_of(cell)
+    measure = find_measure(cell.estimate.of)
     status = question.status if measure.kind == "status" else None
     quantile = question.quantile if question.kind == "quantile" else None
     against = question.against if question.kind == "difference" else None
@@ -205,7 +206,7 @@ def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospi
     """Name some of a grid's points by what sets them apart: `0 to 2 faulty hospitals`."""
 
     def select(where: Mapping[str, Sequence[object]]) -> list[Point]:
-        return [each for each in points if all(each[axis] in where[axis] for axis in where)]
+        return [point for point in points if all(point[axis] in where[axis] for axis in where)]
 
     where = {axis: list(dict.fromkeys(each[axis] for each in tied)) for axis in tied[0]}
     where = {
@@ -242,7 +243,7 @@ def _name_values(axis: str, values: Sequence[object], unit: str, among: Collecti
     """Name several values of one axis; empty if they are too many for a sentence."""
     if len(values) == 1:
         return _name_value(axis, values[0], unit, among)
-    counts = sorted(each for each in values if isinstance(each, int))
+    counts = sorted(value for value in values if isinstance(value, int))
     is_counted = axis in _COUNTED and len(counts) == len(values)
     if is_counted and counts[-1] - counts[0] == len(counts) - 1:
         return f"{counts[0]} to {counts[-1]} {_COUNTED[axis].format(unit)}s"

@@ -45,7 +45,8 @@ def _state_uncounted_failures(results: StudyFacts) -> str:
     """Up to release 0.10.0, a rate of failure left out the runs that reached the time limit."""
     count = 0
     for cell in results.cells:
-        question, estimate = results.question_of(cell), cell.estimate
+        question = results.question_of(cell)
+        estimate = cell.estimate
         if question.asks_for_rate and question.status == "violated":
             counted = round((estimate.value or 0) * cell.replications)
             count += max(0, cell.count_failures(estimate.of) - counted)
@@ -175,7 +176,8 @@ def _name_assumption(cell: CellResult) -> str:
         return ""
     if not cell.verdicts["asked"]:
         return "give no verdicts"
-    good, poisoned = cell.verdicts["good"], cell.verdicts["poisoned"]
+    good = cell.verdicts["good"]
+    poisoned = cell.verdicts["poisoned"]
     habits = []
     if poisoned is None and good == 1:
         habits.append("accept every clean model")

@@ -40,7 +40,9 @@ def describe(results: StudyFacts) -> Description:
 
 def describe_thresholds(results: StudyFacts, *, as_shares: bool = False) -> Description:
     """Describe the numbers of faulty hospitals that were tolerated, or their shares."""
-    cases = [(each.axes, name_measure(results, each.of)) for each in results.thresholds]
+    cases = [
+        (threshold.axes, name_measure(results, threshold.of)) for threshold in results.thresholds
+    ]
     properties = name_cases(cases, results.unit)
     subject = properties[0] if len(properties) == 1 else "the property"
     reading = [f"The property is {'; '.join(properties)}."] if properties[1:] else []

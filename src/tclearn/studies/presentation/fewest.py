@@ -140,7 +140,8 @@ def _tabulate(results: StudyFacts) -> tuple[Table, list[str]]:
     entries: dict[tuple[str, ...], dict[tuple[str, str], str]] = {}
     meanings = {}
     for first in firsts:
-        cell, of = first.cell, first.cell.estimate.of
+        cell = first.cell
+        of = first.cell.estimate.of
         failure = _name_column(cell, failure_axis)
         if failure != _name_column(cell, None):
             meanings[failure] = f"'{failure}' counts the runs {name_status(of, 'violated')}."

@@ -77,7 +77,7 @@ def list_key_results(results: StudyFacts) -> Iterator[KeyResult]:
         # With several conditions, there is room only for the best method under each.
         method_count = NAMED_MAX if len(rankings) == 1 else 1
         for ranking in rankings[:NAMED_MAX]:
-            yield from (_label_method(ranking, each) for each in ranking.methods[:method_count])
+            yield from (_label_method(ranking, method) for method in ranking.methods[:method_count])
     elif not results.varies_attackers:  # the ends of a curve say nothing
         for part in split_by_statistic(results):
             yield from _label_extremes(part)
@@ -148,7 +148,8 @@ def _describe_rankings(results: StudyFacts, rankings: Sequence[Ranking]) -> str:
 
 
 def _name_best(ranking: Ranking) -> str:
-    results, methods = ranking.results, ranking.methods
+    results = ranking.results
+    methods = ranking.methods
     best = methods[0]
     if ranking.condition:
         # In the order of the study, equal findings under several conditions read alike.
@@ -175,7 +176,8 @@ def _name_best(ranking: Ranking) -> str:
 
 def _state_reach(ranking: Ranking, beaten: Sequence[Method]) -> str:
     """End a sentence on beaten methods, and say whether it carries over to other patients."""
-    results, cell = ranking.results, ranking.methods[0].worst
+    results = ranking.results
+    cell = ranking.methods[0].worst
     measure = find_measure(cell.estimate.of)
     patients = cell.sets.get(measure.measured_on or "")
     if results.beaten_by is None or patients is None or patients["origin"] == "generated":
@@ -199,7 +201,7 @@ def _name_method(method: Method) -> str:
 
 
 def _list_methods(methods: Sequence[Method]) -> str:
-    names = [_name_method(each) for each in methods]
+    names = [_name_method(method) for method in methods]
     return join_names(names) if len(names) <= NAMED_MAX else abbreviate_names(names, NAMED_MAX)
 
 
@@ -237,13 +239,13 @@ def _format_ties(results: StudyFacts, tied: Sequence[CellResult]) -> str:
 
 
 def _name_cells(tied: Sequence[CellResult], cells: Sequence[CellResult]) -> str:
-    return name_ties([each.axes for each in tied], [each.axes for each in cells], tied[0].unit)
+    return name_ties([each.axes for each in tied], [cell.axes for cell in cells], tied[0].unit)
 
 
 def _describe_thresholds(results: StudyFacts, *, is_short: bool, omits_numbers: bool) -> str:
     by_property: dict[str, list[ThresholdResult]] = {}
-    for each in results.thresholds:
-        by_property.setdefault(find_measure(each.of).heading, []).append(each)
+    for threshold in results.thresholds:
+        by_property.setdefault(find_measure(threshold.of).heading, []).append(threshold)
     compared = [each for each in results.thresholds if each.agrees is not None]
     theory = _describe_theory(compared)
     have_shares = all(_is_located(each) and each.hospitals for each in results.thresholds)
@@ -259,7 +261,7 @@ def _describe_thresholds(results: StudyFacts, *, is_short: bool, omits_numbers: 
         sentences.append("more runs may still find a failure with fewer")
     if compared:
         sentences.append(theory)
-    return " ".join(f"{capitalise(each)}." for each in sentences)
+    return " ".join(f"{capitalise(sentence)}." for sentence in sentences)
 
 
 def _describe_theory(compared: Sequence[ThresholdResult]) -> str:
@@ -312,8 +314,10 @@ def _describe_property(thresholds: Sequence[ThresholdResult]) -> str:
 def _place_breaks(tied: Sequence[ThresholdResult], thresholds: Sequence[ThresholdResult]) -> str:
     """Describe some equal thresholds, and say where they are among all."""
     if len(set(map(_describe_break, tied))) == 1:  # those words name the size already
-        thresholds = [each for each in thresholds if each.hospitals == tied[0].hospitals]
-    place = name_ties([each.axes for each in tied], [each.axes for each in thresholds])
+        thresholds = [
+            threshold for threshold in thresholds if threshold.hospitals == tied[0].hospitals
+        ]
+    place = name_ties([each.axes for each in tied], [threshold.axes for threshold in thresholds])
     words = _describe_equal_breaks(tied)
     return f"{words} for {place}" if place else words
 

@@ -123,7 +123,7 @@ def fits_terminal(table: Table) -> bool:
 def measure_columns(table: Table) -> list[int]:
     """The width of each column, in characters."""
     lines = [table.columns, *table.rows]
-    return [max(len(strip_styles(each)) for each in cells) for cells in zip(*lines, strict=True)]
+    return [max(len(strip_styles(cell)) for cell in cells) for cells in zip(*lines, strict=True)]
 
 
 def split_columns(table: Table) -> Iterator[Table]:
@@ -184,7 +184,7 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
 
     axes = [axis.name for axis in results.axes]
     for name in tuple(axes):
-        others = [each for each in axes if each != name]
+        others = [axis for axis in axes if axis != name]
         if all(len(scores) == 1 for scores in group(others).values()):
             axes = others
     rows: list[list[Text]] = [[*labels, *scores.pop()] for labels, scores in group(axes).items()]

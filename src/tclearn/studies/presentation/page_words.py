@@ -36,9 +36,9 @@ def list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
     """Yield the size and the settings of a study, each after its label."""
     yield "simulated", name_fidelity(results)
     yield "cells", str(len(results.cells))
-    yield "replications", str(sum(each.replications for each in results.cells))
+    yield "replications", str(sum(cell.replications for cell in results.cells))
     if results.thresholds:
-        located = sum(each.located is not None for each in results.thresholds)
+        located = sum(threshold.located is not None for threshold in results.thresholds)
         yield "thresholds located", f"{located} of {len(results.thresholds)}"
     yield "confidence", name_confidence(results)
     yield "seed", or_dash(results.seed)
@@ -55,7 +55,8 @@ def _mark_expectation(outcome: ExpectationResult) -> Span:
 def tabulate_expectations(results: StudyFacts) -> Table:
     """Each expectation beside what was found."""
     rows = tuple(
-        (_mark_expectation(each), each.expects, each.found) for each in results.expectations
+        (_mark_expectation(expectation), expectation.expects, expectation.found)
+        for expectation in results.expectations
     )
     return Table(("", "expected", "found"), rows, key="expectations")
 
@@ -74,7 +75,7 @@ def tabulate_thresholds(results: StudyFacts) -> Table:
     ]
 
     about = THRESHOLD_LEGEND.format(unit=results.unit)
-    if any(each.provisional for each in results.thresholds):
+    if any(threshold.provisional for threshold in results.thresholds):
         about += " More runs may lower a number with a '?'."
 
     columns = (*table.columns, "tolerated share", "replications", "note")

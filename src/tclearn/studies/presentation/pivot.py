@@ -73,7 +73,7 @@ def _choose_merge(
 ) -> str | None:
     """The axis whose ranges would be narrowest; None if no merge would leave a shorter table."""
     # Ranks also give a distance to infinite results.
-    ranks = {order: rank for rank, order in enumerate(sorted({each.order for each in entries}))}
+    ranks = {order: rank for rank, order in enumerate(sorted({entry.order for entry in entries}))}
     widths = {}
     for name in mergeable:
         groups = _group_without(entries, axes, name)
@@ -124,12 +124,12 @@ def _head(axis: str, entries: Sequence[Entry]) -> str:
 
 
 def _group_without(entries: Sequence[Entry], axes: Sequence[str], name: str) -> list[list[Entry]]:
-    return list(_group(entries, [each for each in axes if each != name]).values())
+    return list(_group(entries, [axis for axis in axes if axis != name]).values())
 
 
 def _group(entries: Sequence[Entry], axes: Sequence[str]) -> dict[tuple[str, ...], list[Entry]]:
     groups: dict[tuple[str, ...], list[Entry]] = {}
-    for each in entries:
-        labels = tuple(format_label(each.point[name]) for name in axes)
-        groups.setdefault(labels, []).append(each)
+    for entry in entries:
+        labels = tuple(format_label(entry.point[name]) for name in axes)
+        groups.setdefault(labels, []).append(entry)
     return groups

@@ -95,9 +95,15 @@ def _show_baselines(results: StudyFacts) -> Iterator[Text]:
 
 def _list_doubts(results: StudyFacts) -> Iterator[Text]:
     """Say why thresholds differ from theory, or are undecided after the last pass."""
-    doubts = [(bad("differs"), each) for each in results.thresholds if each.agrees is False]
+    doubts = [
+        (bad("differs"), threshold) for threshold in results.thresholds if threshold.agrees is False
+    ]
     if not results.provisional:
-        doubts += [(unsure("open   "), each) for each in results.thresholds if not each.decided]
+        doubts += [
+            (unsure("open   "), threshold)
+            for threshold in results.thresholds
+            if not threshold.decided
+        ]
     for mark, each in doubts[:DOUBTS_MAX]:
         yield mark, f"  {name_point(each.axes) or each.of}: {each.note or 'see --verbose'}"
     if rest := doubts[DOUBTS_MAX:]:
@@ -110,7 +116,7 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         cells = [e for e in results.cells if of in e.violations and e.violations[of]["first"]]
         if not cells:
             continue
-        runs = plural(sum(each.violations[of]["count"] for each in cells), "run")
+        runs = plural(sum(cell.violations[of]["count"] for cell in cells), "run")
         replication = cells[0].violations[of]["first"][0]
         words = ["tclearn", "study", str(directory), "--show", cells[0].id, str(replication)]
         where = " of the search" if results.thresholds else ""
@@ -118,7 +124,7 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
 
 
 def _state_limits(results: StudyFacts) -> Iterator[Text]:
-    properties = {each.of for each in results.thresholds}
+    properties = {threshold.of for threshold in results.thresholds}
     if properties:
         timing = ", such as timed messages" if "termination" in properties else ""
         yield unsure("not checked"), f": attacks other than this study's{timing}"

@@ -86,23 +86,23 @@ def _fold_estimates(
 def _fold_thresholds(results: StudyFacts) -> Table:
     size = f"{results.unit}s"
     entries = []
-    for each in results.thresholds:
-        text = _write_threshold(each)
-        if each.provisional and not results.provisional:
+    for threshold in results.thresholds:
+        text = _write_threshold(threshold)
+        if threshold.provisional and not results.provisional:
             text += "?"
-        if each.agrees is False:
+        if threshold.agrees is False:
             text += "!"
         # Dotted names keep these two apart from the axes that a user has named.
-        point: dict[str, object] = {**each.axes, "question.property": each.of}
-        if size not in each.axes:
-            point[f"scenario.{size}"] = each.hospitals
-        entries.append(Entry(point, text, -1 if each.held is None else each.held))
+        point: dict[str, object] = {**threshold.axes, "question.property": threshold.of}
+        if size not in threshold.axes:
+            point[f"scenario.{size}"] = threshold.hospitals
+        entries.append(Entry(point, text, -1 if threshold.held is None else threshold.held))
 
     # A number of faulty hospitals says nothing without the size of the coalition.
     mergeable = [name for name in list_varying_axes(results) if name != "hospitals"]
     table = pivot(entries, "breaks at", mergeable)
     for mark, meaning in _MARKS.items():
-        if any(mark in each.text for each in entries):
+        if any(mark in entry.text for entry in entries):
             table = _remark(table, f"'{mark}' means that {meaning}.")
     return replace(table, title=f"Fewest faulty {results.unit}s that break a property")
 

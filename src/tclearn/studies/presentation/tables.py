@@ -88,16 +88,18 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield from show_provisional(results)
 
     # The legend has only the terms that the thresholds use.
-    bounds = [_describe_limit(each) for each in results.thresholds if not each.provisional]
-    if any(each.startswith("at most") for each in bounds):
+    bounds = [
+        _describe_limit(threshold) for threshold in results.thresholds if not threshold.provisional
+    ]
+    if any(bound.startswith("at most") for bound in bounds):
         confidence = name_confidence(results)
         yield (
             f"at most: upper {confidence} confidence limit for the "
             "failure rate at the largest tolerated number"
         )
-    if any("distinct" in each for each in bounds):
+    if any("distinct" in bound for bound in bounds):
         yield "distinct runs: they bound no failure rate; an attacker chooses its own schedule"
-    if any(each.of == "termination" for each in results.thresholds):
+    if any(threshold.of == "termination" for threshold in results.thresholds):
         yield (
             "termination: with this study's faults; 'tclearn explore --termination' also tries "
             "attackers that time their messages"
@@ -124,7 +126,7 @@ def show_provisional(results: StudyFacts) -> Iterator[Text]:
     """Yield the reason why thresholds are provisional, if any are."""
     if results.provisional:
         yield unsure("?"), f": provisional, with {results.provisional}; --resume goes on"
-    elif provisional := [each for each in results.thresholds if each.provisional]:
+    elif provisional := [threshold for threshold in results.thresholds if threshold.provisional]:
         first = provisional[0]
         opening = "no run failed, but termination" if first.of == "termination" else "the margin"
         yield unsure("?"), f": {opening} is {first.provisional}"
@@ -132,7 +134,7 @@ def show_provisional(results: StudyFacts) -> Iterator[Text]:
 
 def show_notes(results: StudyFacts) -> Iterator[Text]:
     """Yield a line for each remark that refutes nothing."""
-    return ((unsure("note   "), f"  {each}") for each in results.notes)
+    return ((unsure("note   "), f"  {note}") for note in results.notes)
 
 
 def show_expectation(outcome: ExpectationResult) -> Text:
@@ -201,15 +203,15 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
     sized = size not in names
     rows = [
         (
-            *(format_label(each.axes[name]) for name in names),
-            *([or_dash(each.hospitals)] if sized else []),
-            each.of,
-            or_dash(each.held) + ("?" if each.provisional else ""),
-            or_dash(each.broken),
-            _format_theory(each),
-            _describe_agreement(each),
+            *(format_label(threshold.axes[name]) for name in names),
+            *([or_dash(threshold.hospitals)] if sized else []),
+            threshold.of,
+            or_dash(threshold.held) + ("?" if threshold.provisional else ""),
+            or_dash(threshold.broken),
+            _format_theory(threshold),
+            _describe_agreement(threshold),
         )
-        for each in results.thresholds[:rows_max]
+        for threshold in results.thresholds[:rows_max]
     ]
     axes = [*head_axes(results, names), *([size] if sized else [])]
     return Table([*axes, "property", "holds", "breaks", "theory", "result"], rows)
@@ -218,16 +220,18 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
 def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     """The attacks on safety at the largest tolerated number, and their coverage."""
     tried = [
-        (each.axes, probe)
-        for each in results.thresholds[:ROW_COUNT_MAX]
-        if each.of in SAFETY and (probe := each.held_probe) and probe.get("distinct")
+        (threshold.axes, probe)
+        for threshold in results.thresholds[:ROW_COUNT_MAX]
+        if threshold.of in SAFETY and (probe := threshold.held_probe) and probe.get("distinct")
     ]
     if not tried:
         return
 
     # A column needs an axis that varies, or a count that some attack has.
-    safety = [each for each in results.thresholds if each.of in SAFETY]
-    names = [name for name in tried[0][0] if len({str(each.axes[name]) for each in safety}) > 1]
+    safety = [threshold for threshold in results.thresholds if threshold.of in SAFETY]
+    names = [
+        name for name in tried[0][0] if len({str(threshold.axes[name]) for threshold in safety}) > 1
+    ]
     guided = _GUIDED if any(probe.get("guided") for _, probe in tried) else {}
     potent = ["of kinds that fork"] if any("potent" in probe for _, probe in tried) else []
 
@@ -249,11 +253,13 @@ def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
 
 def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
     """Say that no search of a study is exhaustive, and how to go on with the smallest coalition."""
-    tolerant = [each for each in results.thresholds if each.of in SAFETY and each.held]
+    tolerant = [
+        threshold for threshold in results.thresholds if threshold.of in SAFETY and threshold.held
+    ]
     if not tolerant:
         return
     searches = [probe.get("guided") for each in tolerant if (probe := each.held_probe)]
-    growing = sum(bool(each and 2 * each["last_novel"] > each["runs"]) for each in searches)
+    growing = sum(bool(search and 2 * search["last_novel"] > search["runs"]) for search in searches)
     state = f"; {growing} of the guided searches were still finding new states" if growing else ""
     yield unsure("unfinished"), f": these attacks do not show that safety holds{state}"
     first = min(tolerant, key=lambda each: each.hospitals or 0)
@@ -350,7 +356,8 @@ def _describe_agreement(threshold: ThresholdResult) -> Text:
 def cell_table(results: StudyFacts, rows_max: int) -> Table:
     """The estimate of each cell, for the terminal and the page."""
     names = [axis.name for axis in results.axes]
-    question, cells = results.question, results.cells
+    question = results.question
+    cells = results.cells
     has_theory = any(cell.estimate.theory is not None for cell in cells)
     is_paired = any(cell.difference for cell in cells)
     baselines = {
@@ -384,7 +391,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
                 "" if estimate.theory is None else format_value(estimate.theory, quantity)
             )
         numbers.append(str(cell.replications))
-        rows.append([*labels, *(Span(each, number=True) for each in numbers)])
+        rows.append([*labels, *(Span(number, number=True) for number in numbers)])
 
     title = capitalise(name_statistic(results))
     about = define_measure(results)

@@ -53,7 +53,8 @@ def _draw_column(names: Sequence[str], role: Role, width: float, lack: str) -> I
 
 
 def _draw_seat(text: str, role: Role, column_px: float, *, is_empty: bool) -> Markup:
-    width, height = column_px - 2 * _MARGIN_PX, _ROW_PX - 4
+    width = column_px - 2 * _MARGIN_PX
+    height = _ROW_PX - 4
     name = label(width / 2, height / 2, shorten(text, width - 4), text_anchor="middle")
     return tag("g", tag("title", text), _draw_box(width, height, role, is_dashed=is_empty), name)
 

@@ -39,8 +39,9 @@ def draw_quorums(chart: QuorumChart, width_px: int, background: str | None) -> s
             owners.setdefault(quorum_set, []).append(node)
     width = width_px - 2 * _MARGIN_PX
     kinds = dict.fromkeys(each.kind for each in chart.nodes.values())
-    key, y = legend([(_symbol(each), each.name) for each in kinds], width)
-    parts, name_count = [key], 0
+    key, y = legend([(_symbol(kind), kind.name) for kind in kinds], width)
+    parts = [key]
+    name_count = 0
     for shown, (quorum_set, nodes) in enumerate(owners.items()):
         if name_count > DRAWN_MAX:
             parts.append(label(0, y + 18, f"and {len(owners) - shown} more quorum sets", "neutral"))
@@ -64,17 +65,20 @@ def _draw_row(
 ) -> _Block:
     is_wide = width >= _SIDE_BY_SIDE_PX
     if is_alone and set(owners) == set(nodes_of(quorum_set)) and len(owners) > 1:
-        names, is_several = [_draw_words(f"all {len(owners)}")], True
+        names = [_draw_words(f"all {len(owners)}")]
+        is_several = True
         room = names[0].width
     else:
-        names, is_several = _draw_nodes(chart, owners), len(owners) > 1
-        room = max(width * 0.28, *(each.width for each in names))
+        names = _draw_nodes(chart, owners)
+        is_several = len(owners) > 1
+        room = max(width * 0.28, *(name.width for name in names))
     left = _arrange(names, room if is_wide else width, 2)
     verb = "need" if is_several else "needs"
 
     # On a narrow page, the quorum set stands below its owners instead of beside them.
     if not is_wide:
-        box, top = _draw_set(chart, quorum_set, width), left.height + 28
+        box = _draw_set(chart, quorum_set, width)
+        top = left.height + 28
         arrow = moved(8, left.height + 2, _draw_arrow(24, 90), label(10, 11, verb, "neutral"))
         return _Block(join(left.markup, arrow, moved(0, top, box.markup)), width, top + box.height)
 
@@ -93,7 +97,7 @@ def _draw_set(chart: QuorumChart, quorum_set: QuorumSet, width: float) -> _Block
     room = width - 2 * _GAP_PX
     entries = [
         *_draw_nodes(chart, quorum_set.validators),
-        *(_draw_set(chart, each, room) for each in quorum_set.inner_sets),
+        *(_draw_set(chart, inner_set, room) for inner_set in quorum_set.inner_sets),
     ]
     content = _arrange(entries, room, _GAP_PX if quorum_set.inner_sets else 2)
 
@@ -158,6 +162,6 @@ def _draw_arrow(length: int, degrees: int) -> Markup:
 
 
 def _arrange(blocks: Sequence[_Block], width: float, gap: float) -> _Block:
-    corners, wide, high = flow(((each.width, each.height) for each in blocks), width, gap)
+    corners, wide, high = flow(((block.width, block.height) for block in blocks), width, gap)
     placed = (moved(*corner, each.markup) for corner, each in zip(corners, blocks, strict=True))
     return _Block(join(*placed), wide, high)

@@ -39,7 +39,8 @@ def draw_radar(chart: RadarChart, width_px: int, background: str | None) -> str:
 
 
 def _locate(axis: int, count: int, value: float, radius: float) -> tuple[float, float]:
-    angle, distance = tau * axis / count, radius * (_HUB + (1 - _HUB) * value)
+    angle = tau * axis / count
+    distance = radius * (_HUB + (1 - _HUB) * value)
     return distance * sin(angle), -distance * cos(angle)
 
 
@@ -65,7 +66,8 @@ def _stroke(series: Bars, index: int) -> dict[str, str | None]:
 
 
 def _draw_series(chart: RadarChart, index: int, radius: float) -> Markup:
-    series, count = chart.series[index], len(chart.axes)
+    series = chart.series[index]
+    count = len(chart.axes)
     points = {
         axis: _locate(axis, count, value, radius)
         for axis, value in enumerate(series.values)
@@ -96,7 +98,7 @@ def _draw_name(chart: RadarChart, axis: int, radius: float) -> Markup:
     anchor = "middle" if abs(x) < 1 else "start" if x > 0 else "end"
     lines = wrap(chart.axes[axis], 40 if anchor == "middle" else 15)
     values = [each.values[axis] for each in chart.series]
-    has_value = len(values) == 1 or all(each is None for each in values)
+    has_value = len(values) == 1 or all(value is None for value in values)
     span = _TEXT_LINE_PX * (len(lines) - 1 + has_value)
     top = y - span * (0.5 if anchor != "middle" else y < 0)
     parts = [label(x, top + _TEXT_LINE_PX * row, line) for row, line in enumerate(lines)]

@@ -32,7 +32,8 @@ def _character_width(character: str) -> float:
 
 def shorten(text: str, width: float) -> str:
     """Cut the middle out of a text that is too wide: names often differ only at their ends."""
-    kept, short = min(len(text), int(width)), text
+    kept = min(len(text), int(width))
+    short = text
     while kept > 1 and text_width(short) > width:
         kept -= 1
         short = f"{text[: kept - kept // 2]}…{text[len(text) - kept // 2 :]}"
@@ -53,12 +54,17 @@ def flow(
     sizes: Iterable[tuple[float, float]], width: float, gap: float
 ) -> tuple[list[tuple[float, float]], float, float]:
     """Place boxes like words in lines; return their corners, and the width and height of all."""
-    corners, x, y, right, bottom = [], 0.0, 0.0, 0.0, 0.0
+    corners = []
+    x = 0.0
+    y = 0.0
+    right = 0.0
+    bottom = 0.0
     for wide, high in sizes:
         if x and x + wide > width:
             x, y = 0, bottom + gap
         corners.append((x, y))
-        right, bottom = max(right, x + wide), max(bottom, y + high)
+        right = max(right, x + wide)
+        bottom = max(bottom, y + high)
         x += wide + gap
     return corners, right, bottom
 
@@ -69,7 +75,7 @@ def legend(entries: Sequence[tuple[Markup, str]], width: float) -> tuple[Markup,
     Each symbol must be centred on its origin.
     """
     names = [shorten(words, width - 40) for _, words in entries]
-    corners, _, height = flow(((text_width(each) + 40, LINE_PX) for each in names), width, 0)
+    corners, _, height = flow(((text_width(name) + 40, LINE_PX) for name in names), width, 0)
     drawn = (
         moved(x + 12, y + LINE_PX / 2, symbol, label(15, 0, name))
         for (symbol, _), name, (x, y) in zip(entries, names, corners, strict=True)

@@ -103,7 +103,8 @@ def side_text(text: str, side: str, length_px: int) -> Spec:
 
 def _powers(low: float, high: float) -> list[float]:
     """Ticks of a logarithmic axis: powers of ten, with intermediate ones if they are few."""
-    first, last = floor(log10(low)), ceil(log10(high))
+    first = floor(log10(low))
+    last = ceil(log10(high))
     every = 1 + (last - first) // 8
     powers = [10.0**each for each in range(first, last + 1, every)]
     if high > 1000 * low:

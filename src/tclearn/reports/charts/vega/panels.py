@@ -55,7 +55,8 @@ def panel_chart(chart: PanelChart, width_px: int) -> Spec:
 
 def _arrange(chart: PanelChart, columns_max: int) -> tuple[Sequence[LineChart], int]:
     """The order of the panels and the length of a row; on a phone, rows become columns."""
-    panels, columns = chart.panels, chart.columns
+    panels = chart.panels
+    columns = chart.columns
     if columns <= columns_max:
         return panels, columns
     rows = ceil(len(panels) / columns)

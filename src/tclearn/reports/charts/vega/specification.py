@@ -41,11 +41,13 @@ def _estimate_entry_px(chart: VegaChart) -> int:
     if isinstance(chart, PanelChart):
         return max(map(_estimate_entry_px, chart.panels))
     lines = chart.lines if isinstance(chart, LineChart) else ()
-    return max([160, *(9 * len(each.name) for each in lines)])
+    return max([160, *(9 * len(line.name) for line in lines)])
 
 
 def _config(width_px: int, entry_px: int) -> Spec:
-    text, quiet, line = colour_of("text"), colour_of("neutral"), colour_of("faint")
+    text = colour_of("text")
+    quiet = colour_of("neutral")
+    line = colour_of("faint")
     return {
         "background": None,
         "font": FONT,
