@@ -113,7 +113,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help="a part of the names of the defences to try")
     options = parser.parse_args()
     print("| defence | score | rounds lost | missed | at cut-off | backdoor | at cut-off |")
-    with TemporaryDirectory() as folder, open_engine("local", 1, None, "learning") as engine:
+    with TemporaryDirectory() as folder, open_engine("local", 1) as engine:
         table = Path(folder) / "table.csv"
         write_rare_table(table, seed=2027)  # the defences were chosen on another table
         common = (f"data.source='{table.as_posix()}'", f"rounds={options.rounds}")

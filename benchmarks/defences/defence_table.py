@@ -121,7 +121,7 @@ def main() -> None:
     options = parser.parse_args()
     print("|defence|attackers|on T|worst attack|runs with an honest quarantine|")
     print("|---" * 5 + "|")
-    with open_engine("local", options.workers, None, "learning") as engine:
+    with open_engine("local", options.workers) as engine:
         for defence in options.defences:
             for count in options.attackers:
                 scorer = make_scorer(build_scenario(defence, count, options.set), engine)

@@ -21,7 +21,7 @@ def start_a_process():
 
 
 def test_a_call_may_start_processes():
-    with closing(cluster.start(None, 1, learning=False)) as engine:
+    with closing(cluster.start(None, 1)) as engine:
         assert engine.submit(start_a_process).result(TIME_LIMIT_S) == 0
 
 

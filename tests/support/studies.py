@@ -62,7 +62,7 @@ batch: 4
 class Here:
     """An engine that computes in this process, at once: also what a test has changed in it."""
 
-    capacity = 1
+    capacity = backlog = 1
 
     def submit(self, function, *arguments):
         done: Future[BatchResult] = Future()

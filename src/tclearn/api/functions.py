@@ -112,6 +112,7 @@ def study(
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
+    scheduler: "lazy.Scheduler | None" = None,
     quick: bool = False,
     allow_code: bool = False,
 ) -> "lazy.StudyResults":
@@ -127,12 +128,13 @@ def study(
         site: Its site column; each site becomes a hospital.
         patient: Its column of patient ids.
         workers: Local processes; by default one per CPU.
+        scheduler: Compute on a Dask cluster instead: its address, scheduler file or `Client`.
         quick: Stop after the first passes, with provisional thresholds.
         allow_code: Whether the Python files that the study names may run.
 
     Raises:
         ScenarioError: The study is invalid.
-        StudyError: The directory contains another study.
+        StudyError: The directory contains another study, or the cluster cannot be used.
 
     Examples:
         >>> smaller = {"sweep": {"hospitals": [4, 7]}, "replications": 10, "expect": []}
@@ -148,7 +150,7 @@ def study(
     with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
         return run_study_from_source(
-            name, place, settings, seed, workers, quick, data=data, roles=roles
+            name, place, settings, seed, workers, quick, scheduler=scheduler, data=data, roles=roles
         )
 
 

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from tclearn.analysis.replay.comparison import Comparison as Comparison
     from tclearn.config.overrides.python_overrides import Settings as Settings
     from tclearn.ledger.audit import AuditReport as AuditReport
+    from tclearn.osutil.engines.engine import Scheduler as Scheduler
     from tclearn.reports.data.dictionary import DataDictionary as DataDictionary
     from tclearn.simulation.runs.reading.packing import PackedRun as PackedRun
     from tclearn.simulation.runs.reading.results import RunResult as RunResult
@@ -31,6 +32,7 @@ _MODULES: Final = {
     "QuorumAnalysis": "tclearn.analysis.quorums.report",
     "Replay": "tclearn.analysis.replay",
     "RunResult": "tclearn.simulation.runs.reading.results",
+    "Scheduler": "tclearn.osutil.engines.engine",
     "Settings": "tclearn.config.overrides.python_overrides",
     "SharedCopy": "tclearn.simulation.runs.reading.sharing",
     "StudyResults": "tclearn.studies.results",

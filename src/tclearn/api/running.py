@@ -20,6 +20,7 @@ from tclearn.loading.data import scenario_warnings
 from tclearn.loading.scenario import announce_notes, scenario_from
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.choice import EngineChoice
+from tclearn.osutil.engines.engine import Scheduler
 from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import Stop, stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
@@ -91,6 +92,7 @@ def run_study_from_source(
     workers: int | None,
     quick: bool,
     *,
+    scheduler: Scheduler | None,
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
 ) -> "StudyResults":
@@ -106,6 +108,9 @@ def run_study_from_source(
 
     from .study import present_study
 
+    options: dict[str, object] = {"workers": workers}
+    if isinstance(scheduler, str | Path):  # no command can name a client
+        options |= {"engine": "dask", "scheduler": scheduler}
     default = default_path(STUDIES_FOLDER, _read_name(source, "study"))
     with nullcontext(out) if out else _claim(None, default) as place:
         document = read_python_source(source, "study", place)
@@ -119,9 +124,9 @@ def run_study_from_source(
             with _discarding_unused_frame(place, data):
                 planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, place)
         if data is None and is_named(source):
-            repeat = study_command(str(source), overrides, seed, workers=workers)
+            repeat = study_command(str(source), overrides, seed, **options)
         else:
-            repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
+            repeat = study_command(str(place / STUDY_FILE), (), None, **options)
         for note in planned.notes:
             write_stderr(note)
         try:
@@ -131,7 +136,9 @@ def run_study_from_source(
                     place,
                     resume=_is_taken(place),
                     quick=quick,
+                    engine="local" if scheduler is None else "dask",
                     workers=workers,
+                    scheduler=scheduler,
                     stopped=stop.asked,
                     repeat=repeat,
                 )

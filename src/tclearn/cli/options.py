@@ -89,7 +89,7 @@ EngineOption = Annotated[
 ]
 SchedulerOption = Annotated[
     str | None,
-    typer.Option(metavar="ADDR", help="With dask: the scheduler, such as tcp://host:8786."),
+    typer.Option(metavar="ADDR", help="With dask: tcp://host:8786, or a scheduler file."),
 ]
 DecimalOption = Annotated[
     Literal[".", ","] | None,

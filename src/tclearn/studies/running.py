@@ -21,7 +21,7 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.pinned_files import checkpoints_unchanged
 from tclearn.osutil.directories import iter_numbered_paths
-from tclearn.osutil.engines.engine import Engine, EngineName, WorkersLost
+from tclearn.osutil.engines.engine import Engine, EngineName, Scheduler, WorkersLost
 from tclearn.osutil.portable_names import default_path
 
 from .definition.plan import StudyPlan
@@ -93,7 +93,7 @@ def run_study(
     quick: bool = False,
     engine: EngineName | Engine = "local",
     workers: int | None = None,
-    scheduler: str | None = None,
+    scheduler: Scheduler | None = None,
     progress: Progress | None = None,
     stopped: Callable[[], bool] = lambda: False,
     repeat: str = f"tclearn study {STUDY_FILE}",
@@ -107,7 +107,7 @@ def run_study(
         quick: Stop after the first passes, with provisional thresholds.
         engine: Local processes or Dask by name, or a running engine, which is left open.
         workers: The number of local processes; by default one per CPU.
-        scheduler: The address of a Dask scheduler.
+        scheduler: The address, the file or a client of a Dask scheduler.
         progress: Notified of finished work.
         stopped: Polled; the study stops as soon as it returns True.
         repeat: The command that reproduces the study, for ``study.json`` and for messages.
@@ -142,7 +142,7 @@ def run_study(
     )
     with pinned_inputs(pins), ExitStack() as stack:
         if isinstance(engine, str):
-            engine = stack.enter_context(open_engine(engine, workers, scheduler, study.fidelity))
+            engine = stack.enter_context(open_engine(engine, workers, scheduler))
         # The directory is found first and changed last, so that a refused study leaves no trace.
         stored = stack.enter_context(_resumed(out, planned, record)) if resume else None
         if stored is None and out is not None:

@@ -46,7 +46,7 @@ class Shuffled:
     """Computes in one thread of this process, in an order by chance."""
 
     def __init__(self, capacity: int, seed: int) -> None:
-        self.capacity = capacity
+        self.capacity = self.backlog = capacity
         self.computed = 0
         self._random = Random(seed)
         self._waiting: list[tuple[Future[BatchResult], CellTask, int, int]] = []
@@ -199,7 +199,7 @@ def test_an_engine_that_cannot_be_had_is_a_sentence(
         deaf.bind(("127.0.0.1", 0))  # it holds the port and never listens
         address = f"127.0.0.1:{deaf.getsockname()[1]}"
         scheduler = scheduler and scheduler.format(address)
-        with pytest.raises(StudyError) as raised, open_engine(name, workers, scheduler, "protocol"):
+        with pytest.raises(StudyError) as raised, open_engine(name, workers, scheduler):
             pass
     assert str(raised.value).startswith(sentence.format(address))
     assert "\n" not in str(raised.value)
@@ -208,7 +208,7 @@ def test_an_engine_that_cannot_be_had_is_a_sentence(
 def test_a_missing_library_is_a_sentence_with_the_command(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "distributed", None)
     with pytest.raises(EngineError, match=r"install it with: .* -m pip install distributed"):
-        EngineChoice("dask", 1).start(learning=False)
+        EngineChoice("dask", 1).start()
 
 
 # Dask
@@ -290,7 +290,7 @@ def test_a_cluster_that_loses_a_worker_gives_the_same_bytes(
     study = planned()
     with (
         cluster(2) as (address, (_, _, worker)),
-        open_engine("dask", None, address, "protocol") as engine,
+        open_engine("dask", None, address) as engine,
     ):
         assert engine.capacity == 4
         with StudyDirectory(tmp_path) as directory:
@@ -309,7 +309,7 @@ def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
     study = planned()
     with (
         cluster(1) as (address, (scheduler, *_)),
-        open_engine("dask", None, address, "protocol") as engine,
+        open_engine("dask", None, address) as engine,
         StudyDirectory(tmp_path) as directory,
     ):
         directory.lock()
@@ -344,7 +344,7 @@ def test_workers_of_another_version_or_with_other_sources_are_refused(
         ):
             monkeypatch.setattr(f"tclearn.osutil.engines.versions.{name}", ours)
             with pytest.raises(EngineError, match=rf"the worker tcp:.* has {differing} "):
-                EngineChoice("dask", scheduler=address).start(learning=False)
+                EngineChoice("dask", scheduler=address).start()
             monkeypatch.undo()
 
 

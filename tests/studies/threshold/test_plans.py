@@ -107,7 +107,7 @@ def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, m
     monkeypatch.chdir(tmp_path)
     (tmp_path / "rule.py").write_text(NARROW_HOLE)
     settings = AVERAGED, "rounds=2", "combination.rules=[rule.py]"
-    with code_allowed(True), open_engine("local", 2, None, "learning") as engine:
+    with code_allowed(True), open_engine("local", 2) as engine:
         here = find_model_threshold(scorer_of(*settings), 2)
         assert find_model_threshold(scorer_of(*settings, engine=engine), 2) == here
     assert here.scores.drops[0].value > 0.3

@@ -28,7 +28,7 @@ class BatchMapper:
 
     def __init__(self, count: int = 1) -> None:
         self.count = count
-        self._engine = None if count == 1 else EngineChoice(workers=count).start(learning=False)
+        self._engine = None if count == 1 else EngineChoice(workers=count).start()
         self._workers_cpu_s = 0.0
 
     def cpu_s(self) -> float:

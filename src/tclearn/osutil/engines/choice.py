@@ -6,7 +6,7 @@ from typing import Final
 from tclearn.system import WORKERS_MAX
 
 from ..workers import default_worker_count
-from .engine import Engine, EngineError, EngineName
+from .engine import Engine, EngineError, EngineName, Scheduler
 from .local import LocalEngine
 
 
@@ -18,8 +18,8 @@ class EngineChoice:
     """Local processes, or Dask."""
     workers: int | None = None
     """The number of local processes, if the user states one."""
-    scheduler: str | None = None
-    """The address of a Dask scheduler; without one, Dask starts a cluster on this machine."""
+    scheduler: Scheduler | None = None
+    """A Dask scheduler; without one, Dask starts a cluster on this machine."""
 
     def __post_init__(self) -> None:
         if self.workers is not None and not 1 <= self.workers <= WORKERS_MAX:
@@ -29,8 +29,8 @@ class EngineChoice:
         if self.scheduler is not None and self.workers is not None:
             raise EngineError("--workers: a scheduler has workers of its own; omit it")
 
-    def start(self, *, learning: bool) -> Engine:
-        """Start the engine, by default with one worker per CPU; with `learning`, they need torch.
+    def start(self) -> Engine:
+        """Start the engine, by default with one worker per CPU.
 
         Raises:
             EngineError: It cannot be started.
@@ -42,7 +42,7 @@ class EngineChoice:
             case "dask":
                 from .cluster import start
 
-                return start(self.scheduler, count, learning=learning)
+                return start(self.scheduler, count)
 
 
 DEFAULT_ENGINE: Final = EngineChoice()

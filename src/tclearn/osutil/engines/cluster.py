@@ -1,32 +1,39 @@
 """The cluster engine: Dask distributed, through its standard executor interface.
 
-Only this module imports Dask. Without an address it starts a local cluster, which takes seconds and
-is useful only for trying this engine.
+Calls are submitted even if there is no worker, because an adaptive cluster asks for workers only
+when it has tasks. Without a scheduler, a local cluster is started, which takes seconds and is
+useful only for trying this engine. `cluster_worker` has the workers' side.
 """
 
 import logging
-import multiprocessing
+import pickle
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import CancelledError, Future
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from functools import cache, partial
 from importlib import import_module
 from math import inf
 from typing import Any, Final
+from uuid import uuid4
 
 from tclearn.installing import pip_install
 
 from ..signals import write_stderr
-from .engine import CALLS_PER_WORKER, EngineError, WorkersLost
+from .cluster_address import find_address
+from .cluster_worker import make_call
+from .engine import CALLS_PER_WORKER, DaskClient, EngineError, Scheduler, WorkersLost
 from .versions import check_versions, describe_versions
 
 CONNECT_S: Final = 5
 """How long a scheduler may take to answer, in seconds."""
 
-WORKERS_S: Final = 30
-"""How long a scheduler may be without any worker, in seconds."""
+QUEUED_MAX: Final = 512
+"""The calls that may wait for further workers. By default, Dask asks for one per 5 s of them."""
 
 STARTS_MAX: Final = 3
 """How often the library's event loop is started before it is given up."""
@@ -34,17 +41,20 @@ STARTS_MAX: Final = 3
 COUNT_S: Final = 2
 """How often the workers of a scheduler are counted and asked for their state, in seconds."""
 
-_CALLING: Final = threading.Lock()
-"""Held by the call that a worker is making."""
+_TLS_ADVICE: Final = (
+    "for TLS, DASK_DISTRIBUTED__COMM__TLS__CA_FILE, DASK_DISTRIBUTED__COMM__TLS__CLIENT__CERT and "
+    "DASK_DISTRIBUTED__COMM__TLS__CLIENT__KEY must name files that the scheduler accepts"
+)
 
 
-def start(scheduler: str | None, workers: int, *, learning: bool) -> "DaskEngine":
+def start(scheduler: Scheduler | None, workers: int) -> "DaskEngine":
     """Connect with a scheduler, or start a cluster on this machine.
 
     Raises:
-        EngineError: The library is missing, the scheduler does not answer, it has no workers, or
-            they have other versions.
+        EngineError: The library is missing, the scheduler cannot be reached, or its workers have
+            other versions.
     """
+    caller_uses_dask = "distributed" in sys.modules
     try:
         distributed: Any = import_module("distributed")
     except ImportError:
@@ -52,40 +62,59 @@ def start(scheduler: str | None, workers: int, *, learning: bool) -> "DaskEngine
             "--engine dask needs the library distributed; install it with: "
             + pip_install("distributed")
         ) from None
-    _silence()
-    cluster = None
+    if not caller_uses_dask:  # or its log may be all that says why no job starts
+        _silence()
+    if scheduler is None:
+        engine = _start_here(distributed, workers)
+    else:
+        engine = _connect(distributed, scheduler)
     try:
-        if scheduler is None:
-            with _interrupts_ignored():
-                cluster = distributed.LocalCluster(
-                    n_workers=workers,
-                    threads_per_worker=1,
-                    processes=True,
-                    memory_limit=0,  # or a worker pauses at one core's share of the memory
-                    dashboard_address=None,
-                    silence_logs=logging.CRITICAL,
-                )
-        client = connect_client(distributed, cluster or scheduler)
-    except EngineError:
-        if cluster is not None:
-            cluster.close()
-        raise
-    except (OSError, TimeoutError, ValueError) as error:
-        if cluster is not None:
-            cluster.close()
-        reason = str(error).partition("\n")[0] or type(error).__name__
-        what = "a cluster on this machine" if scheduler is None else f"the scheduler {scheduler}"
-        raise EngineError(f"{what} does not answer: {reason}") from None
-    engine = DaskEngine(client, cluster, scheduler or "on this machine")
-    try:
-        engine.check(learning=learning)
+        engine.check()
     except BaseException:
         engine.close()
         raise
     return engine
 
 
-def connect_client(distributed: Any, whereto: Any) -> Any:
+def _start_here(distributed: Any, workers: int) -> "DaskEngine":
+    cluster = None
+    try:
+        with _interrupts_ignored():
+            cluster = distributed.LocalCluster(
+                n_workers=workers,
+                threads_per_worker=1,
+                processes=True,
+                memory_limit=0,  # or a worker pauses at one core's share of the memory
+                dashboard_address=None,
+                silence_logs=logging.CRITICAL,
+            )
+        return DaskEngine(connect_client(distributed, cluster), cluster, "on this machine")
+    except (EngineError, OSError, RuntimeError, ValueError) as error:
+        if cluster is not None:
+            cluster.close()
+        raise EngineError(f"a cluster on this machine does not answer: {_reason(error)}") from None
+
+
+def _connect(distributed: Any, scheduler: Scheduler) -> "DaskEngine":
+    """Open a connection of our own, so that a caller's client stays as it is."""
+    address = find_address(scheduler)
+    security = scheduler.security if isinstance(scheduler, DaskClient) else None
+    try:
+        return DaskEngine(connect_client(distributed, address, security), None, address)
+    except (OSError, RuntimeError, TypeError, ValueError) as error:
+        sentence = f"the scheduler {address} does not answer: {_reason(error)}"
+        if address.startswith("tls://"):
+            if isinstance(error, TypeError):  # that is how Dask reports a missing certificate
+                sentence = f"the scheduler {address} needs a certificate"
+            sentence += f"; {_TLS_ADVICE}"
+        raise EngineError(sentence) from None
+
+
+def _reason(error: BaseException) -> str:
+    return str(error).partition("\n")[0] or type(error).__name__
+
+
+def connect_client(distributed: Any, whereto: Any, security: Any = None) -> Any:
     """Return a client of a scheduler or a cluster.
 
     The library gives its event loop ten seconds to start, and fails an assertion after that.
@@ -95,7 +124,9 @@ def connect_client(distributed: Any, whereto: Any) -> Any:
     """
     for _ in range(STARTS_MAX):
         with suppress(AssertionError):
-            return distributed.Client(whereto, timeout=CONNECT_S, set_as_default=False)
+            return distributed.Client(
+                whereto, timeout=CONNECT_S, set_as_default=False, security=security
+            )
     raise EngineError(
         "the event loop of distributed did not start in time: this machine is overloaded; "
         "try again when it has less to do"
@@ -122,25 +153,18 @@ def _interrupts_ignored() -> Iterator[None]:
         signal.signal(signal.SIGINT, before)
 
 
-def _call_alone(function: Callable[..., Any], *arguments: Any) -> Any:
-    """Make one call at a time: threads would share the global generators that training seeds."""
-    with _CALLING, _children_allowed():
-        return function(*arguments)
+@dataclass(frozen=True, slots=True)
+class _CallOnLoad:
+    """Makes a call when it is unpickled, so that Dask's task is only `pickle.loads` and bytes.
 
-
-@contextmanager
-def _children_allowed() -> Iterator[None]:
-    """Let a DataLoader start processes, which Python forbids a daemon such as Dask's worker.
-
-    They cannot be orphaned: each exits when its parent is gone.
+    The scheduler then needs no tclearn, and on a worker that lacks it, the task fails as any other.
     """
-    process = multiprocessing.current_process()
-    was_daemon = process.daemon
-    process.daemon = False
-    try:
-        yield
-    finally:
-        process.daemon = was_daemon
+
+    call: bytes
+    """The pickled function with its arguments."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return make_call, (self.call, describe_versions(learning=False))
 
 
 def _is_paused(dask_worker: Any) -> bool:
@@ -175,51 +199,54 @@ class DaskEngine:
         self._executor = client.get_executor(pure=False)
         self._capacity = 0
         self._counted_s = -inf
+        self._say_once = cache(write_stderr)
         self._closed = threading.Event()
         self._watcher = threading.Thread(
             target=_report_pauses, args=(client, self._closed), daemon=True
         )
         self._watcher.start()
 
-    def check(self, *, learning: bool) -> None:
-        """Check that there are workers, and that they have our versions and kernels.
+    def check(self) -> None:
+        """Check the versions of the present workers. Later ones check their own with each call.
 
         Raises:
-            EngineError: There are no workers, or their versions differ.
+            EngineError: Their versions differ, or the scheduler is gone.
         """
-        try:
-            self._client.wait_for_workers(1, timeout=WORKERS_S)
-        except TimeoutError:
-            raise EngineError(
-                f"the scheduler {self._name} has no workers; start some: dask worker ADDRESS"
-            ) from None
-        try:
-            worker_versions = self._client.run(describe_versions, learning=learning)
-        except Exception as error:
-            reason = str(error).partition("\n")[0] or type(error).__name__
-            raise EngineError(
-                f"the workers of {self._name} cannot run tclearn: {reason}; "
-                "install the same version there"
-            ) from None
-        for worker, theirs in sorted(worker_versions.items()):
-            check_versions(f"the worker {worker}", theirs, describe_versions(learning=learning))
+        with self._connected():
+            answers = self._client.run(describe_versions, learning=False, on_error="ignore")
+        for worker, theirs in sorted(answers.items()):
+            check_versions(f"the worker {worker}", theirs, describe_versions(learning=False))
 
     @property
     def capacity(self) -> int:
-        """How many calls are worth being in flight at once: workers come and go.
+        """How many calls keep the present workers busy: they come and go.
 
         Raises:
             WorkersLost: The scheduler is gone.
         """
         now_s = time.monotonic()
         if now_s - self._counted_s > COUNT_S:
-            try:
-                worker_count = len(self._client.nthreads())
-            except OSError as error:
-                raise self._lost(error) from None
-            self._capacity = max(1, worker_count) * CALLS_PER_WORKER
+            self._capacity = max(1, self._count_workers()) * CALLS_PER_WORKER
             self._counted_s = now_s
         return self._capacity
+
+    @property
+    def backlog(self) -> int:
+        """How many needed calls are worth being in flight; raises as `capacity`."""
+        return self.capacity + QUEUED_MAX
+
+    def _count_workers(self) -> int:
+        """Count the workers, and say if there are none, or if they may leave cores idle."""
+        with self._connected():
+            thread_counts = self._client.nthreads().values()
+        if not thread_counts:
+            self._say_once(f"the scheduler {self._name} has no workers; waiting for some")
+        if any(count > 1 for count in thread_counts):
+            self._say_once(
+                "a worker has several threads, but computes on one core; start one for each core: "
+                "dask worker ADDRESS --nworkers CORES --nthreads 1"
+            )
+        return len(thread_counts)
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Begin a call.
@@ -227,14 +254,27 @@ class DaskEngine:
         Raises:
             WorkersLost: The scheduler is gone.
         """
-        try:
-            future: Future[Any] = self._executor.submit(_call_alone, function, *arguments)
-        except OSError as error:
-            raise self._lost(error) from None
+        call = pickle.dumps(partial(function, *arguments))
+        task = pickle.dumps(_CallOnLoad(call))
+        key = f"tclearn-{uuid4().hex}"  # Dask learns the durations of tasks by this prefix
+        with self._connected():
+            future: Future[Any] = self._executor.submit(pickle.loads, task, key=key)
         return future
 
+    @contextmanager
+    def _connected(self) -> Iterator[None]:
+        """Report a lost scheduler. A client that has noticed the loss raises errors of any type."""
+        try:
+            yield
+        except Exception as error:
+            if self._client.status != "running":
+                raise self._lost() from None
+            if isinstance(error, OSError):
+                raise self._lost(error) from None
+            raise
+
     def _lost(self, error: BaseException | None = None) -> WorkersLost:
-        reason = "" if error is None else f": {str(error) or type(error).__name__}"
+        reason = "" if error is None else f": {_reason(error)}"
         return WorkersLost(f"the scheduler {self._name} was lost{reason}")
 
     def survives(self, failed: Future[Any]) -> bool:
@@ -242,6 +282,7 @@ class DaskEngine:
 
         Raises:
             WorkersLost: Some task lost worker after worker, or the scheduler is gone.
+            EngineError: The worker lacks tclearn, or a library.
         """
         if failed.cancelled():
             raise self._lost()
@@ -252,13 +293,18 @@ class DaskEngine:
             raise WorkersLost(f"the scheduler {self._name} lost several workers to one task")
         if isinstance(error, CancelledError | OSError):
             raise self._lost(error)
+        if isinstance(error, ImportError):
+            raise EngineError(
+                f"a worker of the scheduler {self._name} cannot run tclearn: {_reason(error)}; "
+                "install the same version there"
+            )
         return False
 
     def close(self) -> None:
         """End, at once; workers that we did not start go on without our tasks."""
         self._closed.set()
         self._watcher.join(COUNT_S)
-        with suppress(OSError):
+        with suppress(WorkersLost), self._connected():
             self._executor.shutdown(wait=False)
         self._client.close()
         if self._cluster is not None:

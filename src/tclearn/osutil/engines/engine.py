@@ -2,7 +2,8 @@
 
 from collections.abc import Callable
 from concurrent.futures import Future, wait
-from typing import Any, Final, Literal, Protocol, TypeVar
+from pathlib import Path
+from typing import Any, Final, Literal, Protocol, TypeVar, runtime_checkable
 
 from tclearn.errors import Error
 
@@ -15,6 +16,20 @@ EngineName = Literal["local", "dask"]
 
 CALLS_PER_WORKER: Final = 2
 """Calls in flight for each worker: one that is computed, and one that waits."""
+
+
+@runtime_checkable
+class DaskClient(Protocol):
+    """What is read of a `distributed.Client`, whose library is optional."""
+
+    scheduler: Any
+    """Its connection, which has the `address`; None once it is closed."""
+    security: Any
+    """Its certificates."""
+
+
+Scheduler = str | Path | DaskClient
+"""A Dask scheduler: its address, its scheduler file, or a client of it."""
 
 
 class EngineError(Error):
@@ -30,7 +45,11 @@ class Engine(Protocol):
 
     @property
     def capacity(self) -> int:
-        """How many calls are worth being in flight at once."""
+        """How many calls keep the present workers busy."""
+
+    @property
+    def backlog(self) -> int:
+        """How many needed calls are worth being in flight: a cluster may grow with them."""
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Begin a call. The function must be in a module, and the arguments are pickled."""

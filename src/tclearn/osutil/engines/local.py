@@ -24,8 +24,13 @@ class LocalEngine:
 
     @property
     def capacity(self) -> int:
-        """How many calls are worth being in flight at once."""
+        """How many calls keep the workers busy."""
         return self._workers * CALLS_PER_WORKER
+
+    @property
+    def backlog(self) -> int:
+        """No more calls than `capacity`, because the pool does not grow."""
+        return self.capacity
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Begin a call.

@@ -30,7 +30,7 @@ def check_cells(
     while waiting or flights:
         if stopped():
             return False
-        while waiting and len(flights) < engine.capacity:
+        while waiting and len(flights) < engine.backlog:
             cell = waiting.popleft()
             flights.append((cell, engine.submit(replications, cell.task, 0, 0)))
         # In the order of the study, so that the same cell is named with any number of workers.

@@ -4,15 +4,14 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
 from tclearn.osutil.engines.choice import EngineChoice
-from tclearn.osutil.engines.engine import Engine, EngineError, EngineName
+from tclearn.osutil.engines.engine import Engine, EngineError, EngineName, Scheduler
 
 from ..errors import StudyError
-from ..measures import Fidelity
 
 
 @contextmanager
 def open_engine(
-    name: EngineName, workers: int | None, scheduler: str | None, fidelity: Fidelity
+    name: EngineName, workers: int | None, scheduler: Scheduler | None = None
 ) -> Iterator[Engine]:
     """Yield a running engine for a study. `running.run_study` describes the arguments.
 
@@ -21,7 +20,7 @@ def open_engine(
     """
     try:
         choice = EngineChoice(name, workers, scheduler)
-        with closing(choice.start(learning=fidelity != "protocol")) as engine:
+        with closing(choice.start()) as engine:
             yield engine
     except EngineError as error:
         # Callers of `tclearn.study` catch this class.

@@ -1,6 +1,6 @@
 """Runs a study: sends batches to an engine and stores their results.
 
-A few batches per worker are in flight, and only the cells in progress are held in memory. ``work``
+The engine limits the batches in flight, and only the cells in progress are held in memory. ``work``
 makes all decisions; this module only schedules.
 """
 
@@ -125,9 +125,8 @@ class _Coordinator:
 
     def _fill(self, engine: Engine) -> None:
         """Keep the workers busy, first with batches that are needed, then with speculative ones."""
-        capacity = engine.capacity
-        for ahead in (False, True):
-            while len(self._submissions) < capacity:
+        for ahead, limit in ((False, engine.backlog), (True, engine.capacity)):
+            while len(self._submissions) < limit:
                 next_batch = self._next_batch(ahead=ahead)
                 if next_batch is None:
                     break

@@ -218,7 +218,7 @@ def measure_tolerance(
         empty_result = replace(empty_result, extent="quick", quick=True)
     measurement = _Measurement(empty_result, progress, directory, control)
     try:
-        with open_engine("local", workers, None, control.task.fidelity) as engine:
+        with open_engine("local", workers) as engine:
             directory.lock()
             directory.check_free()  # another command may have written it during the planning
 

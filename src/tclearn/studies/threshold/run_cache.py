@@ -36,8 +36,13 @@ class RememberingEngine:
 
     @property
     def capacity(self) -> int:
-        """How many tasks are worth being in flight at once."""
+        """How many tasks keep the workers busy."""
         return self._engine.capacity
+
+    @property
+    def backlog(self) -> int:
+        """How many needed tasks are worth being in flight."""
+        return self._engine.backlog
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Begin to compute something, unless it is one replication that has run before."""

@@ -49,7 +49,7 @@ def open_workers(
         if uses_processes:
             if choice.scheduler is None:
                 choice = replace(choice, workers=process_count)
-            engine = stack.enter_context(closing(choice.start(learning=True)))
+            engine = stack.enter_context(closing(choice.start()))
             count = engine.capacity // CALLS_PER_WORKER
             workers = Workers(count=count, engine=engine, code=read_plugin_sources(scenario))
             _await_start(workers)
