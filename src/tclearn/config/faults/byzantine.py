@@ -35,7 +35,7 @@ from ..schema.fields import (
 )
 from ..schema.units import PPM
 from ..user_code.plugin_refs import is_plugin, reference_validator
-from ..user_code.plugins import load_plugin
+from ..user_code.plugins import STEP_SECONDS_MAX, load_plugin
 from .base import BaseFault, Delivery, FaultContext, distinct_names, hospital_of
 from .equivocation import equivocate_statement
 from .mutation import ANY_FIELD, MUTABLE_FIELDS, mutate_statement
@@ -425,7 +425,11 @@ class PluginLie(BaseFault):
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
         lie = load_plugin(self.file, "lie")
-        sent: Statement | None = lie(statement, delivery.receiver, delivery.values)
+        sent: Statement | None = lie.calling(
+            lambda: lie.made(statement, delivery.receiver, delivery.values),
+            f"in {lie.name}",
+            STEP_SECONDS_MAX,
+        )
         if sent is not None and type(sent) is not type(statement):
             lie.refuse(f"a {type(statement).__name__} or None", f"{sent!r:.60}")
         return sent

@@ -122,20 +122,23 @@ class Plugin:
         """
         return self.calling(lambda: self.made(*arguments), f"in {self.name}", LEARNING_SECONDS_MAX)
 
-    def calling(self, call: Callable[[], Any], where: str, seconds: float) -> Any:
+    def calling(self, call: Callable[[], Any], where: str, seconds: float | None) -> Any:
         """Run user code with a time limit.
 
         Args:
             where: The context of the call, for messages.
-            seconds: The limit of CPU time.
+            seconds: The limit of CPU time, if any. It includes the user code that this code calls.
 
         Raises:
             OwnCodeError: It raised an exception, or did not finish; the message names the line.
         """
+        limit_s = seconds if _is_timer_free() else None
         try:
-            return _call_with_time_limit(call, seconds)
+            return call() if limit_s is None else _call_with_time_limit(call, limit_s)
         except _TimeLimitExceeded as error:
-            sentence = f"did not finish within {seconds:g} s of CPU time"
+            if limit_s is None:
+                raise  # the limit is that of an outer call
+            sentence = f"did not finish within {limit_s:g} s of CPU time"
             raise PluginError(f"{self.place_of(error)}: {sentence}, {where}") from None
         except KeyboardInterrupt as error:
             error.add_note(f"{self.place_of(error)}: did not finish, {where}")
@@ -362,13 +365,15 @@ def _describe_error(error: BaseException) -> str:
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 
+def _is_timer_free() -> bool:
+    """Whether a call can get a limit: a process has one timer, which interrupts its main thread."""
+    return threading.current_thread() is threading.main_thread() and not _cpu_timer().is_set
+
+
 def _call_with_time_limit(call: Callable[[], Any], seconds: float) -> Any:
-    """Call a function with a CPU time limit; only the main thread can be interrupted."""
-    if threading.current_thread() is not threading.main_thread():
-        return call()
     timer = _cpu_timer()
-    timer.set(seconds)
     try:
+        timer.set(seconds)
         return call()
     finally:
         timer.set(0)

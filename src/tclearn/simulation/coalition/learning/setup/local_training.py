@@ -103,7 +103,8 @@ def check_device(section: TrainingSection) -> None:
 def _run_loop(loop: Plugin, model: nn.Module, local_round: LocalRound, *, pipeline: bool) -> None:
     """Call a user's loop, and check the state that it leaves."""
     with importable_by_children(loop):
-        loop(model, local_round)
+        # An honest training may take hours, so no time limit fits.
+        loop.calling(lambda: loop.made(model, local_round), f"in {loop.name}", None)
     if fault := find_state_fault(local_round.state):
         loop.fail(f"expected tensors by name in round.state, found {fault}")
     if pipeline and local_round.state:
