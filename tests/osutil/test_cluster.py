@@ -1,15 +1,22 @@
-"""A Dask worker that starts processes, or runs short of memory."""
+"""How the Dask engine finds its scheduler, and what becomes of a call on a worker."""
 
 import multiprocessing
+import os
+import socket
 from contextlib import closing
+from importlib import import_module
 from queue import Queue
 
 import pytest
 
-from tclearn.osutil.engines import cluster
+from tclearn.config.user_code.plugins import Plugin, PluginError
+from tclearn.osutil.engines import cluster, cluster_worker
+from tclearn.osutil.engines.cluster_address import find_address
+from tclearn.osutil.engines.engine import EngineError, WorkersLost, await_result
+from tests.support.clusters import DASK_WARNINGS, cluster_here, worker_of
 from tests.support.program import TIME_LIMIT_S
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, DASK_WARNINGS]
 
 
 def start_a_process():
@@ -37,3 +44,124 @@ def test_a_worker_that_pauses_for_memory_is_reported(monkeypatch):
             assert "has paused, because it is near its memory limit" in said.get(
                 timeout=TIME_LIMIT_S
             )
+
+
+@pytest.fixture
+def address():
+    """A scheduler whose worker has two threads."""
+    with cluster_here(1, threads_per_worker=2) as running:
+        yield running.scheduler_address
+
+
+@pytest.fixture
+def engine(address):
+    with closing(cluster.start(address, 1)) as connected:
+        yield connected
+
+
+def call(engine, function, *arguments):
+    future = engine.submit(function, *arguments)
+    future.exception(TIME_LIMIT_S)
+    return await_result(engine, future, resubmit=None)
+
+
+def spin():
+    for _ in range(10**9):
+        pass
+
+
+def test_own_code_has_its_time_limit_on_a_worker(engine):
+    with pytest.raises(PluginError, match=r"did not finish within 0\.05 s"):
+        call(engine, spin_with_limit)
+
+
+def spin_with_limit():
+    Plugin(__file__, "spin", spin, 1).calling(spin, "in spin", 0.05)
+
+
+def test_a_worker_with_several_threads_has_one_process_and_gets_advice(engine, capfd):
+    futures = [engine.submit(os.getpid) for _ in range(6)]
+    (pid,) = {future.result(TIME_LIMIT_S) for future in futures}
+    assert pid != os.getpid()
+    assert engine.capacity == 2
+    assert capfd.readouterr().err.count("--nworkers CORES --nthreads 1") == 1
+
+
+def hold_connection(place):
+    with socket.create_connection(place) as connection:
+        connection.recv(1)
+
+
+def occupy_worker(engine):
+    """Begin a call that lasts as long as the returned connection."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(TIME_LIMIT_S)
+        engine.submit(hold_connection, server.getsockname())
+        return server.accept()[0]
+
+
+def test_a_stopped_study_leaves_the_worker_to_the_next(address, engine):
+    with closing(cluster.start(address, 1)) as stopped:
+        connection = occupy_worker(stopped)
+    with connection:
+        assert call(engine, abs, -1) == 1
+
+
+def test_a_call_that_waits_in_a_thread_moves_to_a_later_worker(address, engine, monkeypatch):
+    monkeypatch.setattr(cluster_worker, "_TURN_S", 0.5)
+    with occupy_worker(engine):
+        waiting = engine.submit(abs, -1)
+        with worker_of(address):
+            assert waiting.result(TIME_LIMIT_S) == 1
+
+
+def test_a_call_that_kills_its_process_fails_and_the_worker_goes_on(engine):
+    with pytest.raises(WorkersLost, match=r"^the worker tcp:.* lost its process"):
+        call(engine, os._exit, 1)
+    assert call(engine, abs, -1) == 1
+
+
+def test_each_call_checks_the_software_of_its_worker(engine, monkeypatch):
+    with pytest.raises(EngineError, match="cannot run tclearn: No module named 'not_installed'"):
+        call(engine, import_module, "not_installed")
+    monkeypatch.setattr(cluster, "describe_versions", lambda learning: {"numpy": "0"})
+    with pytest.raises(EngineError, match=r"^the worker tcp:.* has numpy "):
+        call(engine, abs, -1)
+
+
+@pytest.mark.parametrize("content", [b"", b"[]", b"{}", b"\xff"])
+def test_a_scheduler_file_without_an_address_is_refused(content, tmp_path):
+    (tmp_path / "s.json").write_bytes(content)
+    with pytest.raises(EngineError, match=r"s\.json: holds no address"):
+        find_address(tmp_path / "s.json")
+
+
+@pytest.mark.parametrize("scheduler", ["missing.json", "", 8786])
+def test_what_names_no_scheduler_is_refused(scheduler):
+    with pytest.raises(EngineError, match="expected an address"):
+        find_address(scheduler)
+
+
+def test_tls_works_with_a_client_and_names_its_settings_without_one(tmp_path):
+    import dask
+    from distributed import Client, Security
+
+    stranger = Security.temporary()
+    missing = str(tmp_path / "missing.pem")
+    wrong_settings = [
+        (None, None, None),
+        (missing, missing, missing),
+        (stranger.tls_ca_file, stranger.tls_client_cert, stranger.tls_client_key),
+    ]
+    keys = [f"distributed.comm.tls.{key}" for key in ("ca-file", "client.cert", "client.key")]
+    with cluster_here(1, protocol="tls://", security=True) as running:
+        for settings in wrong_settings:
+            with (
+                dask.config.set(dict(zip(keys, settings, strict=True))),
+                pytest.raises(EngineError, match="DASK_DISTRIBUTED__COMM__TLS__CA_FILE"),
+            ):
+                cluster.start(running.scheduler_address, 1)
+        with Client(running) as client, closing(cluster.start(client, 1)) as engine:
+            assert call(engine, abs, -1) == 1
+    with pytest.raises(EngineError, match="not connected"):
+        find_address(client)

@@ -8,7 +8,6 @@ import signal
 import socket
 import subprocess
 import sys
-import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
@@ -33,7 +32,7 @@ from tclearn.studies.storage.identity import compute_identity
 from tclearn.studies.storage.store import StudyDirectory
 from tclearn.system import WORKERS_MAX
 from tests.support.campaign import CAMPAIGN, tries
-from tests.support.program import environment
+from tests.support.clusters import DASK_WARNINGS, started, worker_of
 from tests.support.studies import RATES, SMALL, Here, Nobody, files, planned, run
 from tests.support.systems import needs_signals
 
@@ -236,50 +235,14 @@ def test_a_loop_of_the_library_that_starts_late_is_tried_again(
 
 
 @contextmanager
-def started(*words: str, until: str) -> Iterator[tuple[subprocess.Popen[str], str]]:
-    """Start a program of Dask; the line in which it says where it is."""
-    process = subprocess.Popen(
-        [sys.executable, "-m", *words],
-        env=environment(PYTHONWARNINGS="ignore", DASK_DISTRIBUTED__LOGGING__DISTRIBUTED="info"),
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.PIPE,
-        text=True,
-    )
-    assert process.stderr is not None
-    reader: threading.Thread | None = None
-    try:
-        line = next(line for line in process.stderr if until in line)
-        # What it says afterwards is read, so that it never waits.
-        reader = threading.Thread(target=process.stderr.read, daemon=True)
-        reader.start()
-        yield process, line
-    finally:
-        process.kill()
-        process.wait(TIME_LIMIT_S)
-        if reader is not None:
-            reader.join(TIME_LIMIT_S)
-        process.stderr.close()
-
-
-@contextmanager
 def cluster(worker_count: int) -> Iterator[tuple[str, list[subprocess.Popen[str]]]]:
     """A scheduler with its workers: its address, and the processes, the scheduler first."""
     scheduler = ("distributed.cli.dask_scheduler", "--host", "127.0.0.1", "--port", "0")
     with started(*scheduler, "--no-dashboard", until="Scheduler at:") as (boss, line):
         address = line.split()[-1]
-        worker = ("distributed.cli.dask_worker", address, "--host", "127.0.0.1", "--no-nanny")
-        alone = ("--nthreads", "1", "--no-dashboard")
         with ExitStack() as stack:
-            starts = (started(*worker, *alone, until="Registered to:") for _ in range(worker_count))
+            starts = (worker_of(address) for _ in range(worker_count))
             yield address, [boss, *(stack.enter_context(start)[0] for start in starts)]
-
-
-DASK_WARNINGS = pytest.mark.filterwarnings(
-    # Sockets and loops that distributed leaves to the collector when a peer dies.
-    "ignore:unclosed:ResourceWarning",
-    "ignore::pytest.PytestUnraisableExceptionWarning",
-)
 
 
 @DASK_WARNINGS

@@ -14,6 +14,8 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from ..errors import ScenarioError
+from ..parsing.input_files import exists
+from .permission import code_read
 
 SIBLINGS_MAX: Final = 200
 PACKAGE_SUFFIX: Final = "_folder"
@@ -42,7 +44,10 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
     """
 
     def look_up(path: str) -> bytes | None:
-        return read(file.parent / path) if holds_file(file.parent, path) else None
+        sibling = file.parent / path
+        if not exists(sibling):
+            return code_read().get(str(sibling))  # a worker receives it with its task
+        return read(sibling) if holds_file(file.parent, path) else None
 
     sought: dict[str, bytes | None] = {}
     sibling_count = 0

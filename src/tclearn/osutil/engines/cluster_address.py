@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.input_files import exists, read_bytes
+from tclearn.config.parsing.input_files import is_file, read_bytes
 
 from .engine import DaskClient, EngineError, Scheduler
 
@@ -24,7 +24,7 @@ def find_address(scheduler: Scheduler) -> str:
             raise EngineError("scheduler: this Client is not connected")
         case DaskClient():
             return str(scheduler.scheduler.address)
-        case str() | Path() if exists(Path(scheduler)):
+        case str() | Path() if is_file(Path(scheduler)):
             return _read_address(Path(scheduler))
         case str() if ":" in scheduler:
             return scheduler
