@@ -28,6 +28,7 @@ DESCRIBED = ("RunResult", "PreprocessingModel", "StudyResults")
 """The classes whose attributes are described; those of the others are only named."""
 PLUGINS = ("tclearn.protocols", "tclearn.adversaries")
 IMPORTED = {
+    "tclearn.crypto.encoding": ("encode", "decode"),
     "tclearn.crypto.norm_proof": ("parameters", "commit", "Context", "prove", "verify"),
     "tclearn.fl.planning.dosing": ("DosePlanning",),
     "tclearn.reports.run_charts": ("learning_charts",),

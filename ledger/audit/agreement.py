@@ -55,6 +55,8 @@ def _locate_damage(replica: ReplicaAudit, findings: Sequence[Finding]) -> Damage
     for finding in findings:
         if finding.code in (Code.ROLLED_BACK, Code.UNREADABLE):
             heights.append(replica.tree.size)
+        elif finding.code == Code.AFTER_END:
+            heights.append(replica.block_count)
         elif finding.code == Code.REWRITTEN and finding.height is not None:
             rewritten.append(finding.height)
         elif finding.height is not None and finding.offset is not None:

@@ -9,7 +9,9 @@ from tclearn.crypto.keys.identity import NodeId
 from ..codes import Code
 from ..evidence.files import Evidence
 from ..evidence.verify import Conviction
+from ..format.block import Core, RecordType
 from ..format.norm import NormRule
+from ..format.seal import VerdictSeal
 from ..storage.folder_names import unescape
 
 ACCEPT_ROUNDING = ("--level", "L5", "--tolerance", "0.1%")
@@ -280,6 +282,67 @@ class Damage:
 
 
 @dataclass(frozen=True, slots=True)
+class Forgery:
+    """An entry of a seal whose signature is invalid."""
+
+    code: Code
+    """Its finding, which tells a vote from a verdict or a proposal."""
+    node: NodeId
+    """The hospital in whose name it stands."""
+    stated: VerdictSeal | None = None
+    """Its content, if it is a verdict."""
+    signed: tuple[tuple[VerdictSeal, int], ...] = ()
+    """That hospital's valid verdicts in this block, each with the number of its replicas."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Change:
+    """The first place at which a damaged replica breaks a rule, or leaves the sound replicas."""
+
+    damage: Damage
+    """What the replica shows by itself."""
+    height: int | None
+    """The block; None if no single block can be named."""
+    cause: Finding | None
+    """The first rule that one of its records breaks."""
+    is_cut: bool
+    """Whether the replica ends before that block."""
+    stored: Core | None = None
+    """What it holds there; None if that was not decoded."""
+    forgeries: tuple[Forgery, ...] = ()
+    """The invalid signatures of that block."""
+    original: Core | None = None
+    """What the sound replicas hold there; None unless they agree and were verified."""
+    holder_count: int = 0
+    """The number of those replicas."""
+
+    @property
+    def is_found_by_comparison(self) -> bool:
+        """Whether only other replicas point to the block, which may then be one side of a fork."""
+        is_own = self.damage.is_exact and self.height == self.damage.height
+        return self.height is not None and not is_own
+
+
+@dataclass(frozen=True, slots=True)
+class ModelPlace:
+    """The first certified block that names a model."""
+
+    height: int
+    type: RecordType
+
+
+@dataclass(frozen=True, slots=True)
+class ModelChange:
+    """A model file that is missing or altered."""
+
+    finding: Finding
+    height: int
+    """The first certified block that names the file."""
+    substitute: ModelPlace | None
+    """The model that the file holds instead, if the ledger knows it."""
+
+
+@dataclass(frozen=True, slots=True)
 class Branch:
     """Undamaged replicas that agree, as far as each of them reaches."""
 
@@ -339,8 +402,12 @@ class AuditReport:
     """The last model's origin; None below L2, after a fork, or without a single certified chain."""
     damaged: tuple[Damage, ...] = field(default=(), kw_only=True)
     """The replicas that are damaged or altered."""
+    changes: tuple[Change, ...] = field(default=(), kw_only=True, repr=False)
+    """What was changed in each of them, the lowest block first."""
+    changed_models: tuple[ModelChange, ...] = field(default=(), kw_only=True)
+    """The model files that are missing or altered."""
     branches: tuple[Branch, ...] = field(default=(), kw_only=True)
-    """The other replicas, by their blocks: a single branch if they agree, and none at level L0."""
+    """The undamaged replicas, by their blocks: one branch if they agree, and none at level L0."""
     semantics: int | None = field(default=None, kw_only=True)
     """The number of the rules that the genesis names; None without a chain."""
     writer: str | None = field(default=None, kw_only=True)

@@ -4,7 +4,7 @@ import inspect
 import json
 import re
 import shutil
-from itertools import cycle, product
+from itertools import cycle, product, takewhile
 from pathlib import Path
 
 import numpy as np
@@ -330,10 +330,14 @@ def test_an_audit_opens_with_the_copy_that_differs_and_the_others(world, folder,
     lines = tclearn("audit", "run", "--report", "page.html", cwd=folder).stdout.splitlines()
     assert lines[0].startswith("The copy of hospital-1 ")
     assert first in lines[0]
-    assert lines[1].startswith("The other 3 copies hold the same blocks 0 to 5")
-    assert lines[2].startswith("No hospital is proven")
+    details = [line.strip() for line in takewhile(lambda line: line.startswith("  "), lines[1:])]
+    others, cheaters, *_ = lines[1 + len(details) :]
+    assert bool(details) is (way not in (damage.alter_checkpoint, damage.remove))
+    assert others.startswith("The other 3 copies hold the same blocks 0 to 5")
+    assert cheaters.startswith("No hospital is proven")
     assert not any("found expected" in line for line in lines)
-    assert " ".join(lines[:3]) in (folder / "page.html").read_text("utf-8")
+    page = (folder / "page.html").read_text("utf-8").replace("\N{NO-BREAK SPACE}", " ")
+    assert " ".join([lines[0], *details, others, cheaters]) in page
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ levels with one thing more that was kept outside the run: the chain id, an ancho
 hospitals hold. What they find besides is stated there.
 """
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -17,6 +18,7 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
 from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block, RecordType, core_hash, encode_block
+from tclearn.ledger.format.record import frame
 from tclearn.ledger.transparency.anchor import Anchor, format_anchor, parse_anchor
 from tests.corpus import checkpoints
 from tests.corpus.attacks import (
@@ -37,6 +39,7 @@ from tests.corpus.attacks import (
 )
 from tests.support.attack_matrix import Cell, shown
 from tests.support.forge import Forge, model_bytes, start
+from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
@@ -264,6 +267,36 @@ def test_what_was_kept_outside_the_run_sees_of_an_attack_what_the_matrix_says(
         sizes = {each.node: each.size for each in report.replicas}
         assert sizes["h1"] < sizes["h2"] == sizes["h3"] == len(sound)
         assert any("h1" in sentence for sentence in report.not_ruled_out)
+
+
+@pytest.mark.parametrize("has_checkpoint", [True, False])
+@pytest.mark.parametrize("row", MATRIX, ids=IDS)
+def test_the_first_lines_name_the_altered_copy_and_its_first_altered_block(
+    tmp_path: Path, forge: Forge, blocks: tuple[Block, ...], row: Row, has_checkpoint: bool
+) -> None:
+    """The expected block is that of the first byte which the attack has changed."""
+    sound = blocks if row.finished else blocks[:-1]
+    scene = staged(tmp_path, forge, sound)
+    whole(scene.run, forge, sound, None if has_checkpoint else [H2, H3, H4])
+    ATTACKS[row.attack](scene)
+    records = [frame(encode_block(block)) for block in sound]
+    altered = scene.segment.read_bytes()
+    height = sum(altered.startswith(b"".join(records[: n + 1])) for n in range(len(records)))
+
+    text = tclearn("audit", scene.run, variables={"COLUMNS": "200"}).stdout
+    first, *rest = text.splitlines()
+    assert not re.search("[0-9a-f]{16}", text)
+    if row.attack == "model_substituted":
+        assert first == "The model file of block 1 is damaged or altered."
+    elif has_checkpoint or expected_at(row, "L3"):
+        assert re.fullmatch(
+            f"The copy of h1 is damaged or altered.* from block {height} on.", first
+        )
+    elif row.seen["anchor"] == CUT:  # nothing tells it from a copy that lags
+        assert first.startswith(f"The copy of h1 ends early, at block {height - 1},")
+    else:  # both sides are correctly signed
+        assert first.startswith(f"The copies disagree from block {height} on")
+        assert any(line.startswith("The copy of h1 holds") for line in rest[:2])
 
 
 @pytest.mark.parametrize("name", ATTACKS)

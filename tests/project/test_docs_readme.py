@@ -11,6 +11,7 @@ is compared word by word. A line of ``…`` stands for any number of omitted lin
 import json
 import re
 import shlex
+import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -121,6 +122,8 @@ def outputs(lines: list[Command], folder: Path) -> Iterator[tuple[Command, list[
             assert told or done.stderr == "", done.stderr
             status = command.status = done.returncode
             yield command, [line.rstrip() for line in done.stdout.splitlines()]
+        elif command.line.startswith("python examples/tamper.py"):
+            subprocess.run([sys.executable, *shlex.split(command.line)[1:]], cwd=folder, check=True)
         elif command.line == "echo $?":
             yield command, [str(status)]
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from tclearn.formatting.humanize import join_names, plural
+from tclearn.formatting.humanize import join_names
 from tclearn.ledger.audit import AuditReport, Judgement, Level
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.finding import EvidenceSource
@@ -28,11 +28,6 @@ _SIGNED: Final[Mapping[Misconduct, str]] = {
 
 def list_answers(report: AuditReport) -> Iterator[str]:
     """Say whether the copies agree, who cheated, and whether the model has their updates."""
-    files = {finding.file for finding in report.findings if finding.code.startswith("BLOB_")}
-    if files:
-        verb = "is" if len(files) == 1 else "are"
-        count = plural(len(files), "file")
-        yield f"{count} of models, proofs or evidence {verb} missing or altered."
     yield from describe_copies(report)
     if report.level < Level.L2:
         return  # only signatures tell who did what
@@ -48,10 +43,12 @@ def list_answers(report: AuditReport) -> Iterator[str]:
         yield from _describe_model(report, suspects)
 
 
-def are_replicas_equal(report: AuditReport) -> bool:
-    """Whether no replica is missing, and all are valid and end in the same block."""
-    heads = {replica.chain_head for replica in report.replicas}
-    are_valid = all(replica.judgement is Judgement.VALID for replica in report.replicas)
+def are_others_equal(report: AuditReport) -> bool:
+    """Whether no replica is missing, and all undamaged ones are valid and end in the same block."""
+    damaged = {damage.replica for damage in report.damaged}
+    others = [replica for replica in report.replicas if replica.node not in damaged]
+    heads = {replica.chain_head for replica in others}
+    are_valid = all(replica.judgement is Judgement.VALID for replica in others)
     return are_valid and len(heads) == 1 and not report.missing
 
 

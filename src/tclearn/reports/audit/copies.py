@@ -7,20 +7,31 @@ from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, join_names
 from tclearn.ledger.audit import AuditReport, Level
 from tclearn.ledger.audit.causes import find_cause
-from tclearn.ledger.audit.finding import Branch, Damage
-from tclearn.ledger.codes import Cause
+from tclearn.ledger.audit.finding import Branch, Change
+from tclearn.ledger.codes import Cause, Code
 
+from .changes import describe_change, describe_files
+
+_KEPT: Final = "your anchor, kept copy, policy or earlier report"
 _NAMES_MAX: Final = 7
 _PLACES_MAX: Final = 5
-"""The most sentences about damage, or about branches; the table of replicas has all."""
+"""The most changes or branches that are described; the full report has all."""
+
+
+class Detail(str):
+    """A sentence that belongs to the one before it; a terminal indents it."""
+
+    __slots__ = ()
 
 
 def describe_copies(report: AuditReport) -> Iterator[str]:
-    """Say which copies are damaged or missing, and on which blocks the others agree."""
-    if misfits := list_misfits(report):
+    """Say what was changed, which copies are missing, and on which blocks the others agree."""
+    all_misfits = list_misfits(report)
+    yield from _describe_changes(report, all_misfits)
+    yield from describe_files(report)
+    if misfits := all_misfits - {damage.replica for damage in report.damaged}:
         subject = _name_copies(misfits, "does", "do")
-        yield f"{subject} not fit your anchor, kept copy, policy or earlier report."
-    yield from _describe_damage(report.damaged)
+        yield f"{subject} not fit {_KEPT}."
     if report.missing:
         yield f"{_name_copies(report.missing, 'is', 'are')} missing."
     if unread := _list_unread(report):
@@ -41,20 +52,50 @@ def _list_unread(report: AuditReport) -> set[str]:
     return without_blocks - {damage.replica for damage in report.damaged}
 
 
-def _describe_damage(damaged: Sequence[Damage]) -> Iterator[str]:
-    by_place: dict[str, list[str]] = {}
-    for damage in damaged:
-        place = "in a checkpoint or another file beside the blocks"
-        if damage.height is not None:
-            place = f"from block {damage.height} on"
-            if not damage.is_exact:
-                place = f"in block {damage.height} or a later one"
-        by_place.setdefault(place, []).append(damage.replica)
-    groups = list(by_place.items())
-    for place, names in groups[:_PLACES_MAX]:
-        yield f"{_name_copies(names, 'is', 'are')} damaged or altered {place}."
+def _describe_changes(report: AuditReport, misfits: set[str]) -> Iterator[str]:
+    """Copies with the same change share their sentences."""
+    alike: dict[tuple[str, ...], list[str]] = {}
+    for change in report.changes:
+        consequences = _state_consequences(report, change, misfits)
+        words = _name_place(change), *describe_change(change), *consequences
+        alike.setdefault(words, []).append(change.damage.replica)
+    groups = list(alike.items())
+    for (place, *details), names in groups[:_PLACES_MAX]:
+        yield f"{_name_copies(names, 'is', 'are')} damaged or altered{place}."
+        yield from map(Detail, details)
     if rest := [name for _, names in groups[_PLACES_MAX:] for name in names]:
         yield f"{_name_copies(rest, 'is', 'are')} damaged or altered too."
+
+
+def _name_place(change: Change) -> str:
+    if change.is_found_by_comparison:
+        return f", with a different chain from block {change.height} on"
+    if change.height is not None:
+        return f" from block {change.height} on"
+    if change.damage.height is not None:
+        return f" in block {change.damage.height} or a later one"
+    return " in a checkpoint or another file beside the blocks"
+
+
+def _state_consequences(report: AuditReport, change: Change, misfits: set[str]) -> Iterator[str]:
+    """Yield at most one sentence on what else fails in a copy."""
+    name = change.damage.replica
+    own = [finding for finding in report.findings if finding.node == name and finding.level != "LA"]
+    of_roots = [finding for finding in own if finding.code in (Code.REWRITTEN, Code.ROLLED_BACK)]
+    sources = ["an earlier checkpoint"] if of_roots else []
+    if name in misfits:
+        sources.append(_KEPT)
+    clauses = [f"the copy does not fit {', nor '.join(sources)}"] if sources else []
+
+    # The findings about the file of a checkpoint have no offset.
+    of_blocks = [
+        finding for finding in own if finding.offset is not None and finding not in of_roots
+    ]
+    last_height = max((finding.height or 0 for finding in of_blocks), default=0)
+    if change.height is not None and last_height > change.height:
+        clauses.insert(0, "a later block fails too")
+    if clauses:
+        yield f"{', and '.join(clauses).capitalize()}."
 
 
 def _describe_agreement(report: AuditReport, branch: Branch) -> Iterator[str]:

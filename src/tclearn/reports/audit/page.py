@@ -13,6 +13,7 @@ from ..page.parts import KeyNumber, Page, PageSection, Verdict
 from .answers import list_answers
 from .contributors import contributor_table
 from .copies import list_misfits
+from .grid import tabulate_copies
 from .report import (
     MEANINGS,
     ReportPaths,
@@ -48,6 +49,7 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
             PageSection("repeat", "Repeating this audit", "", (), place.repeat()),
         ),
         repeat=(),
+        picture=tabulate_copies(report),
         opens_with_verdict=True,
         has_scripts=False,
     )
@@ -71,6 +73,7 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
         f"{'; '.join(describe_checks(report))}. The page itself "
         "proves nothing. To repeat the audit on the files of the run:",
         (
+            *([tabulate_copies(report)] if report.changes or report.changed_models else []),
             *list_details(report, place),
             *_list_contributors(report),
             replace(replica_table(report), key="coverage", title="Replicas"),
@@ -94,7 +97,8 @@ def _list_numbers(report: AuditReport) -> Iterator[KeyNumber]:
     )
     total = len(report.replicas) + len(report.missing)
     role: Role | None = "rejected" if intact_count < total else None
-    yield KeyNumber("Intact copies", f"{intact_count} of {total}", role=role)
+    label = "Intact copies" if report.level >= Level.L2 else "Copies with no damage found"
+    yield KeyNumber(label, f"{intact_count} of {total}", role=role)
     if len(report.branches) > 1:
         yield KeyNumber("Conflicting branches", str(len(report.branches)), role="rejected")
     cheaters = {fault.node for fault in list_proven_faults(report.findings, report.recorded)}

@@ -4,6 +4,7 @@ The content is built once, as sections of plain text, and written to a terminal 
 `page` lays out the same tables as a page.
 """
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
@@ -18,7 +19,7 @@ from tclearn.formatting.humanize import abbreviate_names, or_dash, plural, short
 from tclearn.formatting.markdown import markdown as markdown_block
 from tclearn.formatting.parts import Paragraph, Part, Span, Table, Text, bad, good, map_text, unsure
 from tclearn.formatting.shell import command_line, quote_word
-from tclearn.ledger.audit import AuditReport, Judgement, Level
+from tclearn.ledger.audit import AuditReport, Finding, Judgement, Level
 from tclearn.ledger.audit.attribution import (
     FindingGroup,
     ProvenFault,
@@ -39,6 +40,8 @@ _NAMES_MAX: Final = 5
 """The most foreign files that a report names; ``--json`` has all."""
 GROUPS_MAX: Final = 100
 """The most groups of findings in a report; ``--json`` has every finding."""
+_HASH: Final = re.compile(r"(?<![\w./\\-])(?=\d*[a-f])(?:[0-9a-f]{16}){1,4}\b")
+"""A whole or shortened digest, but no long number and no part of a path."""
 
 MEANINGS: Mapping[Judgement, str] = {
     Judgement.VALID: "Every requested check passed, and nothing is missing.",
@@ -103,14 +106,14 @@ class ReportPaths:
         return next(iter(ours.values())) if name is None else ours.get(name, Path(name))
 
 
-def replica_table(report: AuditReport) -> Table:
+def replica_table(report: AuditReport, *, with_hashes: bool = True) -> Table:
     """One row for each replica, present or missing, with the number of blocks covered."""
     asked = {
         name: covered_of
         for name, covered_of in _VOUCHERS.items()
         if any(covered_of(each.covered) is not None for each in report.replicas)
     }
-    rows = [
+    rows: list[tuple[str, ...]] = [
         (
             each.node,
             each.judgement.value,
@@ -123,7 +126,11 @@ def replica_table(report: AuditReport) -> Table:
     ]
     rows += [(node, "missing", *"---", *"-" * len(asked)) for node in report.missing]
     rows.sort(key=lambda row: natural_sort_key(row[0]))
-    columns = ("replica", "result", "height", "chain head", "blocks", *asked)
+    columns: tuple[str, ...] = ("replica", "result", "height", "chain head", "blocks", *asked)
+    if not with_hashes:
+        head = columns.index("chain head")
+        columns = columns[:head] + columns[head + 1 :]
+        rows = [row[:head] + row[head + 1 :] for row in rows]
     styled: list[list[Text]] = [
         [node, colour_result(result), *cells] for node, result, *cells in rows
     ]
@@ -231,15 +238,18 @@ def _list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
             yield Span(command_line([*block, "--replica", each.replica]), code=True)
 
 
-def group_findings(report: AuditReport, place: ReportPaths) -> Iterator[str]:
-    """Yield a sentence for each group of an audit's findings that have the same cause."""
-    groups = group_by_cause(report.findings)
-    yield from (_group(each, place) for each in groups[:GROUPS_MAX])
+def group_findings(
+    findings: Iterable[Finding], place: ReportPaths, *, with_hashes: bool = True
+) -> Iterator[str]:
+    """Yield a sentence for each group of findings with the same cause, the lowest block first."""
+    groups = group_by_cause(findings)
+    groups.sort(key=lambda group: (not group.heights, group.heights[:1]))
+    yield from (_group(group, place, with_hashes=with_hashes) for group in groups[:GROUPS_MAX])
     if len(groups) > GROUPS_MAX:
         yield f"and {len(groups) - GROUPS_MAX} more kinds of findings: see --json"
 
 
-def _group(group: FindingGroup, place: ReportPaths) -> str:
+def _group(group: FindingGroup, place: ReportPaths, *, with_hashes: bool) -> str:
     first = group.first
     where = place.file(first.file)
     where += "" if first.offset is None else f" at byte {first.offset}"
@@ -250,7 +260,11 @@ def _group(group: FindingGroup, place: ReportPaths) -> str:
         times = f" {group.count} times{replicas}, first"
     names = ", ".join(first.culprits)
     blame = f"; proven faulty by their own signatures: {names}" if names else ""
-    return f"{first.code}{times} in {where}: expected {first.expected}, found {first.found}{blame}"
+    values = f"expected {first.expected}, found {first.found}"
+    if not with_hashes:
+        for number, digest in enumerate(dict.fromkeys(_HASH.findall(values)), 1):
+            values = values.replace(digest, f"<hash {number}>")
+    return f"{first.code}{times} in {where}: {values}{blame}"
 
 
 def list_details(report: AuditReport, place: ReportPaths) -> Iterator[Table]:
@@ -258,7 +272,7 @@ def list_details(report: AuditReport, place: ReportPaths) -> Iterator[Table]:
     lists: Mapping[tuple[str, str], Iterable[Text]] = {
         ("convicted", "Proven faulty"): _list_convictions(report, place),
         ("excluded", "Excluded by a quorum, without proof"): _list_exclusions(report, place),
-        ("findings", "Findings"): group_findings(report, place),
+        ("findings", "Findings"): group_findings(report.findings, place),
         ("open", "Not ruled out by this audit"): report.limits,
         ("gaps", "Incomplete because"): (
             *report.incomplete_because,

@@ -14,13 +14,15 @@ from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.causes import list_causes
 from tclearn.ledger.audit.coverage import USUAL_LIMITS
+from tclearn.ledger.codes import Cause
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction
 from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.folder_names import unescape
 from tclearn.ledger.transparency.anchor import Anchor
 
-from ..audit.answers import are_replicas_equal, list_answers
+from ..audit.answers import are_others_equal, list_answers
+from ..audit.copies import Detail
 from ..audit.report import (
     ReportPaths,
     advise_tolerance,
@@ -103,14 +105,14 @@ def _full_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
 
 
 def _brief_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
-    yield from map(Paragraph, list_answers(report))
+    for answer in list_answers(report):
+        yield Paragraph(answer, "  " if isinstance(answer, Detail) else "")
     if report.recorded or report.evidence:
         yield "--verbose shows how anybody can verify the evidence."
     yield from map(Paragraph, describe_extra_checks(report))
-    if not are_replicas_equal(report):
-        yield replica_table(report)
-    for sentence in group_findings(report, paths):
-        yield bad("finding"), f" {sentence}"
+    if not are_others_equal(report):
+        yield replica_table(report, with_hashes=False)
+    yield from _list_findings(report, paths)
     yield from ignored_files(report)
 
     lists = {
@@ -123,6 +125,28 @@ def _brief_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
             yield bold(title)
             yield from (Paragraph(sentence, "  - ") for sentence in sentences)
     yield from advise_tolerance(report, paths)
+
+
+def _list_findings(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
+    """Of a change that the first lines have located, only the first finding is spelled out."""
+    located = [change for change in report.changes if change.height is not None]
+    causes = {change.damage.replica: change.cause for change in located if change.cause}
+    model_files = {change.finding.file for change in report.changed_models}
+    shown = []
+    other_codes = []
+    for finding in report.findings:
+        is_later = finding.node in causes and finding != causes[finding.node]
+        if finding.file in model_files or (is_later and finding.code.cause is Cause.DAMAGE):
+            other_codes.append(finding.code)
+        else:
+            shown.append(finding)
+
+    for sentence in group_findings(shown, paths, with_hashes=False):
+        yield bad("finding"), f" {sentence}"
+    if other_codes:
+        codes = ", ".join(dict.fromkeys(other_codes))
+        count = plural(len(other_codes), "more finding" if shown else "finding")
+        yield Paragraph(f"--verbose shows the hashes, and {count}: {codes}.")
 
 
 def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:

@@ -1,0 +1,189 @@
+"""What was changed in each damaged replica and model file, and what sound replicas hold instead.
+
+This explains findings, and adds none. A replica is *sound* if it is on the main chain and has no
+finding. Only sound replicas supply original values, and only if their signatures were verified.
+"""
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from tclearn.crypto.digest import Digest
+
+from ..codes import Code
+from ..errors import LedgerError
+from ..format.block import Block, decode_block, model_of
+from ..format.seal import VerdictSeal
+from ..seal_verification import check_seal
+from ..signatures import SignatureCheck, find_signature_error
+from ..storage.blobs import BlobStore, named_digest
+from ..storage.frames import StoredRecord
+from ..storage.segments import read_records
+from .chains import Chain
+from .finding import Change, Damage, Finding, Forgery, Level, ModelChange, ModelPlace
+from .reading import ReplicaScan
+from .replica import ReplicaAudit, block_at
+
+HEIGHTS_MAX: Final = 5
+"""The most heights at which blocks are compared, because each may read all replicas again."""
+FILE_CODES: Final = frozenset({Code.BLOB_MISSING, Code.BLOB_UNREADABLE, Code.BLOB_DIGEST})
+"""The findings of a file that is not the one which its name promises."""
+
+_ReadBlock = Callable[[ReplicaAudit, int], Block | None]
+
+
+def list_changes(scan: ReplicaScan, damaged: Sequence[Damage], level: Level) -> list[Change]:
+    """Describe the first change of each damaged replica, the lowest block first."""
+    replicas = {replica.name: replica for replica in scan.replicas}
+    main = scan.chains.main
+    sound = [] if main is None else [replica for replica in main.replicas if not replica.findings]
+    changes = [_locate(replicas[damage.replica], damage, sound) for damage in damaged]
+    changes.sort(key=lambda change: (change.height is None, change.height))
+
+    heights = sorted({change.height for change in changes if change.height is not None})
+    verified = sound if level >= Level.L2 else []
+    read = cache(_read_block)
+    return [
+        _compare(change, change.height, replicas[change.damage.replica], verified, read)
+        if change.height is not None and change.height in heights[:HEIGHTS_MAX]
+        else change
+        for change in changes
+    ]
+
+
+def _locate(replica: ReplicaAudit, damage: Damage, sound: Sequence[ReplicaAudit]) -> Change:
+    """An edited block may break only the next link, or a checkpoint; other replicas show it."""
+    height = damage.height if damage.is_exact else None
+    shared_count = max((_count_shared(replica, other) for other in sound), default=0)
+    differs = shared_count < replica.block_count and _list_peers(replica, shared_count, sound)
+    if differs and (height is None or shared_count < height):
+        height = shared_count
+
+    # The findings of a checkpoint have no offset, and one that does not fit is a consequence.
+    in_records = [
+        finding
+        for finding in replica.findings
+        if finding.offset is not None and finding.code != Code.REWRITTEN
+    ]
+    return Change(
+        damage=damage,
+        height=height,
+        cause=next(iter(in_records), None),
+        is_cut=not in_records and height == replica.tree.size and _is_read(replica),
+    )
+
+
+def _is_read(replica: ReplicaAudit) -> bool:
+    return all(finding.code != Code.UNREADABLE for finding in replica.findings)
+
+
+def _count_shared(first: ReplicaAudit, second: ReplicaAudit) -> int:
+    """The number of common blocks. Two hash chains that differ once never agree again."""
+    heights = range(min(first.block_count, second.block_count))
+    return bisect_left(heights, True, key=lambda at: first.core_hash(at) != second.core_hash(at))
+
+
+def _list_peers(
+    replica: ReplicaAudit, height: int, sound: Sequence[ReplicaAudit]
+) -> list[ReplicaAudit]:
+    """The sound replicas that reach a height, and have the same blocks as this one before it."""
+    longer = (other for other in sound if other.block_count > height)
+    return [other for other in longer if _count_shared(replica, other) >= height]
+
+
+def _read_block(replica: ReplicaAudit, height: int) -> Block | None:
+    with suppress(LedgerError):  # the record is missing or damaged
+        return block_at(replica.directory, height)
+    return None
+
+
+def _compare(
+    change: Change,
+    height: int,
+    replica: ReplicaAudit,
+    sound: Sequence[ReplicaAudit],
+    read: _ReadBlock,
+) -> Change:
+    """Add what the replica holds at the height of its change, and what the others hold."""
+    peers = _list_peers(replica, height, sound)
+    block = read(replica, height)
+    if block is not None:
+        change = replace(change, stored=block.core)
+
+    # In a fork, a replica is compared with its own side.
+    if block is not None and height < replica.block_count:
+        alike = [peer for peer in peers if peer.core_hash(height) == replica.core_hash(height)]
+        change = replace(change, forgeries=tuple(_list_forgeries(replica, block, alike, read)))
+        peers = alike or peers
+
+    # If the others disagree, none of their blocks is known to be the original.
+    are_agreed = len({peer.core_hash(height) for peer in peers}) == 1
+    original = read(peers[0], height) if are_agreed else None
+    if original is None:
+        return change
+    return replace(change, original=original.core, holder_count=len(peers))
+
+
+def _list_forgeries(
+    replica: ReplicaAudit, block: Block, peers: Sequence[ReplicaAudit], read: _ReadBlock
+) -> Iterator[Forgery]:
+    """Yield the entries of a seal whose signatures the audit has found invalid."""
+    height = block.core.height
+    codes = {finding.code for finding in replica.findings if finding.height == height}
+    context = replica.keys.deciding(height)
+    leader = block.core.proposer or replica.owner  # no signature depends on who should have led
+    for check in check_seal(block, replica.core_hash(height), context, leader):
+        if not isinstance(check, SignatureCheck) or check.code not in codes:
+            continue
+        if find_signature_error(check) is None:
+            continue
+        if check.code != Code.BAD_VERDICT_SIGNATURE:
+            yield Forgery(check.code, check.node)
+            continue
+        held = (_find_verdict(read(peer, height), check.node) for peer in peers)
+        signed = Counter(filter(None, held)).most_common()
+        yield Forgery(check.code, check.node, _find_verdict(block, check.node), tuple(signed))
+
+
+def _find_verdict(block: Block | None, node: str) -> VerdictSeal | None:
+    """A hospital's verdict without its signature, which is randomised."""
+    verdicts = () if block is None else block.seal.verdicts
+    return next((replace(seal, signature=b"") for seal in verdicts if seal.node == node), None)
+
+
+def list_model_changes(
+    chain: Chain | None, findings: Sequence[Finding], blobs: BlobStore | None
+) -> Iterator[ModelChange]:
+    """Yield each missing or altered file that a certified block names as its model."""
+    of_files = {finding.file: finding for finding in findings if finding.code in FILE_CODES}
+    if not of_files or blobs is None or chain is None or not chain.speaking:
+        return
+    places = _place_models(chain.reference)
+    for file, finding in of_files.items():
+        name = named_digest(Path(file))
+        if name is None or name not in places:
+            continue
+        substitute = None
+        if finding.code == Code.BLOB_DIGEST:
+            with suppress(LedgerError):  # it was readable a moment ago
+                substitute = places.get(blobs.digest(blobs.path(name)))
+        yield ModelChange(finding, places[name].height, substitute)
+
+
+def _place_models(replica: ReplicaAudit) -> dict[Digest, ModelPlace]:
+    """By model file, the first block that names it."""
+    places: dict[Digest, ModelPlace] = {}
+    with suppress(LedgerError):  # it was readable a moment ago
+        for record in islice(read_records(replica.directory), replica.block_count):
+            if not isinstance(record, StoredRecord):
+                break
+            block, _ = decode_block(record.payload)
+            if (model := model_of(block)) is not None:
+                places.setdefault(model.file, ModelPlace(block.core.height, block.core.type))
+    return places

@@ -1,0 +1,191 @@
+"""What was changed in a block or a model file, in the ledger's terms.
+
+These sentences open a report, so they quote no free text from a block, which a forger has chosen.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import fields
+from typing import Any, Final
+
+from tclearn.formatting.humanize import abbreviate_names, join_names, percent, plural
+from tclearn.ledger.audit import AuditReport
+from tclearn.ledger.audit.changes import FILE_CODES
+from tclearn.ledger.audit.finding import Change, Forgery
+from tclearn.ledger.codes import Code
+from tclearn.ledger.format.block import Core, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.seal import VerdictSeal
+from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score
+
+_ITEMS_MAX: Final = 3
+"""The most verdicts, signers or model files that are described; the findings have all."""
+
+_FLAWS: Final[Mapping[Code, str]] = {
+    Code.BAD_MAGIC: "The header of that record is damaged.",
+    Code.BAD_LENGTH: "The length of that record is wrong.",
+    Code.BAD_CRC: "The bytes of that record do not fit their checksum.",
+    Code.BAD_ENCODING: "That record cannot be decoded.",
+    Code.BAD_SCHEMA: "That record is no well-formed block.",
+    Code.BAD_PREV: "That block does not fit the one before it; either may have been changed.",
+    Code.BAD_CHAIN: "That block does not fit the genesis; either may have been changed.",
+    Code.BAD_PROPOSAL: "That block does not fit its signed proposal.",
+    Code.NO_QUORUM: "The votes in that block are no quorum.",
+    Code.UNJUSTIFIED: "The verdicts in that block do not justify its outcome.",
+}
+_ENTRIES: Final[Mapping[Code, str]] = {
+    Code.BAD_PROPOSAL_SIGNATURE: "proposal",
+    Code.BAD_ATTESTATION_SIGNATURE: "contribution",
+    Code.BAD_VERDICT_SIGNATURE: "verdict",
+    Code.BAD_VOTE_SIGNATURE: "vote",
+}
+_FATES: Final[Mapping[Code, str]] = {
+    Code.BLOB_MISSING: "is missing",
+    Code.BLOB_UNREADABLE: "cannot be read or decrypted",
+    Code.BLOB_DIGEST: "is damaged or altered",
+}
+_FIELDS: Final[Mapping[str, str]] = {
+    "chain": "genesis",
+    "prev": "previous block",
+    "prev_voters": "previous voters",
+    "body": "content",
+    "base": "parent model",
+    "nodes": "members or keys",
+}
+"""The words for the fields of a block whose names do not explain them."""
+
+
+def describe_change(change: Change) -> Iterator[str]:
+    """Say what a copy holds in its first changed block, and what the others hold there."""
+    code = None if change.cause is None else change.cause.code
+    stored = change.stored
+    original = change.original
+    if change.height is None:
+        return
+    if change.is_cut:
+        yield "That block and all later ones are missing."
+    elif code == Code.AFTER_END and not change.is_found_by_comparison:
+        yield "Something was added after the end block."
+    elif stored is not None and stored.height != change.height:
+        yield f"The block in that place has the number {stored.height}."
+    elif stored is not None and original is not None and stored != original:
+        yield from _contrast_cores(stored, original, change.holder_count)
+        return
+    elif change.forgeries:
+        yield from _describe_forgeries(change.forgeries)
+        if any(forgery.signed for forgery in change.forgeries):
+            return
+    elif change.cause is not None and change.cause.height == change.height:
+        yield _FLAWS.get(change.cause.code, f"That block breaks the rule {code}.")
+
+    if original is not None:
+        holders = _name_holders(change.holder_count)
+        yield f"{holders} {_name_block(original)} there, correctly signed."
+
+
+def _name_holders(count: int) -> str:
+    return "One other copy holds" if count == 1 else f"{count} other copies hold"
+
+
+def _name_block(core: Core) -> str:
+    if isinstance(core.body, ModelCandidate):
+        return f"the {core.type} model of {core.proposer}"
+    return f"a block of type {core.type}"
+
+
+def _contrast_cores(stored: Core, original: Core, holder_count: int) -> Iterator[str]:
+    holders = _name_holders(holder_count)
+    names = _list_differing(stored, original)
+    if "body" in names and type(stored.body) is type(original.body):
+        names.remove("body")
+        names += _list_differing(stored.body, original.body)
+
+    ours = _state_values(stored)
+    theirs = _state_values(original)
+    shown = [name for name in names if name in ours and name in theirs]
+    others = [_FIELDS.get(name, name.replace("_", " ")) for name in names if name not in shown]
+    if shown:
+        yield f"That block states {join_names([ours[name] for name in shown])}."
+        yield f"{holders} {join_names([theirs[name] for name in shown])}, correctly signed."
+    else:
+        yield f"{holders} another block there, correctly signed."
+    if others:
+        yield f"The two blocks {'also ' if shown else ''}differ in: {', '.join(others)}."
+
+
+def _list_differing(first: Any, second: Any) -> list[str]:
+    """The names of the fields in which two values of one dataclass differ."""
+    names = (field.name for field in fields(first) if field.compare)
+    return [name for name in names if getattr(first, name) != getattr(second, name)]
+
+
+def _state_values(core: Core) -> dict[str, str]:
+    """By field, the values of a block that mean something to a reader, with all their digits."""
+    whole_s, rest_us = divmod(core.time_us, 1_000_000)
+    values = {
+        "type": f"the outcome '{core.type}'",
+        "proposer": f"the proposer {core.proposer}" if core.proposer else "no proposer",
+        "time_us": f"the time {whole_s}.{rest_us:06d} s",
+    }
+    if isinstance(core.body, ModelCandidate):
+        values["global_score"] = f"a score of {format_score(core.body.global_score)} on G"
+    if isinstance(core.body, Genesis):
+        values["round_count"] = plural(core.body.round_count, "round")
+    return values
+
+
+def _describe_forgeries(forgeries: Sequence[Forgery]) -> Iterator[str]:
+    signers: dict[str, list[str]] = {}
+    for forgery in forgeries:
+        if forgery.stated is not None and len(forgeries) <= _ITEMS_MAX:
+            yield from _contrast_verdicts(forgery.stated, forgery.signed)
+        else:
+            signers.setdefault(_ENTRIES[forgery.code], []).append(forgery.node)
+    for entry, nodes in signers.items():
+        entries = entry if len(nodes) == 1 else f"{entry}s"
+        names = abbreviate_names(nodes, _ITEMS_MAX)
+        yield f"That block has no valid signature for the {entries} of {names}."
+
+
+def _contrast_verdicts(
+    stated: VerdictSeal, signed: Sequence[tuple[VerdictSeal, int]]
+) -> Iterator[str]:
+    """An invalid signature does not show that the content is false, so that is never claimed."""
+    are_scores_kept = bool(signed) and all(held.scores == stated.scores for held, _ in signed)
+    claim = "voted to accept" if stated.accept else "voted to reject"
+    scores = "" if are_scores_kept else _state_scores(stated)
+    yield f"That block says that {stated.node} {claim}{scores}, but the signature is invalid."
+    for held, count in signed[:_ITEMS_MAX]:
+        verdict = f"its signed {'acceptance' if held.accept else 'rejection'}{_state_scores(held)}"
+        if held == stated:
+            verdict = "the same verdict with a valid signature"
+        elif (held.accept, _state_scores(held)) == (stated.accept, _state_scores(stated)):
+            verdict += ", which differs in a detail"
+        yield f"{_name_holders(count)} {verdict}."
+
+
+def _state_scores(verdict: VerdictSeal) -> str:
+    scores = dict(verdict.scores)
+    clauses = []
+    for letter, (name, threshold) in zip("GL", THRESHOLDS.items(), strict=True):
+        if name in scores:
+            needed = f", needed {percent(scores[threshold])}" if threshold in scores else ""
+            clauses.append(f"{letter} {percent(scores[name])}{needed}")
+    return f" ({'; '.join(clauses)})" if clauses else ""
+
+
+def describe_files(report: AuditReport) -> Iterator[str]:
+    """Say which model files were changed, and count the other files that were."""
+    described = report.changed_models[:_ITEMS_MAX]
+    for change in described:
+        fate = _FATES[change.finding.code]
+        if (place := change.substitute) is not None:
+            kind = "initial" if place.type is RecordType.GENESIS else place.type
+            fate = f"now holds the {kind} model of block {place.height}"
+        yield f"The model file of block {change.height} {fate}."
+
+    files = {finding.file for finding in report.findings if finding.code in FILE_CODES}
+    if rest := len(files) - len(described):
+        count = plural(rest, "more file" if described else "file")
+        verb = "is" if rest == 1 else "are"
+        yield f"{count} of models, proofs or evidence {verb} missing or altered."

@@ -1,0 +1,95 @@
+"""The copies of a ledger against its blocks, with the place of each change marked."""
+
+from collections.abc import Mapping
+from itertools import pairwise
+from typing import Final
+
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names, shorten_names
+from tclearn.formatting.markup import WORDY_MIN
+from tclearn.formatting.parts import Span, Table, bad, dim, good, unsure
+from tclearn.ledger.audit import AuditReport, ReplicaReport
+
+from .copies import list_misfits
+
+_COLUMNS_MAX: Final = 24
+"""With more blocks, neighbours that look alike in every copy share a column."""
+_ROWS_MAX: Final = 12
+"""With more copies, those that look alike share a row."""
+
+PASSED: Final = good("✓")
+CHANGED: Final = bad("✕")
+DOUBTFUL: Final = unsure("?")
+ABSENT: Final = dim("-")
+_BLANK: Final = Span("")
+_LEGEND: Final = {
+    PASSED: "no damage found",
+    CHANGED: "first change found",
+    DOUBTFUL: "cannot be relied on",
+    ABSENT: "absent or not read",
+}
+
+_Marks = Mapping[int, Span]
+"""The marks of a row, each by the height from which it holds; height 0 always has one."""
+
+
+def tabulate_copies(report: AuditReport) -> Table:
+    """Return a table with a row for each copy, and a column for each block."""
+    misfits = list_misfits(report)
+    copies = {copy.node: _mark_copy(report, copy, misfits) for copy in report.replicas}
+    copies |= {node: {0: ABSENT} for node in report.missing}
+    rows = [(name, copies[name]) for name in sorted(copies, key=natural_sort_key)]
+    if heights := [change.height for change in report.changed_models]:
+        blanks = dict.fromkeys([0, *(height + 1 for height in heights)], _BLANK)
+        rows.append(("model files", blanks | dict.fromkeys(heights, CHANGED)))
+
+    edges = sorted({1, *(height for _, marks in rows for height in marks)})
+    if edges[-1] <= _COLUMNS_MAX:
+        edges = list(range(edges[-1] + 1))
+    columns = [str(low) if end == low + 1 else f"{low}-{end - 1}" for low, end in pairwise(edges)]
+    drawn = [(name, tuple(_find_mark(marks, low) for low in edges[:-1])) for name, marks in rows]
+    if beside := {damage.replica for damage in report.damaged if damage.height is None}:
+        columns.append("other files")
+        drawn = [(name, (*cells, CHANGED if name in beside else _BLANK)) for name, cells in drawn]
+
+    if len(drawn) > _ROWS_MAX:
+        alike: dict[tuple[Span, ...], list[str]] = {}
+        for name, cells in drawn:
+            alike.setdefault(cells, []).append(name)
+        drawn = [(abbreviate_names(names, 2), cells) for cells, names in alike.items()]
+
+    labels = shorten_names([name for name, _ in drawn], WORDY_MIN)  # or a phone would draw cards
+    used = {cell for _, cells in drawn for cell in cells}
+    legend = [f"{mark.text} {words}" for mark, words in _LEGEND.items() if mark in used]
+    if len(report.branches) > 1:
+        legend.append("a number names the copy's branch")
+    return Table(
+        ("block", *columns),
+        [(label, *cells) for label, (_, cells) in zip(labels, drawn, strict=True)],
+        key="copies",
+        title=f"Copies and blocks at level {report.level.name}",
+        about=" · ".join(legend),
+    )
+
+
+def _find_mark(marks: _Marks, height: int) -> Span:
+    return marks[max(start for start in marks if start <= height)]
+
+
+def _mark_copy(report: AuditReport, copy: ReplicaReport, misfits: set[str]) -> _Marks:
+    change = next((change for change in report.changes if change.damage.replica == copy.node), None)
+    marks = {0: PASSED}
+    if change is not None and change.damage.height is not None and not change.damage.is_exact:
+        marks[change.damage.height] = DOUBTFUL
+    if change is not None and change.height is not None:
+        marks |= {change.height: CHANGED, change.height + 1: DOUBTFUL}
+        return marks | {max(copy.size, change.height + 1): ABSENT}
+
+    # An anchor shows that some block was changed, but not which one.
+    if copy.node in misfits:
+        marks[0] = DOUBTFUL
+    starts = [branch.start for branch in report.branches if branch.start is not None]
+    for number, branch in enumerate(report.branches, 1):
+        if starts and copy.node in branch.heights and min(starts) < copy.size:
+            marks[min(starts)] = Span(str(number), "global" if number == 1 else "local")
+    return marks | {copy.size: ABSENT}
