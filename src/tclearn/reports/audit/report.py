@@ -40,8 +40,8 @@ _NAMES_MAX: Final = 5
 """The most foreign files that a report names; ``--json`` has all."""
 GROUPS_MAX: Final = 100
 """The most groups of findings in a report; ``--json`` has every finding."""
-_HASH: Final = re.compile(r"(?<![\w./\\-])(?=\d*[a-f])(?:[0-9a-f]{16}){1,4}\b")
-"""A whole or shortened digest, but no long number and no part of a path."""
+_HASH: Final = re.compile(r"(?<![\w.])(?=\d*[a-f])(?:[0-9a-f]{16}){1,4}\b")
+"""A whole or shortened digest, but no long number."""
 
 MEANINGS: Mapping[Judgement, str] = {
     Judgement.VALID: "Every requested check passed, and nothing is missing.",
