@@ -13,6 +13,7 @@ import numpy as np
 
 from ..errors import DataError
 from ..readers.cells import read_names, text_at
+from ..readers.codebook import Codebook
 from ..readers.codes import match_name, remark_on_merges, sort_codes
 from ..readers.measurements import read_column, read_measurements, refuse_missing
 from ..readers.missing_values import MissingValues, as_number
@@ -69,6 +70,8 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
             merges += remark_on_merges(feature, written)
         else:
             measurements[:, index], rules[index] = read_numbers(each, feature, spec, shown)
+        if spec.semantics.keeps_meaning_of_cells:
+            rules[index] = replace(rules[index], codebook=first.codebooks.get(feature, Codebook()))
     places, site_names = read_sites(tables, spec)
     labels: Labels = np.zeros(count, np.int64)
     class_names: tuple[str, ...] = ("",)
@@ -80,6 +83,8 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     reserved, overlaps = read_reserved(tables, spec, whose)
     targets = read_targets(each, spec, shown) if spec.targets else None
     options = {"encoding": spec.encoding, "sheet": spec.sheet}
+    if spec.semantics.keeps_meaning_of_cells:
+        options["semantics"] = str(spec.semantics.number)
     return Dataset(
         name,
         measurements,

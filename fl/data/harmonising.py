@@ -7,13 +7,14 @@ from typing import Final
 import pyarrow as arrow
 import pyarrow.compute as compute
 
-from ..readers.buffers import mask_array, text_array
+from ..readers.buffers import text_array
 from ..readers.cells import as_text, read_names
 from ..readers.codes import plain_code, plain_time
-from ..readers.missing_values import as_number, is_likely_missing
+from ..readers.missing_values import is_likely_missing
+from ..readers.numbers import find_own_separator, has_ambiguous_numbers, has_separators
 from ..readers.table import Table, fill_nulls, is_text, map_texts, to_mask
 from ..readers.text import fold_text, format_names, group_spellings
-from ..readers.value_labels import find_bare_number, have_other_codes, read_codes, read_labels
+from .labelled_columns import apply_labels
 from .spec import TableSpec
 
 _TRUTHS: Final = {
@@ -25,10 +26,13 @@ _TRUTHS: Final = {
 
 def harmonise(tables: Mapping[str, Table], spec: TableSpec) -> dict[str, Table]:
     """Return the tables of all sites, with each column spelt alike in all of them."""
-    by_site = dict(zip(tables, match_names(list(tables.values()), spec), strict=True))
+    files = match_names(list(tables.values()), spec)
+    if spec.semantics.keeps_meaning_of_cells:
+        files = _settle_decimals(files)
+    by_site = dict(zip(tables, files, strict=True))
     for name in dict.fromkeys(name for table in by_site.values() for name in table.names):
         sites = [site for site, table in by_site.items() if name in table.names]
-        parts = _apply_labels([by_site[site] for site in sites], name, spec)
+        parts = apply_labels([by_site[site] for site in sites], name, spec)
         if spec.semantics.reads_files_as_meant:
             parts = [_spell_typed(table, name, spec) for table in _join_truths(parts, name, spec)]
         by_site.update(zip(sites, parts, strict=True))
@@ -57,53 +61,27 @@ def _rename(table: Table, chosen: Mapping[str, str]) -> Table:
         table.with_remark(f"it writes {format_names(changed)} for {new_names}"),
         names=tuple(chosen.get(name, name) for name in table.names),
         categories=frozenset(chosen.get(name, name) for name in table.categories),
-        labels={chosen.get(name, name): cells for name, cells in table.labels.items()},
+        labels={chosen.get(name, name): labels for name, labels in table.labels.items()},
         percentages={chosen.get(name, name): cells for name, cells in table.percentages.items()},
     )
 
 
-def _apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
-    """Make categories of a column's value labels, or keep its numbers with a remark."""
-    labelled = [table for table in tables if name in table.labels]
-    if not labelled:
+def _settle_decimals(tables: list[Table]) -> list[Table]:
+    """Let a file keep the decimal separator that it shows, if `data.decimal` is for another."""
+    if len(tables) == 1 or tables[0].decimal is None:
         return tables
-    reason = _explain_numbers(tables, name, spec)
-    uses_labels = not reason or (len(labelled) > 1 and have_other_codes(labelled, name))
+    signs = [find_own_separator(table, tables[0].decimal) for table in tables]
+    others = [table for table, sign in zip(tables, signs, strict=True) if sign is None]
+    if not any(has_separators(column) for table in others for column in table.columns):
+        return tables
 
-    def convert(table: Table) -> Table:
-        if uses_labels:
-            table = replace(table, categories=table.categories | {name})
-            return table.with_cells(name, read_labels(table, name, spec.gaps(name)))
-        codes = read_codes(table, name)
-        is_kept = mask_array(read_names(codes, spec.gaps(name)).codes >= 0)
-        lost = read_names(table.labels[name].filter(is_kept), frozenset()).texts
-        if lost and name not in spec.drop:
-            remark = f"{name!r} is read by its numbers, also for {format_names(lost)}"
-            table = table.with_remark(f"{remark}, because {reason}")
-        return table.with_cells(name, codes)
-
-    return [convert(table) if table in labelled else table for table in tables]
-
-
-def _explain_numbers(tables: Sequence[Table], name: str, spec: TableSpec) -> str:
-    """Say why value labels cannot stand for a column, as in a measurement; empty if they can."""
-    labels: set[str] = set()
-    for table in tables:
-        if number := find_bare_number(table, name, spec.gaps(name)):
-            return f"{number} has no value label in {table.path.name}"
-        if name in table.labels:
-            labels.update(table.labels[name].unique().to_pylist())
-    declared = set(_list_declared(name, spec)) - labels
-    names_numbers = any(as_number(value) is not None for value in declared)
-    return "the scenario names them" if names_numbers else ""
-
-
-def _list_declared(name: str, spec: TableSpec) -> list[str]:
-    """Return the values of a column to which the scenario gives a meaning."""
-    values = [*spec.test.get(name, ()), *spec.public.get(name, ())]
-    if name in spec.outcomes:
-        values += [*spec.positive, spec.positive_class or "", *spec.event, *spec.present]
-    return values
+    settled = []
+    for table, sign in zip(tables, signs, strict=True):
+        if sign and any(map(has_ambiguous_numbers, table.columns)):
+            remark = f'it shows the decimal separator "{sign}", so data.decimal does not apply'
+            table = replace(table.with_remark(remark), decimal=sign)
+        settled.append(table)
+    return settled
 
 
 def _join_truths(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
@@ -112,7 +90,7 @@ def _join_truths(tables: list[Table], name: str, spec: TableSpec) -> list[Table]
     words = text_array(_TRUTHS)
     if not any(is_text(cells) and to_mask(compute.is_in(cells, words)).any() for cells in columns):
         return tables
-    declared = [*_list_declared(name, spec), *spec.gaps(name).texts]
+    declared = [*spec.named_values(name), *spec.gaps(name).texts]
     if any(fold_text(value) in _TRUTHS for value in declared):
         return tables  # the scenario names these words
     texts = {text for cells in columns for text in read_names(cells, spec.gaps(name)).texts}

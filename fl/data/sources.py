@@ -16,7 +16,7 @@ from ..readers.suffixes import (
     WORKBOOK_SUFFIXES,
     suffix_of,
 )
-from ..semantics import CURRENT_SEMANTICS, Semantics
+from ..semantics import CURRENT_SEMANTICS, SEMANTICS, SEMANTICS_OF_RELEASES, Semantics
 from .arrays import read_npz, settle_axes
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
@@ -125,7 +125,9 @@ def read_stored_table(path: Path, spec: TableSpec, *, keeps_empty: bool = False)
     if suffix in STATISTICAL_FORMATS:
         from ..readers.statistical import read_statistical
 
-        return replace(read_statistical(path, spec.encoding), decimal=spec.decimal)
+        keeps_meaning = spec.semantics.keeps_meaning_of_cells
+        table = read_statistical(path, spec.encoding, keeps_meaning=keeps_meaning)
+        return replace(table, decimal=spec.decimal)
     if suffix in WORKBOOK_SUFFIXES:
         from ..readers.workbook import read_workbook
 
@@ -170,10 +172,14 @@ def read_new_table(path: Path, column: str, options: Mapping[str, str]) -> "Tabl
 
 
 def _read_with_fallback(path: Path, column: str, options: Mapping[str, str]) -> "Table":
+    number = int(options.get("semantics", SEMANTICS_OF_RELEASES["0.10.0"]))  # it stored none
+    spec = TableSpec(column, semantics=SEMANTICS.get(number, CURRENT_SEMANTICS))
+    if suffix_of(path) == ".dta":  # an old one cannot show that it needs an encoding
+        spec = replace(spec, encoding=options.get("encoding"))
     try:
-        return read_stored_table(path, TableSpec(column), keeps_empty=True)
+        return read_stored_table(path, spec, keeps_empty=True)
     except (EncodingError, SheetError):
-        spec = TableSpec(column, encoding=options.get("encoding"), sheet=options.get("sheet"))
+        spec = replace(spec, encoding=options.get("encoding"), sheet=options.get("sheet"))
         return read_stored_table(path, spec, keeps_empty=True)
 
 

@@ -109,6 +109,13 @@ class TableSpec:
             is_strict=self.semantics.obeys_cell_rules,
         )
 
+    def named_values(self, name: str) -> set[str]:
+        """Return the values of a column to which the scenario gives a meaning."""
+        values = {*self.test.get(name, ()), *self.public.get(name, ())}
+        if name in self.outcomes:
+            values |= {*self.positive, self.positive_class or "", *self.event, *self.present}
+        return values - {""}
+
     def named(self) -> tuple[tuple[str, str], ...]:
         """Return every column that is named, and what it is to be."""
         roles = (

@@ -141,7 +141,11 @@ class PreprocessingModel(nn.Module):
     def __getstate__(self) -> dict[str, Any]:
         """A pickle, such as that of `torch.save`, names only the categories that a card names."""
         named = {at: tuple(self.categories[self.columns[at]]) for at in self._all_categories}
-        return {**vars(self), "_all_categories": named}
+        rules = {
+            at: rule.restricted_to(named[at]) if at in named else rule
+            for at, rule in self._rules.items()
+        }
+        return {**vars(self), "_all_categories": named, "_rules": rules}
 
     def _keep(self, name: str, values: Any, kind: torch.dtype = torch.float64) -> None:
         self.register_buffer(name, torch.as_tensor(values, dtype=kind))

@@ -9,6 +9,7 @@ import numpy as np
 import pyarrow as arrow
 import pyarrow.compute as compute
 
+from .buffers import to_numpy
 from .numbers import Floats
 from .rules import DATE_ORDERS, DateOrder
 from .table import Column, is_text
@@ -25,6 +26,7 @@ _MONTHS: Final = (
 _MONTH: Final = re.compile("|".join(f"({name}|{name[:3]})" for name in _MONTHS), re.IGNORECASE)
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d", re.ASCII)
 _ANY_DATE: Final = re.compile(r"(\d\d?|\d{4})[-./ ]+\d\d?[-./ ]+(\d\d?|\d{4})([T ].*)?", re.ASCII)
+_TICKS_PER_SECOND: Final = {"s": 1, "ms": 10**3, "us": 10**6, "ns": 10**9}
 _PARTS: Final[dict[DateOrder, tuple[int, int, int]]] = {
     "year-first": (0, 1, 2),
     "day-first": (2, 1, 0),
@@ -36,6 +38,13 @@ _PARTS: Final[dict[DateOrder, tuple[int, int, int]]] = {
 def is_time(column: Column) -> bool:
     """Whether a file says itself that a column holds dates."""
     return bool(arrow.types.is_timestamp(column.type) or arrow.types.is_date(column.type))
+
+
+def count_seconds(column: Column) -> Floats:
+    """Return durations, or times since midnight, as seconds, float64[n]; NaN for a null."""
+    ticks = column.cast(f"int{column.type.bit_width}").cast(arrow.float64(), safe=False)
+    seconds: Floats = to_numpy(ticks, np.float64) / _TICKS_PER_SECOND[column.type.unit]
+    return seconds
 
 
 def parse_dates(column: Column, order: DateOrder) -> Floats:

@@ -3,6 +3,7 @@
 import warnings
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
+from datetime import time, timedelta
 from pathlib import Path
 from typing import Any, Final, cast
 
@@ -11,22 +12,29 @@ import pyarrow as arrow
 
 from ..errors import DataError
 from .cells import as_text, spell_cell
+from .codebook import find_unknown_codes
 from .codes import match_categories
+from .dates import count_seconds
 from .header import clean_column_name
 from .measurements import read_measurements
 from .missing_values import MissingValues
+from .new_codes import CodeReader
+from .numbers import find_own_separator, has_ambiguous_numbers
 from .parquet import typed_table
 from .rules import ColumnRule, Separators
 from .table import Column, Table, is_text
 from .text import fold_text, format_float, format_names, normalise_text
-from .value_labels import read_codes, read_labels
+from .value_labels import find_used_labels, read_codes, read_labels
 
 _NULLS: Final = ("None", "<NA>", "nan", "NaN", "NaT")
 """The missing values of a data frame, as text."""
 _READ_AS_NULL: Final = frozenset({"None", "NA", "N/A", "n/a", "NULL", "null", "#N/A", "<NA>"})
 """Words that `pandas.read_csv` turns into NaN."""
+_DURATIONS: Final = (time, timedelta)
 _PERCENT_MIN: Final = 5
 """Percentages that are typically so large are hardly all below 1."""
+_THOUSANDS_MIN: Final = 100
+"""Numbers that are typically smaller hardly need a separator of thousands."""
 _TRUTH_VALUES: Final = {"false": "0", "true": "1"}
 """A boolean column is numeric, and these words are all that a text file keeps of its type."""
 
@@ -102,6 +110,8 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
         DataError: A cell is not a number.
     """
     cells = _choose_numbers(rows, name, rule, typical)
+    if rule.codebook is not None:  # the files of earlier models wrap their durations
+        cells = [*map(_as_seconds, cells)]
     if rule.dates is None and set(map(type, cells)) == {float}:  # quick, since nothing is parsed
         column = arrow.array(cells, arrow.float64())
     else:
@@ -112,6 +122,8 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
     gaps = MissingValues((*rule.gaps.texts, "", *_NULLS))
     # Arrays, and the pickled models of earlier releases, have no separators of their own.
     separators = rule.separators or Separators(rule.decimal or ".")
+    if rows.table is not None and abs(typical) < _THOUSANDS_MIN:
+        _warn_of_thousands(rows.table, name, separators)
     rule = replace(rule, gaps=gaps, separators=separators)
     values: list[float] = read_measurements(table, name, rule, lambda: None).tolist()
     return values
@@ -120,12 +132,12 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
 def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) -> list[object]:
     """Return the cells of a measurement: percentages as in training, and no value labels."""
     table = rows.table
-    if table is not None and name in table.labels:
-        return list(_iter_cells(read_codes(table, name)))
+    if table is not None and name in table.labels and rule.codebook is None:
+        return list(_iter_cells(_read_own_codes(table, name, rule)))
     shown = None if table is None else table.percentages.get(name)
     if shown is not None and rule.unit == "%":
         return list(_iter_cells(shown))
-    cells = rows.cells(name)
+    cells = _translate(rows, name, rule)
     if typical >= _PERCENT_MIN and (shown is not None or rule.unit == "%"):
         numbers = [cell for cell in cells if isinstance(cell, float) and cell > 0]
         if numbers and max(numbers) <= 1:
@@ -137,13 +149,44 @@ def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) 
     return cells
 
 
+def _warn_of_thousands(table: Table, name: str, separators: Separators) -> None:
+    """Warn if a file's decimals would be read as the thousands of the training data."""
+    if not (table.separator and separators.decimal and separators.thousands):
+        return
+    if has_ambiguous_numbers(table.cells(name)) and find_own_separator(table, separators.decimal):
+        warnings.warn(
+            f'{table.path}, column {name!r}: "{separators.thousands}" separates thousands, as in '
+            "training; if it separates decimals here, give the table as a data frame",
+            stacklevel=4,
+        )
+
+
+def _translate(rows: NewRows, name: str, rule: ColumnRule) -> list[object]:
+    """Return the cells of a column, with the values that training gave their codes or labels."""
+    cells = rows.cells(name)
+    labels = {} if rows.table is None else rows.table.labels.get(name, {})
+    if rule.codebook is None or not (labels or rule.codebook.entries):
+        return cells
+    # pandas reads value labels as categories of text.
+    is_categorical = str(getattr(rows.columns[name], "dtype", "")) == "category"
+    are_labels = is_categorical and any(isinstance(cell, str) for cell in cells)
+    reader = CodeReader(f"{rows.source}, column {name!r}", rule.codebook, rule.gaps)
+    return reader.read(cells, labels, prefers_labels=are_labels)
+
+
+def _read_own_codes(table: Table, name: str, rule: ColumnRule) -> Column:
+    """Return the codes of a labelled file, for a model that knows no labels."""
+    labels, keeps_meaning = find_used_labels(table, name), rule.codebook is not None
+    return read_codes(table, name, find_unknown_codes(labels, keeps_meaning=keeps_meaning))
+
+
 def _spell_categories(
-    rows: NewRows, name: str, categories: Sequence[str], gaps: MissingValues
+    rows: NewRows, name: str, categories: Sequence[str], rule: ColumnRule
 ) -> tuple[list[str | None], bool]:
     """Return cells as training spells them, with None for a frame's NaN, and if they were text."""
     table = rows.table
-    if table is None:
-        cells = rows.cells(name)
+    if table is None or (rule.codebook and rule.codebook.entries):
+        cells = _translate(rows, name, rule)
         by_text = {(type(cell), str(cell)): cell for cell in cells}
         spellings = {
             key: None if key[1] in _NULLS and not isinstance(cell, str) else spell_cell(cell)
@@ -153,11 +196,13 @@ def _spell_categories(
         return [spellings[type(cell), str(cell)] for cell in cells], has_text
     forms = [table.cells(name)]
     if name in table.labels:
-        forms = [read_labels(table, name, gaps), read_codes(table, name)]
+        forms = [read_labels(table, name, rule.gaps), _read_own_codes(table, name, rule)]
     if name in table.percentages:
         forms.append(table.percentages[name])
     # The model knows one of the forms, depending on the files that it was trained on.
     column = max(forms, key=lambda form: len({*categories} & {*as_text(form).to_pylist()}))
+    if name in table.labels and column is forms[1]:
+        _translate(rows, name, rule)  # it warns of a code that contradicts its label
     return [text or "" for text in as_text(column).to_pylist()], is_text(column)
 
 
@@ -177,7 +222,7 @@ def read_new_categories(
         DataError: No cell is one of the categories, or a cell may be several.
     """
     where = f"{rows.source}, column {name!r}"
-    texts, has_text = _spell_categories(rows, name, categories, rule.gaps)
+    texts, has_text = _spell_categories(rows, name, categories, rule)
     distinct = dict.fromkeys(texts)
     if None in distinct and (lost := sorted(_READ_AS_NULL & {*categories} - distinct.keys())):
         raise DataError(
@@ -195,6 +240,10 @@ def read_new_categories(
     if pools:
         matches |= {text: text for text in new}
     return [matches.get(text or "") for text in texts]
+
+
+def _as_seconds(cell: object) -> object:
+    return count_seconds(arrow.array([cell]))[0] if isinstance(cell, _DURATIONS) else cell
 
 
 def _format_number(cell: object) -> str:

@@ -11,7 +11,14 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from .buffers import mask_array, text_array, to_numpy
-from .dates import is_time, looks_like_date, parse_date, parse_dates, possible_date_orders
+from .dates import (
+    count_seconds,
+    is_time,
+    looks_like_date,
+    parse_date,
+    parse_dates,
+    possible_date_orders,
+)
 from .missing_values import MissingValues, is_missing_marker
 from .numbers import Floats, Numbers, find_contradiction, parse_by_separators, parse_numbers
 from .redcap import explain_row
@@ -98,6 +105,8 @@ def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
             f"{table.path}, column {name!r}: contains numbers, not dates; format its cells as "
             "dates, or remove it from data.columns.dates"
         )
+    elif arrow.types.is_time(column.type) or arrow.types.is_duration(column.type):
+        values = count_seconds(column)
     else:
         try:
             values = to_numpy(column, np.float64)

@@ -33,6 +33,7 @@ NUMBER_CHARACTERS_MAX: Final = 15
 """Characters of a name that is a number; of more, it is a name."""
 
 _LETTERED: Final = re.compile(r"\.[A-Za-z]")
+_GRADE: Final = re.compile(r"\b(trace|slight|mild|moderate|severe)\b")
 _PADDED: Final = re.compile(r"0\d")
 
 # Narrower than float(): no "1_000", no digits of other scripts, no "nan" and no "inf".
@@ -65,6 +66,8 @@ def is_likely_missing(text: str, column: Collection[str]) -> bool:
 
 def may_be_name(text: str, column: Collection[str]) -> bool:
     """Whether a usual word for a missing value may be a class here: `none`, or `-` next to `+`."""
+    if fold_text(text) == "nil":
+        return any(_GRADE.search(fold_text(other)) for other in column)
     return fold_text(text) in AMBIGUOUS_MARKERS or (text == "-" and "+" in column)
 
 

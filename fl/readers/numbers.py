@@ -126,6 +126,28 @@ def infer_decimal_separator(table: Table) -> DecimalSeparator | None:
     return shown[0] if len(shown) == 1 else None
 
 
+def find_own_separator(table: Table, declared: DecimalSeparator) -> DecimalSeparator | None:
+    """Return the other decimal separator, if a text file shows that one and never the declared."""
+    other = _OTHER[declared]
+    if not table.separator or infer_decimal_separator(table) != other:
+        return None
+    if sum(_find_evident(column, other).sum() for column in table.columns) > 1:
+        return other  # a single cell may be a typing error
+    # Between commas, decimal commas are possible only in quotes.
+    has_commas = any(_matches(column, r"^\W*\d+,\d").any() for column in table.columns)
+    return other if table.separator == declared and not has_commas else None
+
+
+def has_separators(column: Column) -> bool:
+    """Whether a column has text with a point or a comma between digits."""
+    return is_text(column) and bool(_matches(column, r"\d[.,]\d").any())
+
+
+def has_ambiguous_numbers(column: Column) -> bool:
+    """Whether a column of text has a number like `1.234`, be it with a limit or a unit."""
+    return bool(_matches(column, r"^\W*[1-9]\d{0,2}[.,]\d{3}($|[^\d.,])").any())
+
+
 def _parse_uniform(column: Column, sign: DecimalSeparator) -> Floats | None:
     """Return the numbers of a column with one evident decimal separator.
 

@@ -1,8 +1,10 @@
 """A scenario's declarations about the cells of a column."""
 
-from dataclasses import dataclass, fields
+from collections.abc import Iterable
+from dataclasses import dataclass, fields, replace
 from typing import Any, Final, Literal, NamedTuple
 
+from .codebook import Codebook
 from .missing_values import MissingValues
 
 DecimalSeparator = Literal[".", ","]
@@ -44,10 +46,18 @@ class ColumnRule:
     """Whether the behaviour `obeys_cell_rules` of `fl.semantics` applies."""
     separators: Separators | None = None
     """Those with which the training data were read; None until they are."""
+    codebook: Codebook | None = None
+    """That of the training data; None without `keeps_meaning_of_cells` of `fl.semantics`."""
+
+    def restricted_to(self, categories: Iterable[str]) -> "ColumnRule":
+        """Return the rule without the names of any other categories."""
+        values = {"", *categories, *self.gaps.texts}
+        return replace(self, codebook=self.codebook and self.codebook.restricted_to(values))
 
     def __setstate__(self, state: list[Any]) -> None:
-        """Restore a pickled rule; that of an earlier release ends before `is_strict`."""
+        """Restore a pickled rule; that of an earlier release lacks the last fields."""
         names = (field.name for field in fields(self))
-        stated = {"is_strict": False, "separators": None} | dict(zip(names, state, strict=False))
+        stated = {"is_strict": False, "separators": None, "codebook": None}
+        stated.update(zip(names, state, strict=False))
         for name, value in stated.items():
             object.__setattr__(self, name, value)

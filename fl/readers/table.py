@@ -17,6 +17,7 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from .buffers import mask_array, scalar_for, text_array, to_numpy
+from .codebook import Codebook, ValueLabels
 from .rules import DecimalSeparator
 from .text import fold_text, format_names, normalise_text, unescape_cell
 
@@ -54,8 +55,10 @@ class Table:
     """Columns that hold categories, as the file itself says."""
     remarks: tuple[str, ...] = ()
     """Remarks on skipped content, a sentence each."""
-    labels: Mapping[str, Column] = field(default_factory=dict)
-    """For each column with value labels, the label of each cell; empty where it has none."""
+    labels: Mapping[str, ValueLabels] = field(default_factory=dict)
+    """The value labels that the file states, by column."""
+    codebooks: Mapping[str, Codebook] = field(default_factory=dict)
+    """Those of all sites' files together, once the cells have been read by them."""
     percentages: Mapping[str, Column] = field(default_factory=dict)
     """For each column with Excel's percent format, its cells as they are shown: `40%` for 0.4."""
     parts: Mapping[str, "Table"] = field(default_factory=dict)
@@ -134,7 +137,6 @@ class Table:
             self.with_remark(remark) if remark else self,
             columns=tuple(cells.filter(mask) for cells in self.columns),
             rows=self.rows[rows],
-            labels={name: cells.filter(mask) for name, cells in self.labels.items()},
             percentages={name: cells.filter(mask) for name, cells in self.percentages.items()},
             parts={site: part.keep(kept) for (site, part), kept in parts},
         )

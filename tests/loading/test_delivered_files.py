@@ -14,54 +14,22 @@ import xlwt
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.data import Preparation
 from tclearn.fl.data.preprocessing import fit_preprocessing
-from tclearn.fl.data.sources import read_files, read_table
-from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.readers.small_tables import read_rows
 from tclearn.fl.readers.statistical import read_statistical
 from tclearn.fl.semantics import SEMANTICS
-from tclearn.loading.data import read_data, split_cohort
-from tclearn.loading.data_check import inspect_data_file
-from tclearn.loading.scenario import parse
+from tclearn.loading.data import read_data
 from tests.support.formats import FORMATS, save_table
 from tests.support.program import called
+from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
-
-ROWS = 40
-SPEC = TableSpec("outcome", missing=("",))
-CODED = replace(SPEC, categories=("x",))
 
 
 @pytest.fixture(autouse=True)
 def _in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-def patients(seed=0, **columns):
-    rng = np.random.default_rng(seed)
-    first = {name: (cells * ROWS)[:ROWS] for name, cells in columns.items()}
-    crp = rng.normal(5, 1, ROWS).round(2)
-    return pd.DataFrame({**first, "crp": crp, "outcome": rng.permutation(ROWS) % 2})
-
-
-def read(*paths, spec=SPEC):
-    return read_files({str(path): Path(path) for path in paths}, spec)
-
-
-def model_of(dataset):
-    fitted = fit_preprocessing(dataset, [np.arange(len(dataset))], Preparation())
-    return PreprocessingModel(fitted, torch.nn.Identity())
-
-
-def start(files, *settings):
-    """Return the remarks and the starter, which must read what the check has described."""
-    check = inspect_data_file(files, settings)
-    scenario = parse(check.first_scenario, "starter")
-    np.testing.assert_array_equal(read_data(scenario.data).measurements, check.dataset.measurements)
-    split_cohort(scenario)
-    return "\n".join(check.dictionary.remarks), scenario
 
 
 def test_a_table_that_is_split_over_all_formats_is_read_like_the_whole():

@@ -18,6 +18,7 @@ import pyarrow.compute as compute
 from ...errors import DataError
 from ...readers.answers import NO, YES
 from ...readers.cells import read_names
+from ...readers.codebook import Codebook
 from ...readers.dates import looks_like_date
 from ...readers.measurements import are_measurements, parse_unit
 from ...readers.missing_values import is_likely_missing, is_missing_marker
@@ -46,6 +47,7 @@ from ..spec import TableSpec
 from ..targets import Separator
 from .column_meanings import (
     find_test_values,
+    likely_positive,
     may_be_fold,
     names_outcome,
     non_feature_reason,
@@ -131,6 +133,7 @@ def infer_columns(
     if not spec.targets and not proposal.obstacle:
         spec = _infer_label(table, spec, remarks)
         remarks += offer_regression(table, spec, is_guess=not declared.label)
+        remarks += _remark_on_positive(table, spec, declared)
     if not proposal.obstacle:
         spec = _leave_out(spec, find_named_endpoints(table, spec, declared, proposal.task), remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
@@ -347,8 +350,22 @@ def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
         if yes and no and len(yes) + len(no) == len(texts) > 2:
             spec = replace(spec, positive=yes, negative=no)
         else:
-            spec = replace(spec, positive_class=propose_positive_class(counts))
+            flagged = table.files[0].codebooks.get(spec.label, Codebook()).find_flagged(counts)
+            spec = replace(spec, positive_class=propose_positive_class(counts, flagged))
     return drop_if_incomplete(table, spec, spec.label)
+
+
+def _remark_on_positive(table: Table, spec: TableSpec, declared: TableSpec) -> Iterator[str]:
+    """Say that neither the labels nor the codes of an outcome have shown its positive class."""
+    codebook = table.files[0].codebooks.get(spec.label)
+    if codebook is None or spec.positive_class == declared.positive_class:
+        return
+    classes = read_names(table.cells(spec.label), spec.gaps(spec.label)).texts
+    if not (likely_positive(classes) or codebook.find_flagged(classes)):
+        yield (
+            f"the positive class {spec.positive_class!r} is a guess, because it is the rarer one; "
+            "data.label.positive chooses the other"
+        )
 
 
 def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:

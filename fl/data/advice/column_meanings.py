@@ -91,18 +91,20 @@ def likely_positive(classes: Sequence[str]) -> str | None:
     return None
 
 
-def propose_positive_class(counts: Mapping[str, int]) -> str | None:
+def propose_positive_class(counts: Mapping[str, int], flagged: str | None = None) -> str | None:
     """Return the class that a starter declares as positive, given the rows of each class.
 
-    The names decide if they can, and otherwise it is the rarer class. It is None unless there are
-    two classes, and for pairs that need no declaration, such as `no` and `yes`.
+    The names decide if they can, then the class that is `flagged` by the code 1, and otherwise it
+    is the rarer class. It is None unless there are two classes, and for pairs that need no
+    declaration, such as `no` and `yes`.
     """
     if len(counts) != 2:
         return None
     first, second = sorted(counts)
     if fold_text(first) in NO and fold_text(second) in YES:
         return None
-    return likely_positive((first, second)) or min((second, first), key=counts.__getitem__)
+    rarer = min((second, first), key=counts.__getitem__)
+    return likely_positive((first, second)) or flagged or rarer
 
 
 def may_be_fold(name: str, texts: Collection[str]) -> bool:

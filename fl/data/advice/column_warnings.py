@@ -4,8 +4,7 @@ They do not change the data. Each says what to declare for the other meaning.
 """
 
 import re
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 import numpy as np
@@ -13,17 +12,22 @@ import numpy as np
 from ...readers.answers import NO, YES
 from ...readers.codes import group_equal_numbers
 from ...readers.missing_values import as_number, is_likely_missing
-from ...readers.text import fold_text, format_names, group_spellings
+from ...readers.text import fold_text, group_spellings
 from ..dataset import Dataset, Labels, Measurements, Rows
+from .coding_warnings import (
+    CODES_MAX,
+    Counts,
+    remark_on_categories,
+    remark_on_codes,
+    warn_of_codings,
+)
 from .column_meanings import likely_positive
 from .leaks import warn_of_leak
 from .remarks import Remark, join_remarks
-from .unit_warnings import remark_on_units
+from .unit_warnings import have_two_scales, remark_on_units
 
 ROWS_MAX: Final = 20_000
 """Rows by which it is judged whether a column counts the rows."""
-CODES_MAX: Final = 10
-"""Whole numbers of which a column has so few may be codes."""
 
 _EXAMPLES_MAX: Final = 3
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
@@ -117,10 +121,57 @@ def _warn_of_values(
             f"is {value:g} in {count} rows, {doubt}, set {setting}{advice}",
             f"is {value:g} in some rows, {doubt}, list it under data.missing.where{advice}",
         )
+    yield from _compare_numbers(column, placeholders, by_site)
+
+
+def _compare_numbers(
+    column: Measurements,
+    placeholders: Iterable[float],
+    by_site: Mapping[str, Rows],
+    *,
+    only_clear: bool = False,
+) -> Iterator[Remark]:
+    """Remark on sites with other codes, or with another unit; a run asks `only_clear` of units."""
+    if len(by_site) < 2:
+        return
     is_measured = ~np.isnan(column) & ~np.isin(column, list(placeholders))
     measured = {site: column[rows[is_measured[rows]]] for site, rows in by_site.items()}
-    if remark := remark_on_units(measured):
+    values = np.unique(column[is_measured])
+    remark = None
+    if len(values) <= CODES_MAX and (values % 1 == 0).all() and (values < 100).all():
+        remark = remark_on_codes(_count_values(measured, str))
+    if remark is None and (not only_clear or have_two_scales(measured)):
+        remark = remark_on_units(measured)
+    if remark:
         yield remark
+
+
+def compare_categories(
+    column: Measurements, names: Sequence[str], by_site: Mapping[str, Rows]
+) -> Iterator[Remark]:
+    """Remark on sites with other categories, given the number of each row's category."""
+    codes = {site: column[rows] for site, rows in by_site.items()}
+    if remark := remark_on_categories(_count_values(codes, names.__getitem__)):
+        yield remark
+
+
+def _count_values(by_site: Mapping[str, Measurements], spell: Callable[[int], str]) -> Counts:
+    """Count the whole numbers of each site, the most frequent first."""
+    counted = {}
+    for site, column in by_site.items():
+        values, counts = np.unique(column[~np.isnan(column)], return_counts=True)
+        order = np.argsort(-counts, kind="stable")
+        counted[site] = {spell(int(values[at])): int(counts[at]) for at in order}
+    return counted
+
+
+def group_rows_by_site(dataset: Dataset) -> Mapping[str, Rows]:
+    """Return the rows of each site."""
+    if dataset.sites is None:
+        return {}
+    order = np.argsort(dataset.sites, kind="stable")
+    ends = np.searchsorted(dataset.sites[order], np.arange(1, len(dataset.site_names)))
+    return dict(zip(dataset.site_names, np.split(order, ends), strict=True))
 
 
 def warn_of_categories(names: Sequence[str]) -> Iterator[str]:
@@ -151,14 +202,6 @@ def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:
             yield f"the class {name!r} has one row: a typing error, or a row of totals?"
 
 
-def warn_of_codings(classes: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
-    """Remark on sites that each have two classes, but not the same: 0 and 1 beside 1 and 2."""
-    sites = {_format_list(sorted(own)): site for site, own in classes.items() if len(own) == 2}
-    if len(sites) > 1 and max(map(len, classes.values())) == 2:
-        codings = [f"{site} writes {codes}" for codes, site in sites.items()]
-        yield f"{', and '.join(codings[:2])}: if they mean the same two classes, recode one site"
-
-
 def warn_of_positive(classes: Sequence[str]) -> Iterator[str]:
     """Name the positive one of two classes, if only the alphabet chose it."""
     are_words = any(as_number(name) is None for name in classes)
@@ -175,21 +218,29 @@ def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
 
 
 def collect_warnings(dataset: Dataset) -> Iterator[str]:
-    """Yield what a run must not hide: skipped parts of files, misread names, and leaks."""
+    """Yield what a run must not hide: skipped input, misread names, unlike sites, and leaks."""
+    by_site = group_rows_by_site(dataset) if dataset.rules else {}
     yield from dataset.remarks
     yield from warn_of_site_names(dataset.site_names)
     if dataset.targets is None:
         counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
         yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
+        labels = {site: dataset.labels[rows].astype(np.float64) for site, rows in by_site.items()}
+        classes = _count_values(labels, dataset.class_names.__getitem__)
+        yield from (f"the outcome: {text}" for text in warn_of_codings(classes))
         if not dataset.has_declared_positive:
             yield from warn_of_positive(dataset.class_names)
-    yield from join_remarks(_remark_on_columns(dataset))
+    yield from join_remarks(_remark_on_columns(dataset, by_site))
 
 
-def _remark_on_columns(dataset: Dataset) -> Iterator[tuple[str, Remark]]:
+def _remark_on_columns(
+    dataset: Dataset, by_site: Mapping[str, Rows]
+) -> Iterator[tuple[str, Remark]]:
     if dataset.targets is not None and not dataset.has_masks:
         for name, column in zip(dataset.target_names, dataset.targets.T, strict=False):
             yield from ((name, remark) for remark in warn_of_target(name, column, {}))
+            on_sites = _compare_numbers(column, missing_codes(column), by_site, only_clear=True)
+            yield from ((name, remark) for remark in on_sites)
     for index, names in dataset.categories.items():
         for text in _spellings(names, "categories"):
             yield dataset.feature_names[index], Remark(text)
@@ -199,6 +250,17 @@ def _remark_on_columns(dataset: Dataset) -> Iterator[tuple[str, Remark]]:
             yield dataset.feature_names[index], Remark(_ROW_COUNTER)
         for text in warn_of_leak(dataset, index):
             yield dataset.feature_names[index], Remark(text)
+        for remark in _compare_sites(dataset, index, by_site) if by_site else ():
+            yield dataset.feature_names[index], remark
+
+
+def _compare_sites(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> Iterator[Remark]:
+    """Repeat what `data check` says of a feature's codes and units."""
+    column = dataset.measurements[:, index]
+    if index in dataset.categories:
+        yield from compare_categories(column, dataset.categories[index], by_site)
+    elif not _counts_rows(column[:ROWS_MAX]):
+        yield from _compare_numbers(column, missing_codes(column), by_site, only_clear=True)
 
 
 def _counts_rows(column: Measurements) -> bool:
@@ -215,22 +277,6 @@ def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
         yield f"{listing}{more} differ in spelling only, and are {sum(map(len, groups))} {what}"
     for codes in group_equal_numbers(names)[:_EXAMPLES_MAX]:
         yield f"{_format_list(codes)} are the same number, and stay {len(codes)} {what}"
-
-
-def warn_of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
-    """Say which sites use none of the categories of the others, in any spelling."""
-    keys = {site: set(map(fold_text, own)) for site, own in names.items() if own}
-    site_counts = Counter(key for own in keys.values() for key in own)
-    odd_sites = [site for site, own in keys.items() if all(site_counts[key] == 1 for key in own)]
-    if len(keys) < 2 or not odd_sites:
-        return
-    first, *further = odd_sites
-    others = sorted({name for site, own in names.items() if site != first for name in own})
-    text = f"{first} writes {_format_list([*names[first]][:_EXAMPLES_MAX])}"
-    text += f", and the others write {_format_list(others[:_EXAMPLES_MAX])}"
-    if further and len(keys) > 2:
-        text += f"; no other site shares the values of {format_names(further)} either"
-    yield text
 
 
 def missing_codes(column: Measurements) -> list[float]:

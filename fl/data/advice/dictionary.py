@@ -14,14 +14,15 @@ import numpy as np
 from ..dataset import Dataset, Labels, Measurements, Rows
 from ..spec import TableSpec
 from ..traits import COLUMNS_MAX
+from .coding_warnings import warn_of_codings, warn_of_sites
 from .column_warnings import (
+    compare_categories,
+    group_rows_by_site,
     warn_of_categories,
     warn_of_classes,
-    warn_of_codings,
     warn_of_numbers,
     warn_of_positive,
     warn_of_site_names,
-    warn_of_sites,
     warn_of_target,
 )
 from .id_inference import ROWS_MAX, warn_of_patient_column
@@ -113,7 +114,7 @@ def build_dictionary(
         tables: The tables that it was read from, if there are such.
         spec: The declarations of their columns.
     """
-    by_site = _rows_by_site(dataset)
+    by_site = group_rows_by_site(dataset)
     features = {
         name: _describe_feature(dataset, index, by_site)
         for index, name in enumerate(() if dataset.image_shape else dataset.feature_names)
@@ -214,12 +215,9 @@ def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows])
         texts = dataset.categories[index]
         codes = np.where(np.isnan(column), -1, column).astype(np.int64)
         entry = _describe_names(name, "feature", codes, texts, by_site)
-        remarks = (
-            *warn_of_categories(texts),
-            *warn_of_leak(dataset, index),
-            *warn_of_sites({site: values.names for site, values in entry.sites.items()}),
-        )
-        return replace(entry, kind="categories", remarks=remarks)
+        on_names = map(Remark, (*warn_of_categories(texts), *warn_of_leak(dataset, index)))
+        on_sites = compare_categories(column, texts, by_site)
+        return _with_remarks(replace(entry, kind="categories"), [*on_names, *on_sites])
     entry = _describe_numeric_column(name, "feature", column, by_site)
     on_numbers = warn_of_numbers(name, column, by_site)
     on_outcome = map(Remark, warn_of_leak(dataset, index))
@@ -309,12 +307,3 @@ def _add_missing_markers(
         words.update(count_texts(table.cells(entry.name), missing[start : start + len(table)]))
         start += len(table)
     return replace(entry, gap_words=dict(words.most_common(NAMES_MAX)))
-
-
-def _rows_by_site(dataset: Dataset) -> Mapping[str, Rows]:
-    """Return the rows of each site."""
-    if dataset.sites is None:
-        return {}
-    order = np.argsort(dataset.sites, kind="stable")
-    ends = np.searchsorted(dataset.sites[order], np.arange(1, len(dataset.site_names)))
-    return dict(zip(dataset.site_names, np.split(order, ends), strict=True))

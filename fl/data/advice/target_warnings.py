@@ -1,7 +1,6 @@
 """Warnings about an event column that can be read, but may mean something else."""
 
 from collections.abc import Iterator, Sequence
-from typing import Final
 
 import numpy as np
 
@@ -13,11 +12,9 @@ from ...tasks import Targets, guess_task
 from ..dataset import Labels
 from ..spec import TableSpec
 from ..targets import EventCounts, count_events, read_event_cells
+from .coding_warnings import EXPECTED_ROWS_MIN
 from .column_warnings import SENTINELS
 from .endpoint_names import describes_event, meaning_of_one
-
-_EXPECTED_ROWS_MIN: Final = 10
-"""A site that should have so many rows with a value hardly lacks it by chance."""
 
 
 def warn_of_events(
@@ -76,7 +73,7 @@ def _warn_of_sites(cells: Names, places: Labels, site_names: Sequence[str]) -> I
     expected = rows * counts.sum(axis=0) / np.maximum(rows.sum() - rows, 1)
     surprise = np.where(counts == 0, expected, 0)
     site, code = divmod(int(surprise.argmax()), surprise.shape[1])
-    if surprise[site, code] >= _EXPECTED_ROWS_MIN:
+    if surprise[site, code] >= EXPECTED_ROWS_MIN:
         text = (*cells.texts, "")[code]
         other = site_names[int(counts[:, code].argmax())]
         yield (

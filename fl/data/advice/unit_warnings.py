@@ -5,6 +5,7 @@ negative values, such as a standardised one, the spreads must differ by that fac
 """
 
 from collections.abc import Mapping
+from itertools import pairwise
 from statistics import median_low
 from typing import Final, NamedTuple
 
@@ -60,6 +61,20 @@ def remark_on_units(by_site: Mapping[str, Measurements]) -> Remark | None:
                 describe_odd_site(medians, low_site, high_site),
             )
     return None
+
+
+def have_two_scales(by_site: Mapping[str, Measurements]) -> bool:
+    """Whether the sites fall into two groups, whose usual values are far apart.
+
+    Sites with other patients, such as a children's hospital, mostly have others between them.
+    """
+    sizes = [np.sort(np.abs(own)) for own in by_site.values() if len(own) >= SITE_ROWS_MIN]
+    sizes.sort(key=lambda own: own[len(own) // 2])
+    return any(
+        high[len(high) // 2] >= UNIT_FACTOR * low[len(low) // 2] > 0
+        and high[len(high) // 4] > low[3 * len(low) // 4]
+        for low, high in pairwise(sizes)
+    )
 
 
 def describe_odd_site(medians: Mapping[str, float], low_site: str, high_site: str) -> str:

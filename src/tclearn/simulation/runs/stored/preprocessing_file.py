@@ -16,6 +16,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.fl.data.dataset import PixelNames
 from tclearn.fl.data.images.profile import ImageProfile
 from tclearn.fl.data.model_inputs import ModelInputs
+from tclearn.fl.readers.codebook import Codebook, Entry
 from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.rules import ColumnRule, Separators
 from tclearn.fl.tasks import CLASSIFICATION, TASKS, Task
@@ -122,6 +123,7 @@ def _encode_rule(rule: ColumnRule) -> dict[str, Any]:
         "codes_as_numbers": rule.codes_as_numbers,
         "is_strict": rule.is_strict,
         "separators": rule.separators,
+        **({} if rule.codebook is None else {"codebook": asdict(rule.codebook)}),
     }
 
 
@@ -135,7 +137,12 @@ def _decode_rule(stored: Mapping[str, Any]) -> ColumnRule:
         codes_as_numbers=stored["codes_as_numbers"],
         is_strict=stored["is_strict"],
         separators=stored["separators"] and Separators(*stored["separators"]),
+        codebook=_decode_codebook(stored["codebook"]) if "codebook" in stored else None,
     )
+
+
+def _decode_codebook(stored: Mapping[str, Any]) -> Codebook:
+    return Codebook(tuple(Entry(*entry) for entry in stored["entries"]), stored["uses_labels"])
 
 
 def _decode(content: Mapping[str, Any]) -> ModelInputs:

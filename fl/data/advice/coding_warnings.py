@@ -1,0 +1,94 @@
+"""Finds a column that sites code differently, such as 1 and 2 beside 0 and 1."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from itertools import permutations
+from typing import Final
+
+from ...readers.text import fold_text, format_names
+from .remarks import Remark
+
+CODES_MAX: Final = 10
+"""Whole numbers of which a column has so few may be codes."""
+EXPECTED_ROWS_MIN: Final = 10
+"""A site that should have so many rows with a value hardly lacks it by chance."""
+
+_EXAMPLES_MAX: Final = 3
+_REMEDY: Final = "if they mean the same, recode one site, or drop the column"
+
+Counts = Mapping[str, Mapping[str, int]]
+"""By site, the number of rows with each value that occurs there."""
+
+
+def remark_on_codes(counts: Counts) -> Remark | None:
+    """Name the sites that seem to have other codes for a feature, with the remedy."""
+    # One value for all patients describes the site.
+    varied = {site: own for site, own in counts.items() if len(own) > 1}
+    groups = _find_rival_sites(varied)
+    if groups is None:
+        return None
+    odd, usual = sorted(groups, key=len)
+    sites = ", ".join(odd)
+    own, others = (
+        sorted({text for site in each for text in varied[site]}) for each in (odd, usual)
+    )
+    return Remark(
+        f"is {format_names(own)} at {sites}, but {format_names(others)} at {usual[0]}"
+        f"{' and others' if usual[1:] else ''}: {_REMEDY}",
+        f"has other codes at {sites}: {_REMEDY}",
+    )
+
+
+def remark_on_categories(counts: Counts) -> Remark | None:
+    """Like `remark_on_codes`, and also for a site that shares no category with the others."""
+    for text in warn_of_sites(counts):
+        return Remark(f"{text}: {_REMEDY}")
+    return remark_on_codes(counts)
+
+
+def _find_rival_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
+    """Return two groups of sites, of which each has a value that the other never writes."""
+    rows: dict[str, Counter[str]] = {}
+    for site, own in counts.items():
+        for text, count in own.items():
+            rows.setdefault(fold_text(text), Counter())[site] += count
+    if len(rows) > 2 * CODES_MAX:
+        return None
+    sizes = {site: sum(own.values()) for site, own in counts.items()}
+
+    def is_missed(value: Counter[str], rival: Counter[str]) -> bool:
+        share = value.total() / sum(sizes[site] for site in value)
+        return share * sum(sizes[site] for site in rival) >= EXPECTED_ROWS_MIN
+
+    for one, other in permutations((rows[key] for key in sorted(rows)), 2):
+        if one.keys() & other.keys() or not is_missed(one, other):
+            continue
+        # Of a flag, the second code may be rare.
+        is_flag = all(len(counts[site]) == 2 for site in (*one, *other))
+        if is_flag or is_missed(other, one):
+            return [*other], [*one]
+    return None
+
+
+def warn_of_codings(classes: Counts) -> Iterator[str]:
+    """Remark on sites that each have two classes, but not the same: 0 and 1 beside 1 and 2."""
+    sites = {format_names(sorted(own)): site for site, own in classes.items() if len(own) == 2}
+    if len(sites) > 1 and max(map(len, classes.values())) == 2:
+        codings = [f"{site} writes {codes}" for codes, site in sites.items()]
+        yield f"{', and '.join(codings[:2])}: if they mean the same two classes, recode one site"
+
+
+def warn_of_sites(names: Counts) -> Iterator[str]:
+    """Say which sites use none of the categories of the others, in any spelling."""
+    keys = {site: set(map(fold_text, own)) for site, own in names.items() if own}
+    site_counts = Counter(key for own in keys.values() for key in own)
+    odd_sites = [site for site, own in keys.items() if all(site_counts[key] == 1 for key in own)]
+    if len(keys) < 2 or not odd_sites:
+        return
+    first, *further = odd_sites
+    others = sorted({name for site, own in names.items() if site != first for name in own})
+    text = f"{first} writes {format_names([*names[first]][:_EXAMPLES_MAX])}"
+    text += f", and the others write {format_names(others[:_EXAMPLES_MAX])}"
+    if further and len(keys) > 2:
+        text += f"; no other site shares the values of {format_names(further)} either"
+    yield text

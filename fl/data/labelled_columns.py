@@ -1,0 +1,203 @@
+"""Compares the value labels of the sites, and makes the codebook by which a column is read."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from ..errors import DataError
+from ..readers.cells import read_names
+from ..readers.codebook import Codebook, Entry, ValueLabels, find_unknown_codes
+from ..readers.codes import plain_code
+from ..readers.header import looks_like_number
+from ..readers.missing_values import as_number
+from ..readers.table import Table, is_text
+from ..readers.text import fold_text, format_names, quote_cell, split_words
+from ..readers.value_labels import find_used_labels, read_codes, read_labels
+from .spec import TableSpec
+from .targets import plain_flag
+
+_ENDINGS: Final = frozenset({"alive", "censored", "dead", "death", "died", "recurrence", "relapse"})
+"""A second target with such a word in a label is the event of survival, and no score."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Coding:
+    """How one file writes a column."""
+
+    file: str
+    stated: ValueLabels
+    """All labels of the column."""
+    used: ValueLabels
+    """Those of the codes that occur."""
+    meanings: ValueLabels
+    """Those of the codes that occur, and are no missing values."""
+    unknown: set[str]
+    """The codes whose label says that there is no value."""
+    bare: list[str]
+    """The values without a label."""
+    numbers: list[str]
+    """Those of them that are numbers."""
+
+
+def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
+    """Make categories of a column's value labels, or keep its numbers with a remark.
+
+    Raises:
+        DataError: The numbers of an outcome are needed, and the files contradict each other.
+    """
+    if not any(name in table.labels for table in tables):
+        return tables
+    codings = [_read_coding(table, name, spec) for table in tables]
+    reason = _explain_numbers(codings, name, spec)
+    uses_labels = not reason or _needs_labels(codings, name, spec)
+    if spec.semantics.keeps_meaning_of_cells and not any(coding.used for coding in codings):
+        uses_labels = False
+    codebook = _make_codebook(codings, name, spec, uses_labels=uses_labels)
+    remarks_on_numbers = not uses_labels and name not in spec.drop
+
+    converted = []
+    for table, coding in zip(tables, codings, strict=True):
+        if name in table.labels and uses_labels:
+            table = table.with_cells(name, read_labels(table, name, spec.gaps(name)))
+            table = replace(table, categories=table.categories | {name})
+        elif name in table.labels:
+            table = table.with_cells(name, read_codes(table, name, coding.unknown))
+        if remarks_on_numbers and coding.meanings:
+            lost = format_names([*dict.fromkeys(coding.meanings.values())])
+            remark = f"{name!r} is read by its numbers, also for {lost}"
+            table = table.with_remark(f"{remark}, because {reason}")
+        converted.append(replace(table, codebooks={**table.codebooks, name: codebook}))
+
+    if remarks_on_numbers and (conflict := _find_other_label(codings) or _find_other_code(codings)):
+        remedy = "unless they mean the same, recode one site, or list a gap in data.missing.where"
+        converted[0] = converted[0].with_remark(f"in {name!r}, {conflict}: {remedy}")
+    return converted
+
+
+def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
+    column, gaps, stated = table.cells(name), spec.gaps(name), table.labels.get(name, {})
+    used = find_used_labels(table, name) if stated else {}
+    if spec.semantics.keeps_meaning_of_cells:
+        markers = {code for code in stated if code in gaps}
+        unknown = find_unknown_codes(stated)
+        if name in spec.targets:
+            unknown |= {code for code, label in stated.items() if label in gaps}
+        unknown -= markers  # they stay in their cells, so that "" need not be declared too
+        absent = unknown | markers
+    else:
+        absent = unknown = find_unknown_codes(used, keeps_meaning=False)
+    bare = [text for text in read_names(column, gaps).texts if text not in stated]
+    return _Coding(
+        file=table.path.name,
+        stated=stated,
+        used=used,
+        meanings={code: label for code, label in used.items() if code not in absent},
+        unknown=unknown,
+        bare=bare,
+        numbers=[*filter(looks_like_number, bare)] if is_text(column) else bare,
+    )
+
+
+def _explain_numbers(codings: Sequence[_Coding], name: str, spec: TableSpec) -> str:
+    """Say why value labels cannot stand for a column, as in a measurement; empty if they can."""
+    for coding in codings:
+        if coding.numbers:
+            return f"{coding.numbers[0]} has no value label in {coding.file}"
+    labels = {label for coding in codings for label in coding.used.values()}
+    if any(as_number(value) is not None for value in spec.named_values(name) - labels):
+        return "the scenario names them"
+    return "it is a score to predict" if _is_score(codings, name, spec) else ""
+
+
+def _is_score(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
+    """Whether a column is a target of several grades, whose labels give no numbers."""
+    if name not in spec.targets or not spec.semantics.keeps_meaning_of_cells:
+        return False
+    if spec.event or spec.censored or spec.present or spec.absent:
+        return False
+    labels = {label for coding in codings for label in coding.meanings.values()}
+    labels -= spec.gaps(name).texts
+    if spec.targets[1:] == (name,) and any(split_words(label) & _ENDINGS for label in labels):
+        return False
+    has_words = any(plain_flag(label) is None and not looks_like_number(label) for label in labels)
+    return has_words and any(len(labels & {*each.meanings.values()}) > 2 for each in codings)
+
+
+def _needs_labels(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
+    """Whether the files' codes contradict each other, so that only labels can join them."""
+    conflict = _find_other_code(codings)
+    if not spec.semantics.keeps_meaning_of_cells:
+        return bool(conflict)
+
+    # A label on one of many numbers, such as a detection limit, does not make codes of the others.
+    numbers = {number for coding in codings if coding.stated for number in coding.numbers}
+    label_count = max(len(coding.meanings) for coding in codings)
+    is_measured = len(numbers) > label_count
+    if is_measured and name not in (spec.label, *spec.categories):
+        return False
+
+    if not conflict and _are_opposite(codings):
+        conflict = _find_other_label(codings)
+    named = spec.named_values(name)
+    names_codes = bool(named) and all(as_number(value) is not None for value in named)
+    if conflict and (names_codes or _is_score(codings, name, spec)):
+        advice = ", or name the labels in the scenario" if names_codes else ""
+        raise DataError(f"column {name!r}: {conflict}; recode one site{advice}")
+    return bool(conflict)
+
+
+def _find_other_code(codings: Sequence[_Coding]) -> str:
+    """Say which label has different codes in two files; empty if none has."""
+    known: dict[str, tuple[set[str], str]] = {}
+    for coding in codings:
+        own: dict[str, set[str]] = {}
+        for code, label in coding.meanings.items():
+            own.setdefault(fold_text(label), set()).add(code)
+        for code, label in coding.meanings.items():
+            codes = own[fold_text(label)]
+            first, file = known.setdefault(fold_text(label), (codes, coding.file))
+            if first.isdisjoint(codes):
+                return f"{quote_cell(label)} is {min(first)} in {file}, but {code} in {coding.file}"
+    return ""
+
+
+def _find_other_label(codings: Sequence[_Coding]) -> str:
+    """Say which code has different labels in two files, be it a translation; empty if none has."""
+    known: dict[str, tuple[str, str]] = {}
+    for coding in codings:
+        for code, label in coding.meanings.items():
+            first, file = known.setdefault(code, (label, coding.file))
+            if fold_text(first) != fold_text(label):
+                other = f"{quote_cell(label)} in {coding.file}"
+                return f"{code} is {quote_cell(first)} in {file}, but {other}"
+    return ""
+
+
+def _are_opposite(codings: Sequence[_Coding]) -> bool:
+    """Whether two words for one answer, such as Dead and Died, have different codes."""
+    codes: dict[float, str] = {}
+    for meanings in (coding.meanings for coding in codings if len(coding.meanings) <= 2):
+        for code, label in meanings.items():
+            flag = plain_flag(label)
+            if flag is not None and codes.setdefault(flag, code) != code:
+                return True
+    return False
+
+
+def _make_codebook(
+    codings: Sequence[_Coding], name: str, spec: TableSpec, *, uses_labels: bool
+) -> Codebook:
+    gaps = spec.gaps(name)
+    categories = {label for coding in codings for label in coding.used.values() if uses_labels}
+    entries = set()
+    for coding in codings:
+        for code, label in coding.stated.items():
+            is_gap = code in gaps or (code in coding.unknown and label not in categories)
+            value = label if uses_labels else code
+            entries.add(Entry(code, label, "" if is_gap else value))
+
+    # A value without a label matters only if it has another meaning in some other file.
+    taken = {text for entry in entries for text in (entry.code, entry.label) if text != entry.value}
+    bare = {plain_code(text) for coding in codings for text in coding.bare}
+    entries.update(Entry(text, "", text) for text in bare & taken)
+    return Codebook(tuple(sorted(entries)), uses_labels)

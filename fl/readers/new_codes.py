@@ -1,0 +1,141 @@
+"""Translates the codes and labels of new patients into the values that a model was trained on."""
+
+import warnings
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Final
+
+from ..errors import DataError
+from .codebook import Codebook, Entry, ValueLabels, find_unknown_codes
+from .codes import code_as_number, plain_code
+from .missing_values import MissingValues
+from .text import fold_text, format_names, normalise_text, quote_cell
+
+_ANSWERS: Final = {"true": "yes", "false": "no"}
+_FLAGS: Final = {"yes": "1", "no": "0"}
+
+
+class CodeReader:
+    """Reads one column by the codebook of training; `where` names it in a message."""
+
+    def __init__(self, where: str, codebook: Codebook, gaps: MissingValues) -> None:
+        self._where, self._codebook, self._gaps = where, codebook, gaps
+        self._by_code: dict[str, list[Entry]] = defaultdict(list)
+        self._by_label: dict[str, list[Entry]] = defaultdict(list)
+        for entry in codebook.entries:
+            self._by_code[_fold_code(entry.code)].append(entry)
+            if entry.label:
+                self._by_label[_fold_label(entry.label)].append(entry)
+
+    def read(
+        self, cells: Sequence[object], labels: ValueLabels, *, prefers_labels: bool
+    ) -> list[object]:
+        """Return the cells as training has read them; one that the codebook lacks stays.
+
+        Args:
+            cells: Codes or labels.
+            labels: Those of the cells' own file, if it has any.
+            prefers_labels: Whether a cell that is both a label and a code is known to be a label.
+
+        Raises:
+            DataError: A cell has several meanings, or another one than in training.
+        """
+        texts = [_spell(cell) for cell in cells]
+        present = [text for text in dict.fromkeys(texts) if text and text not in self._gaps]
+        unknown = find_unknown_codes(labels)
+        if any(text not in labels for text in present):
+            self._check_same_codes({code: labels[code] for code in labels if code not in unknown})
+
+        values = {}
+        for text in present:
+            if text in labels:
+                values[text] = self._read_labelled(text, labels[text], is_unknown=text in unknown)
+            elif self._codebook.uses_labels or not labels:
+                values[text] = self._read_bare(text, prefers_labels=prefers_labels)
+        changed = {text: value for text, value in values.items() if value != text}
+        return [changed.get(text, cell) for text, cell in zip(texts, cells, strict=True)]
+
+    def _check_same_codes(self, labels: ValueLabels) -> None:
+        """If a file has other codes than training, nothing says what its unlabelled ones mean."""
+        for code, label in labels.items():
+            entries = self._by_label.get(_fold_label(label), [])
+            if entries and code not in (entry.code for entry in entries):
+                raise self._refusal(f"{code} is {quote_cell(label)}", entries, "recode the file")
+
+    def _read_labelled(self, code: str, label: str, *, is_unknown: bool) -> str:
+        entries = self._find_label(label)
+        if entries:
+            return self._choose(label, [each for each in entries if each.code == code] or entries)
+        if self._codebook.uses_labels:
+            return label
+        if is_unknown:
+            return ""
+        if others := [entry for entry in self._find_code(code) if entry.label]:
+            remedy = "use the labels of the training data"
+            raise self._refusal(f"{code} is {quote_cell(label)}", others, remedy)
+        if _FLAGS.get(_fold_label(label), code) != code:
+            self._warn(f"{quote_cell(label)} is read as {code}; check that training had that code")
+        return code
+
+    def _read_bare(self, text: str, *, prefers_labels: bool) -> str:
+        entries = self._find_label(text)
+        if not (entries and prefers_labels):
+            entries = [*entries, *self._find_code(text)]
+        if entries:
+            return self._choose(text, entries)
+
+        # Beside 1 = No and 2 = Yes, a 0 shows that the cells have other codes.
+        answers = [entry for word in _FLAGS for entry in self._by_label.get(word, [])]
+        has_other_codes = any(entry.code not in _FLAGS.values() for entry in answers)
+        if has_other_codes and _fold_code(text) in _FLAGS.values():
+            raise self._refusal(f"{text} is no code", answers, "give its label")
+
+        # True is the code 1 of a flag, but neither of 1 = male and 2 = female.
+        flag = _FLAGS.get(_ANSWERS.get(fold_text(text), ""))
+        if flag is None or "1" not in self._by_code:
+            return text
+        if "2" in self._by_code:
+            raise self._refusal(f"{text} is no code", self._codebook.entries, "give its label")
+        return self._read_bare(flag, prefers_labels=False)
+
+    def _find_label(self, label: str) -> list[Entry]:
+        entries = self._by_label.get(_fold_label(label), [])
+        return [entry for entry in entries if entry.label == label] or entries
+
+    def _find_code(self, code: str) -> list[Entry]:
+        entries = self._by_code.get(_fold_code(code), [])
+        return [entry for entry in entries if entry.code == code] or entries
+
+    def _choose(self, text: str, entries: Sequence[Entry]) -> str:
+        """Return the value on which the entries of a cell agree."""
+        values = {"" if entry.value in self._gaps else entry.value for entry in entries}
+        if len(values - {""}) > 1:
+            remedy = "give it in a file with value labels, or its label in a pandas Categorical"
+            raise self._refusal(f"{quote_cell(text)} is ambiguous", entries, remedy)
+        if len(values) > 1:
+            self._warn(
+                f"{text} marked a missing value at one site; if it does here, leave it empty"
+            )
+        return max(values)
+
+    def _refusal(self, problem: str, entries: Sequence[Entry], remedy: str) -> DataError:
+        known = format_names([f"{code} = {label or value}" for code, label, value in entries])
+        return DataError(f"{self._where}: {problem}, and training had {known}; {remedy}")
+
+    def _warn(self, text: str) -> None:
+        warnings.warn(f"{self._where}: {text}", stacklevel=2)
+
+
+def _spell(cell: object) -> str:
+    if isinstance(cell, str):
+        return normalise_text(cell)
+    return "" if cell is None else plain_code(str(cell))  # None is not the label "None"
+
+
+def _fold_code(code: str) -> str:
+    return code_as_number(code.replace(",", "."))
+
+
+def _fold_label(label: str) -> str:
+    word = fold_text(plain_code(label))
+    return _ANSWERS.get(word, word)
