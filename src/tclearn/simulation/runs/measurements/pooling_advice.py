@@ -1,0 +1,113 @@
+"""Finds out why a coalition is below the pooled model, and which settings close the gap.
+
+A control trains as the hospitals do, but on all their training sets at once. If it closes the gap,
+dividing the rows is to blame; otherwise the training itself is. The benchmark
+`learning.starter.advice` measures what following the advice gains.
+"""
+
+import math
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.fl.models.model import from_bytes
+from tclearn.fl.training.baselines import Learner, Method, train_baselines
+from tclearn.formatting.humanize import percent
+
+from ...coalition.baselines import list_run_learners
+from ...coalition.bootstrap import Coalition
+from ...coalition.evaluation import score_on_test
+
+_FEW_STEPS: Final = 2
+"""A single step closed no more of the gap, in twice the rounds, and has no momentum."""
+_ROUNDS_FACTOR: Final = 5
+"""How much longer the second control trains."""
+_STEPS_MAX: Final = 10_000
+"""A run with more steps in all gets no control, which would take long."""
+_UNDEFENDED: Final = "gives up that defence against poisoning"
+
+
+def advise(scenario: Scenario, coalition: Coalition, halfway_ppm: int) -> str:
+    """Name the likely cause and its remedy; a score of `halfway_ppm` closes half of the gap."""
+    steps = scenario.training.steps
+    if steps is None or steps * scenario.rounds > _STEPS_MAX:
+        return _list_suspects(scenario)
+    if not scenario.data.behaviour.explains_pooling or not _has_control(scenario, coalition):
+        return _list_suspects(scenario)
+
+    control_ppm = _score_control(coalition, scenario.rounds)
+    control = f"the same training on pooled rows reaches {percent(control_ppm)}"
+    if control_ppm >= halfway_ppm:
+        return f"{control}, so {_advise_on_averaging(scenario, steps)}"
+
+    rounds = _ROUNDS_FACTOR * scenario.rounds
+    longer_ppm = _score_control(coalition, rounds)
+    control += f", and {percent(longer_ppm)} in {rounds} rounds"
+    if longer_ppm >= halfway_ppm:
+        return f"{control}, so training ends too early: try --set rounds={rounds}"
+    return (
+        f"{control}, so no setting is known to close the gap; the pooled model is fitted exactly, "
+        "tunes its weight decay and also trains on L"
+    )
+
+
+def _has_control(scenario: Scenario, coalition: Coalition) -> bool:
+    """Whether a linear model trains as in a starter, so that a control leaves no other cause."""
+    plan, training = coalition.plan, scenario.training
+    other_causes = plan.privacy, plan.norm, plan.server, scenario.combination, scenario.admission
+    if any(cause is not None for cause in other_causes):
+        return False
+    if training.has_state or training.is_sampled:
+        return False
+    if (training.scheme, training.optimizer, training.batch_size) != ("fedavg", "sgd", "all"):
+        return False
+    learners = list_run_learners(scenario, coalition)
+    return any(learner.method is Method.LINEAR_FIT for learner in learners)
+
+
+def _score_control(coalition: Coalition, rounds: int) -> int:
+    """The score on T of one hospital that holds all training sets, in millionths."""
+    plan = coalition.plan
+    start = from_bytes(plan.model, coalition.first_model.file)
+    learner = Learner("control", [share.train for share in coalition.cohort.shares], Method.UNTUNED)
+    (weights,) = train_baselines(plan.model, start, [learner], plan.training, rounds)["control"]
+    return score_on_test(coalition, weights)
+
+
+def _advise_on_averaging(scenario: Scenario, steps: int) -> str:
+    """Advise the same steps in shorter rounds first, because that keeps every defence."""
+    if steps > _FEW_STEPS:
+        rounds = math.ceil(scenario.rounds * steps / _FEW_STEPS)
+        advice = (
+            "the likely cause is client drift, in which local steps pull the hospitals apart: try "
+            f"--set training.steps={_FEW_STEPS} --set rounds={rounds}, which discloses more updates"
+        )
+        if scenario.selection is not None:
+            advice += f"; adding --set selection=none may close more, but {_UNDEFENDED}"
+        return advice
+    if scenario.selection is not None:
+        return f"the likely cause is selection: try --set selection=none, which {_UNDEFENDED}"
+    return "averaging or the vote loses the rest, and no setting is known to close the gap"
+
+
+def _list_suspects(scenario: Scenario) -> str:
+    """Name the settings that may be to blame in a run without a control."""
+    behaviour = scenario.data.behaviour
+    blame = "the likely cause is the coalition's settings, such as"
+    if scenario.privacy is not None:
+        return f"{blame} the noise of privacy"
+    if not behaviour.advises_on_selection:
+        return f"{blame} rounds, training.learning_rate and training.weight_decay"
+    if behaviour.explains_pooling:
+        defence = "" if scenario.selection is None else "selection, "
+        return (
+            "no remedy was measured for such a run; possible causes are too few rounds, "
+            f"training.learning_rate, client drift between unlike hospitals, {defence}and that "
+            "pooling also trains on L"
+        )
+    advice = "try more rounds, or another training.learning_rate or training.weight_decay"
+    if scenario.selection is not None:
+        advice += (
+            "; selection=none shows the cost of that defence, in which small and large hospitals "
+            "weigh the same"
+        )
+    return f"{advice}; a gap may remain if the sites differ, and because pooling also trains on L"
