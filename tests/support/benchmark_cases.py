@@ -116,6 +116,8 @@ CASES = (
         "performance.secure_round --repeat 1",
         "flooding of one opening under a joint key of five: 49.6 bits",
     ),
+    Case("performance.study_scaling --workers 4 --set scenario.rounds=1", "| 4 | # | # |"),
+    Case("performance.study_workers --steps 1 --workers 2", "| 2 | # | # | - | - |"),
     Case("privacy.sum_differences", "8 | # | # | # | #"),
     Case(
         "performance.threshold_speed --scenarios tiny.yaml",

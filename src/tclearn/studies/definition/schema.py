@@ -384,7 +384,7 @@ class Study(Section):
     """Different replication counts for selected cells; the last match applies."""
 
     batch: Annotated[int, Field(ge=1, le=BATCH_MAX)] = 10
-    """Replications per task of a worker. Stopping rules are checked after each batch."""
+    """Replications per task and stopping check. A fixed number of trainings is sent one by one."""
 
     appendix: AppendixSection | None = None
     """Single runs that are examined after the cells; none if absent."""
