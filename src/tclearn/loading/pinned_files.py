@@ -34,9 +34,15 @@ def pin_files(scenario: Scenario, code: Iterable[str]) -> Pins:
         if not is_plugin(file.name)
     ]
     inputs += [file_input(each.file) for each in scenario.withdraw if each.file is not None]
-    arguments = scenario.model.arguments if isinstance(scenario.model, ModuleModel) else {}
     pins = {each.key: each.try_pin() for each in inputs}
-    return {**pins, **pin_checkpoints(code, *arguments.values())}
+    return {**pins, **pin_checkpoints(code), **pin_model_checkpoints(scenario)}
+
+
+def pin_model_checkpoints(scenario: Scenario) -> Pins:
+    """Pin the checkpoints of a user's model, which each worker of a run constructs itself."""
+    if not isinstance(scenario.model, ModuleModel):
+        return {}
+    return pin_checkpoints([scenario.model.file], *scenario.model.arguments.values())
 
 
 def pin_checkpoints(code: Iterable[str], *arguments: object) -> Pins:

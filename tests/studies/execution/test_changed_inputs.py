@@ -12,11 +12,14 @@ import numpy as np
 import pytest
 from PIL import Image
 
+import tclearn
 from tclearn.config.errors import InputChangedError
 from tclearn.config.networks.network_files import read_graph
 from tclearn.config.parsing.pinning import pinned_inputs
 from tclearn.loading import data, data_digest
+from tclearn.loading.scenario import resolved_yaml
 from tclearn.osutil.engines.batches import BatchMapper
+from tclearn.simulation.coalition import bootstrap
 from tclearn.studies.calibration.measure import calibrate
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import parse
@@ -25,6 +28,7 @@ from tclearn.studies.running import run_study
 from tclearn.studies.threshold import attack_runs
 from tclearn.studies.threshold.rejecters import rank_rejecters
 from tests.support.own_code import allowed
+from tests.support.program import called
 from tests.support.studies import Here, files
 
 pytestmark = pytest.mark.slow
@@ -37,6 +41,16 @@ import numpy as np
 
 def combine(updates, faulty):
     return float(np.load(Path(__file__).parent / "factor.npy")) * updates.mean(0)
+"""
+NET = """
+from pathlib import Path
+import numpy as np
+from torch import nn
+
+class Model(nn.Linear):
+    def __init__(self):
+        super().__init__(30, 2)
+        self.bias.requires_grad_(False).fill_(float(np.load(Path(__file__).parent / "factor.npy")))
 """
 IMAGES = [f"scans/{number % 2}/{number}.png" for number in range(80)]
 TEXTS = {
@@ -200,6 +214,45 @@ def test_a_calibration_refuses_a_file_that_changes_between_its_runs(name, settin
     scenario = task_in(folder, settings).scenario
     with pytest.raises(InputChangedError):
         calibrate(scenario, 2, progress=lambda _: edit(folder / name))
+
+
+def test_a_checkpoint_that_the_code_only_writes_is_no_input(folder):
+    saving = '    np.save(Path(__file__).parent / "last.npy", updates.numpy())\n    return'
+    (folder / "rule.py").write_text(RULE.replace("    return", saving), "utf-8")
+    np.save(folder / "last.npy", 0)
+    assert len(replications(task_in(folder, OWN_RULE), 0, 1).lines) == 1
+
+
+def edit_after_founding(file, monkeypatch):
+    found = bootstrap.bootstrap
+
+    def found_and_edit(*arguments, **options):
+        coalition = found(*arguments, **options)
+        edit(file)
+        return coalition
+
+    monkeypatch.setattr(bootstrap, "bootstrap", found_and_edit)
+
+
+def test_a_run_stores_no_other_file_than_it_has_used(folder, monkeypatch):
+    scenario = folder / "run.yaml"
+    scenario.write_text(resolved_yaml(task_in(folder, COSTS).scenario), "utf-8")
+    edit_after_founding(folder / "costs.yaml", monkeypatch)
+    status, _, said = called("run", scenario, "--out", folder / "command")
+    assert status == 2
+    assert f"{folder / 'costs.yaml'} has another content" in said
+    with pytest.raises(InputChangedError):
+        tclearn.run(scenario, out=folder / "function")
+
+
+def test_a_worker_of_a_run_refuses_another_checkpoint_of_the_model(folder, monkeypatch):
+    (folder / "net.py").write_text(NET, "utf-8")
+    scenario = folder / "run.yaml"
+    own_model = {"model": {"kind": "module", "file": "net.py"}}
+    scenario.write_text(resolved_yaml(task_in(folder, own_model).scenario), "utf-8")
+    edit_after_founding(folder / "factor.npy", monkeypatch)
+    with pytest.raises(InputChangedError, match=r"factor\.npy .* the worker"):
+        tclearn.run(scenario, out=folder / "out", workers=2, allow_code=True)
 
 
 def test_a_worker_of_an_exploration_names_itself_and_the_file(folder):

@@ -18,9 +18,11 @@ from functools import lru_cache, partial
 from typing import Any, Final, Generic, TypeVar
 from uuid import UUID, uuid4
 
+from tclearn.config.parsing.pinning import Pins, pinned_inputs
 from tclearn.config.user_code.permission import allow_code, code_executed
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.stopwatch import Stopwatch, add_training, timing_training
+from tclearn.loading.pinned_files import checkpoints_unchanged
 from tclearn.osutil.engines.engine import Engine, await_result
 from tclearn.osutil.engines.versions import check_versions, describe_versions
 from tclearn.osutil.workers import POLL_S
@@ -69,6 +71,8 @@ class Workers:
     """The threads of this process."""
     code: Mapping[str, bytes] = field(default_factory=dict)
     """The user's files that were allowed to run, by path."""
+    checkpoints: Pins = field(default_factory=dict)
+    """The digests of the files that a user's model loads."""
     stopped: Stopped = lambda: None
     """A signal ends every wait with `Interrupted`."""
     run_id: UUID = field(default_factory=uuid4)
@@ -82,7 +86,13 @@ class Workers:
         call = pickle.dumps((function, arguments), pickle.HIGHEST_PROTOCOL)
         versions = describe_versions(learning=True)
         submit = partial(
-            self.engine.submit, _call_in_worker, call, self.code, versions, self.run_id
+            self.engine.submit,
+            _call_in_worker,
+            call,
+            self.code,
+            self.checkpoints,
+            versions,
+            self.run_id,
         )
         return Pending(partial(self._await_process, self.engine, submit(), submit))
 
@@ -135,7 +145,11 @@ def _join_run(_: UUID) -> None:
 
 
 def _call_in_worker(
-    call: bytes, code: Mapping[str, bytes], versions: Mapping[str, str], run_id: UUID
+    call: bytes,
+    code: Mapping[str, bytes],
+    checkpoints: Pins,
+    versions: Mapping[str, str],
+    run_id: UUID,
 ) -> bytes:
     """Make a pickled call; return its result, and the time that it has trained."""
     pin()
@@ -145,9 +159,10 @@ def _call_in_worker(
     _join_run(run_id)
     stopwatch = Stopwatch()
     try:
-        function, arguments = pickle.loads(call)  # noqa: S301 (from our own coordinator)
-        with timing_training(stopwatch):
-            result = function(*arguments)
+        with pinned_inputs(dict(checkpoints)), checkpoints_unchanged():
+            function, arguments = pickle.loads(call)  # noqa: S301 (from our own coordinator)
+            with timing_training(stopwatch):
+                result = function(*arguments)
     finally:
         sys.stdout.flush()  # workers are killed at the end, and a user's code may have printed
     return pickle.dumps((result, stopwatch), pickle.HIGHEST_PROTOCOL)

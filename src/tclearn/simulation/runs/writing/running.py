@@ -23,6 +23,7 @@ from tclearn.errors import OUT_OF_MEMORY, is_out_of_memory, raise_if_out_of_memo
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
+from tclearn.loading.pinned_files import pin_model_checkpoints
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
 from tclearn.osutil.portable_names import default_path
 
@@ -144,6 +145,7 @@ def run(
     if (kernels := choose_kernels()) is not None:
         warn(_LATE_KERNELS.format(kernels))
     made_by = provenance()
+    pin_model_checkpoints(scenario)  # workers must load what the founding does
     coalition = bootstrap(scenario, made_by, on_trial=on_trial)
     for remark in remark_on_preparation(scenario, coalition.cohort):
         warn(remark)

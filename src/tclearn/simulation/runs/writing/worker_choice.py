@@ -10,6 +10,7 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.training.numerics import depends_on_alignment
+from tclearn.loading.pinned_files import pin_model_checkpoints
 from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
@@ -51,7 +52,12 @@ def open_workers(
                 choice = replace(choice, workers=process_count)
             engine = stack.enter_context(closing(choice.start()))
             count = engine.capacity // CALLS_PER_WORKER
-            workers = Workers(count=count, engine=engine, code=read_plugin_sources(scenario))
+            workers = Workers(
+                count=count,
+                engine=engine,
+                code=read_plugin_sources(scenario),
+                checkpoints=pin_model_checkpoints(scenario),
+            )
             _await_start(workers)
         if thread_count > 1:
             threads = ThreadPoolExecutor(thread_count)
