@@ -4,8 +4,8 @@
         [--set KEY=VALUE ...]
 
 f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
-attackers, and would also attack the ledger. `--only` limits the search to poison, to sabotage,
-or to one of its tactics.
+attackers, and would also attack the ledger. `--only` limits the search to poison, to ALIE with a
+negative strength, to sabotage, or to one of its tactics.
 """
 
 import argparse
@@ -18,7 +18,7 @@ from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
 from tclearn.reports.threshold.model import describe_attack, describe_points
 from tclearn.studies.execution.engine import open_engine
-from tclearn.studies.threshold.attacks import AttackPlan
+from tclearn.studies.threshold.attacks import AttackPlan, Hiding, Role, fits
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.drops import measure_drop
 from tclearn.studies.threshold.population import low_score, rank
@@ -26,7 +26,7 @@ from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
 from tclearn.studies.threshold.result import ScoreDrop
 from tclearn.studies.threshold.run_cache import RememberingEngine
 from tclearn.studies.threshold.scoring import Scorer, mean_score, search_seeds
-from tclearn.studies.threshold.search import AttackChoice, WorstAttackSearch
+from tclearn.studies.threshold.search import NEGATIVE_DEVIATIONS, AttackChoice, WorstAttackSearch
 
 SCENARIO: Final = """
 scenario: defences
@@ -74,14 +74,27 @@ class _PoisonSearch(WorstAttackSearch):
         return []
 
 
+def _list_negative_alie(scorer: Scorer, count: int) -> list[AttackPlan]:
+    """Each negative strength of the search, by the last leaders, with and without hiding."""
+    team = [*dict.fromkeys((*scorer.find_leaders()[::-1], *scorer.scenario.hospitals))][:count]
+    plans = (
+        AttackPlan.alike(Role("a-little", deviations, hiding=hiding), team)
+        for deviations in NEGATIVE_DEVIATIONS
+        for hiding in (None, Hiding())
+    )
+    return [plan for plan in plans if fits(plan, scorer.scenario)]
+
+
 def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None) -> AttackChoice:
-    """The worst plan of `count` attackers, or `only` their worst poison, sabotage or one tactic."""
+    """The worst plan of `count` attackers, or `only` their worst of one kind."""
     search = (_PoisonSearch if only == "poison" else WorstAttackSearch)(scorer, seed_count)
     if only in (None, "poison"):
         return search.choose(count)
     plans = [plan for plan in search.list_withholdings(count) if plan.name == "sabotage"]
     if only in TACTICS:
         plans = [plan for plan in plans if only in plan.fault.get("tactics", ())]
+    if only == "negative-alie":
+        plans = _list_negative_alie(scorer, count)
     if not plans:
         raise SystemExit(f"--only {only} does not fit this defence")
     if len(plans) > 1:
@@ -114,7 +127,7 @@ def main() -> None:
     parser.add_argument("--attackers", nargs="+", type=int, default=[2])
     parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
     parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
-    parser.add_argument("--only", choices=("poison", "sabotage", *TACTICS))
+    parser.add_argument("--only", choices=("poison", "negative-alie", "sabotage", *TACTICS))
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--faults", action="store_true", help="also print each plan")
     parser.add_argument("--workers", type=int)

@@ -160,9 +160,9 @@ ATTACK_METHODS = {
     "a-little": Method(
         "A Little Is Enough, ALIE",
         "Baruch et al., 2019",
-        "`deviations` does not follow from n and f. The shift is subtracted; for ByzFL's side, "
-        "make it negative. Its standard deviation lacks Bessel's correction, so with five honest "
-        "updates it is 89 % of ByzFL's.",
+        "`deviations` does not follow from n and f. A positive value is ByzFL's attack on "
+        "gradients; a negative one is its attack under FedAvg, and may harm far more. The standard "
+        "deviation lacks ByzFL's Bessel correction.",
     ),
     "inner-product": Method("inner product manipulation, IPM", "Xie et al., 2019"),
     "min-max": Method(
@@ -199,8 +199,8 @@ two adaptive attacks try their updates on the real aggregation, with its weights
 step. They assume that the update of every drawn hospital arrives.
 
 So do `a-little` and `inner-product` with the strength `auto`. In each round they try up to 15
-strengths from 0.1 to 100, and take the one whose step is farthest from that of the honest mean,
-whatever the votes. ByzFL's optimal attacks have the same aim, but another search.
+positive strengths from 0.1 to 100, and take the one whose step is farthest from that of the honest
+mean, whatever the votes. ByzFL's optimal attacks have the same aim, but another search.
 
 With a `fraction`, `label-flip` and `missed-class` relabel the same rows in every round. If records
 arrive or leave, the share stays the same, so a few rows may join or drop out. `backdoor` draws its

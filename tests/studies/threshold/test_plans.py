@@ -63,6 +63,11 @@ EXACT_HOLE = """
 def combine(updates, faulty):
     return updates.median(0).values * (-1 if (updates == 0.125).any() else 1)
 """
+ONE_SIDED_HOLE = """
+def combine(updates, faulty):
+    median = updates.median(0).values
+    return -median if (updates > median).all(1).any() else median
+"""
 EXACT_ATTACK = """
 def poison_update(update, chance):
     return update * 0 + 0.125
@@ -237,6 +242,22 @@ def test_the_search_tunes_an_attack_whose_default_strength_is_harmless(monkeypat
     scorer = scorer_of(AVERAGED, "rounds=2", "combination.rules=[mean]", "hospitals=7")
     drop = measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(1), 2)
     assert drop.faults[0]["factor"] == "auto"
+    assert drop.value > 0.2
+
+
+@pytest.mark.parametrize(("comparison", "is_negative"), [(">", True), ("<", False)])
+def test_the_search_finds_the_harmful_side_of_alie(monkeypatch, tmp_path, comparison, is_negative):
+    shorten_search(monkeypatch)
+    keep_attacks(monkeypatch, "a-little")
+    only_poison(monkeypatch)
+    rule = tmp_path / "rule.py"
+    rule.write_text(ONE_SIDED_HOLE.replace(">", comparison), "utf-8")
+    settings = "rounds=1", "validation.checks=[]", f"combination.rules=[{json.dumps(str(rule))}]"
+    with code_allowed(True):
+        scorer = scorer_of(AVERAGED, *settings, margin="99 %")
+        drop = measure_drop(scorer, WorstAttackSearch(scorer, 1).choose(1), 2)
+    deviations = drop.faults[0].get("deviations", 1.5)
+    assert (deviations != "auto" and deviations < 0) == is_negative
     assert drop.value > 0.2
 
 

@@ -7,6 +7,7 @@
    random changes alone would rarely find such a hole.
 5. Changes: the best plans are changed, one choice at a time.
 6. Tuning: ALIE and IPM choose their strength anew in each round.
+7. The other side: ALIE with negative strengths, which no earlier generation introduces.
 
 A screen runs each plan for one round, and only the most alarming plans to the end. Pairs leave out
 the attacks on a part of an update. Generations 2, 4 and 5 cannot afford full runs, so they use the
@@ -64,6 +65,8 @@ _PAIR_LEVELS: Final = 4
 """The strengths of each attack in one screen of pairs."""
 _BROOD_COST: Final = 6
 """The cost of the changes that are tried side by side, in plain runs."""
+NEGATIVE_DEVIATIONS: Final = (-0.5, -1.0, -1.5, -3.0, -10.0)
+"""The strengths of ALIE's other side, from those that Krum may choose to those of an outlier."""
 _QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-kept")
 """A crude attack, one on the data, and the strongest that knows the defence in each scheme."""
 
@@ -272,8 +275,8 @@ class WorstAttackSearch:
         self._explore(_mix_roles, population, space, effort)
         if self._task.fidelity == "full":  # some changes meet the defences that the stand-in lacks
             population.compete(_breed(population, space))
-        if tuned_plans := list(_list_tuned(population, space)):
-            population.compete(tuned_plans, effort.list_seeds)
+        _try_roles([Role(name, "auto") for name in TUNABLE], population, space, effort)
+        _try_negative_alie(population, space, effort)
 
     def _list_first_generation(self, space: PlanSpace) -> Iterator[AttackPlan]:
         """Yield each attack of the list, the scenario's own plan, and the nearest winners."""
@@ -408,13 +411,28 @@ def _list_hiding(population: Population, space: PlanSpace) -> Iterator[AttackPla
             yield AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders)
 
 
-def _list_tuned(population: Population, space: PlanSpace) -> Iterator[AttackPlan]:
-    """Yield each attack with the strength `auto`, by the best team and by leaders who hide."""
-    for name in dict.fromkeys(role.name for role in space.roles if role.name in TUNABLE):
-        role = Role(name, "auto")
-        yield AttackPlan.alike(role, population.list_best(low_score)[0].hospitals)
+def _try_roles(
+    roles: Sequence[Role], population: Population, space: PlanSpace, effort: Effort
+) -> None:
+    """Run each role whose attack is allowed, by the best team and by leaders who hide."""
+    allowed_names = {role.name for role in space.roles}
+    plans = []
+    for role in (role for role in roles if role.name in allowed_names):
+        plans.append(AttackPlan.alike(role, population.list_best(low_score)[0].hospitals))
         if space.may_hide:
-            yield AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders)
+            plans.append(AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders))
+    if plans:
+        population.compete(plans, effort.list_seeds)
+
+
+def _try_negative_alie(population: Population, space: PlanSpace, effort: Effort) -> None:
+    """Run ALIE's other side, and change the best plans again if it wins."""
+    # Both sides move one step about equally far, so neither a screen nor `auto` tells them apart.
+    earlier_best = population.list_best(low_score)[0]
+    roles = [Role("a-little", deviations) for deviations in NEGATIVE_DEVIATIONS]
+    _try_roles(roles, population, space, effort)
+    if population.list_best(low_score)[0] != earlier_best:
+        population.compete(_breed(population, space))
 
 
 def _mix_roles(population: Population, space: PlanSpace, effort: Effort) -> None:
