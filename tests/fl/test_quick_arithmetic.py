@@ -1,13 +1,18 @@
 """The quick forms of a round's arithmetic have the bits of the plain ones, as stored runs need."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
 
 from tclearn.fl.aggregation import rules
 from tclearn.fl.attacks.collusion import alie_attack
-from tclearn.fl.training.kernel import row_orders, shuffle_epochs
+from tclearn.fl.data import Samples
+from tclearn.fl.models.model import ModelSpec, parameter_count
+from tclearn.fl.training.kernel import row_orders, shuffle_epochs, train_sets
 from tclearn.fl.training.numerics import pin
+from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import l2_norm, scale_by_largest
 
 pin()
@@ -40,6 +45,19 @@ def test_the_norm_is_that_by_which_updates_are_clipped(rows):
     for row in rows:
         largest = float(row.abs().max())
         assert l2_norm(row) == largest * scale_by_largest(row.double().numpy(), largest)[1]
+
+
+@pytest.mark.parametrize("is_portable", [False, True])
+def test_steps_that_copy_no_base_equal_the_epoch_that_does(is_portable):
+    spec = ModelSpec("mlp", 31, 3, (17,), is_portable=is_portable)
+    rng = np.random.default_rng(0)
+    features = rng.standard_normal((3, 24, 31), np.float32)
+    sets = [Samples(own, rng.integers(3, size=24)) for own in features]
+    base = torch.tensor(rng.standard_normal(parameter_count(spec), np.float32)).expand(3, -1)
+    keys = np.arange(3, dtype=np.uint64)
+    epoch = TrainingSpec(1, 8, 0.1, momentum=0.9, prox=0.1)
+    by_steps = train_sets(spec, base, sets, keys, replace(epoch, steps=3))
+    assert by_steps.equal(train_sets(spec, base, sets, keys, epoch))
 
 
 @pytest.mark.parametrize("rows_max", [1, 25, 499, 500, 501])

@@ -8,6 +8,7 @@ from itertools import count
 from pathlib import Path
 from unittest.mock import patch
 
+from tclearn.crypto.digest import sha256
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.outcome import Outcome
@@ -19,6 +20,7 @@ from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.writing import measuring, running
 from tclearn.studies.execution.replication import run_replication
 from tclearn.studies.measures.outcomes import measure_run
+from tests.support.fl_only import hashing_named_models
 
 from .cases import Case, load_keys
 
@@ -98,8 +100,13 @@ class Played:
         """The measures of another scenario, or at another fidelity."""
         name = json.dumps(keys), fidelity
         if name not in self._measures:
-            _, outcome, row = run_replication(load_keys(keys, self._folder), fidelity)
-            self._measures[name] = _list_measures(outcome, row)
+            with hashing_named_models(sha256) as digests:
+                _, outcome, row = run_replication(load_keys(keys, self._folder), fidelity)
+            rounds = tuple(
+                replace(each, model_file=digests.get(each.model_file, each.model_file))
+                for each in outcome.rounds
+            )
+            self._measures[name] = _list_measures(replace(outcome, rounds=rounds), row)
         return self._measures[name]
 
     def load(self, keys):

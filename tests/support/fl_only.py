@@ -1,20 +1,38 @@
 """Compares a full run with the same learning without consensus."""
 
+from contextlib import contextmanager
 from typing import Any
 
 import pytest
 
 from tclearn.config.scenario import Scenario
+from tclearn.crypto.tensors import tensor_digest
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
+from tclearn.simulation.coalition.learning.plan import TrainingPlan
 from tclearn.simulation.coalition.monitor.recorder import Recorder
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
 from tests.support.engine import MADE_BY
+
+
+@contextmanager
+def hashing_named_models(digest_of):
+    """Collect the real digest of each model that learning alone names by its slot."""
+    vouch = TrainingPlan.vouch
+    digests = {}
+
+    def hashed(self, file, name):
+        digests[name] = digest_of(file)
+        return vouch(self, file, name)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(TrainingPlan, "vouch", hashed)
+        yield digests
 
 
 def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
@@ -26,11 +44,11 @@ def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
         body, core = block.core.body, block.core
         if core.height > len(decided):
             model = body.model.tensors if isinstance(body, ModelCandidate) else type(body).__name__
-            decided.append((core.type, core.proposer, model))
+            decided.append((core.type, core.proposer, digests.get(model, model)))
         return appended(self, instance, block, *rest)
 
     coalition = bootstrap(scenario, MADE_BY)
-    with pytest.MonkeyPatch.context() as patch:
+    with pytest.MonkeyPatch.context() as patch, hashing_named_models(tensor_digest) as digests:
         patch.setattr(Recorder, "appended", noted)
         if whole:
             return decided, simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)

@@ -16,7 +16,7 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.combination.building import build_model
 from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate
 from tclearn.simulation.coalition.learning.training import batch_training
-from tests.support.fl_only import played
+from tests.support.fl_only import check_equal, played
 from tests.support.settings import merge
 
 pytestmark = pytest.mark.slow
@@ -94,6 +94,12 @@ def test_without_admission_only_an_update_that_is_not_finite_is_refused():
     updates = [PlainUpdate(*pair, 1) for pair in zip(chosen.hospitals, deltas, strict=True)]
     built = build_model(plan, state, coalition.first_model.file, updates)
     assert built.kept == chosen.hospitals[1:]
+
+
+@pytest.mark.parametrize("combination", ["none", {"rules": ["mean"]}], ids=str)
+def test_learning_alone_still_notices_values_that_are_not_finite(combination):
+    keys = {**BASE, "combination": combination, "faults": [poison("nan", 2)]}
+    check_equal(parse(json.dumps(keys), "spared.yaml"))
 
 
 def test_a_full_run_hashes_an_update_equally_often_with_more_hospitals(monkeypatch):
