@@ -30,6 +30,7 @@ from .early_stopping import (
     Trainee,
     count_hold_out_work,
     count_validated_work,
+    divide_steps,
     train_to_end,
     train_with_hold_out,
     train_with_validation,
@@ -266,6 +267,7 @@ def count_learner_work(
         case Method.LINEAR_FIT:
             return None
         case Method.HOLD_OUT:
+            training, rounds = divide_steps(training, rounds)
             return count_hold_out_work(spec, training, learner.row_count, rounds)
         case Method.VALIDATION_SETS:
             return count_validated_work(spec, training, learner.row_count, rounds)
@@ -282,6 +284,8 @@ def _train(
     rounds: int,
 ) -> torch.Tensor:
     """Train learners that have the same method; float32[S, n_params]."""
+    if learners[0].method is Method.HOLD_OUT:
+        training, rounds = divide_steps(training, rounds)
     trainees = [
         Trainee(
             weights=flatten(start),

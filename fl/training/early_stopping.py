@@ -2,8 +2,11 @@
 
 The lowest loss on a few held-out rows is mostly luck, and does not carry over to a training on all
 rows. A model therefore keeps the scenario's rate and rounds unless others are clearly better.
+
+Rounds exist for the coalition's sake, so their length should not decide how good a baseline is.
 """
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -26,6 +29,8 @@ TRIAL_ROWS_MIN: Final = 8
 """A model with fewer rows beside its validation rows keeps the scenario's rate and rounds."""
 PATIENCE_ROUNDS: Final = 5
 """A trial goes on for at least this many rounds after its lowest validation loss."""
+_PATIENCE_STEPS: Final = 50
+"""If an epoch has few batches, a trial waits for so many steps, or for half of its rounds."""
 _LATE_ROUNDS: Final = 3
 """The number of final rounds by which a trial is judged; a single one may be a bad step."""
 
@@ -51,9 +56,17 @@ class Trainee:
 class _Trial:
     """The training of a copy of a model, with a validation after each round."""
 
-    def __init__(self, trainee: Trainee, validation_set: Samples, rate_factor: float = 1.0) -> None:
+    def __init__(
+        self,
+        trainee: Trainee,
+        validation_set: Samples,
+        rate_factor: float = 1.0,
+        patience: int = PATIENCE_ROUNDS,
+    ) -> None:
         self.trainee = replace(trainee, learning_rate=trainee.learning_rate * rate_factor)
         self.validation_set = validation_set
+        self.patience = patience
+        """The rounds without a lower loss after which the trial has stalled."""
         self.losses: list[ValidationLoss] = []
         """The loss after each round so far."""
         self.best_round = 1
@@ -71,7 +84,7 @@ class _Trial:
             self.best_weights = self.trainee.weights
 
     def has_stalled(self) -> bool:
-        return len(self.losses) >= self.best_round + PATIENCE_ROUNDS
+        return len(self.losses) >= self.best_round + self.patience
 
     def improves_late(self) -> bool:
         """Whether the loss still fell after half of the rounds, so that the settings are fine."""
@@ -116,6 +129,21 @@ def count_validated_work(
     return len(_RATE_FACTORS) * round_count * count_work(spec, training, row_count)
 
 
+def divide_steps(training: TrainingSpec, round_count: int) -> tuple[TrainingSpec, int]:
+    """Return the round of a tuned baseline and their number, which follow from the total steps."""
+    if training.steps is None or not _has_own_rounds(training):
+        return training, round_count
+    # Long rounds rise above the noise of batches, and many rounds show where overfitting begins.
+    step_count = training.steps * round_count
+    own_count = math.isqrt(step_count)
+    return replace(training, steps=math.ceil(step_count / own_count)), own_count
+
+
+def _has_own_rounds(training: TrainingSpec) -> bool:
+    # A user's loop may ignore `steps`, and its schedule needs the scenario's rounds.
+    return training.evens_baseline_rounds and training.loop is None
+
+
 def train_with_hold_out(
     spec: ModelSpec,
     trainees: Sequence[Trainee],
@@ -132,7 +160,15 @@ def train_with_hold_out(
     if round_count == 1:
         return train_to_end(spec, trainees, training)
     _tune(spec, trainees, folds, training)
-    train_to_end(spec, trainees, training)
+
+    # Restarts would cost momentum that a coalition with longer rounds keeps. A model that stops
+    # early needs them, to end where its trial did.
+    unbroken = []
+    if training.steps is not None and _has_own_rounds(training):
+        unbroken = [trainee for trainee in trainees if trainee.round_count == round_count]
+        _train_round(spec, unbroken, replace(training, steps=training.steps * round_count), 1)
+    if others := [trainee for trainee in trainees if trainee not in unbroken]:
+        train_to_end(spec, others, training)
 
     # A cool-down damps the noise of the last steps, as averaging does for a coalition.
     for trainee in trainees:
@@ -172,8 +208,9 @@ def _tune(
         if len(training_rows) >= TRIAL_ROWS_MIN:
             reduced = replace(trainee, samples=trainee.samples.take(training_rows))
             validation_set = trainee.samples.take(np.flatnonzero(own_folds == 0))
-            trials[trainee] = _Trial(reduced, validation_set)
-            slow_trials[trainee] = _Trial(reduced, validation_set, LOW_RATE_FACTOR)
+            patience = _choose_patience(reduced, training)
+            trials[trainee] = _Trial(reduced, validation_set, patience=patience)
+            slow_trials[trainee] = _Trial(reduced, validation_set, LOW_RATE_FACTOR, patience)
 
     # The lower rate is tried only for models that stop improving early at the scenario's rate.
     _run_trials(spec, list(trials.values()), training, until=_Trial.is_decided)
@@ -186,6 +223,16 @@ def _tune(
         if trials[trainee].ends_clearly_above(best.best_loss):
             trainee.learning_rate = best.trainee.learning_rate
             trainee.round_count = best.best_round
+
+
+def _choose_patience(trainee: Trainee, training: TrainingSpec) -> int:
+    """The rounds for which a trial waits for a lower loss; a plateau outlasts a few short ones."""
+    if not training.evens_baseline_rounds:
+        return PATIENCE_ROUNDS
+    if training.steps is not None:
+        return max(PATIENCE_ROUNDS, trainee.round_count // 2)
+    round_steps = training.epochs * math.ceil(len(trainee.samples) / training.batch_size)
+    return max(PATIENCE_ROUNDS, min(trainee.round_count // 2, _PATIENCE_STEPS // round_steps))
 
 
 def _run_trials(

@@ -16,7 +16,7 @@ GOOD, NEARLY, BAD = 1.0, 1.1, 9.0
 """Slopes of a logistic model whose true slope is 1."""
 
 
-def record_rates(slopes, slow_slope=BAD):
+def record_rates(slopes, slow_slope=BAD, batch_size=32, **settings):
     """Let a loop set each round's slope; return its rates in trials and on all rows."""
     rng = np.random.default_rng(1)
     features = rng.normal(size=(ROWS, 1)).astype(np.float32)
@@ -31,7 +31,7 @@ def record_rates(slopes, slow_slope=BAD):
         weight.data[1] = slope
 
     trainee = Trainee(torch.zeros(4), samples, key=0, learning_rate=1.0, round_count=len(slopes))
-    training = TrainingSpec(1, 32, 1.0, loop=loop)
+    training = TrainingSpec(1, batch_size, 1.0, loop=loop, **settings)
     train_with_hold_out(ModelSpec("logistic", 1, 2), [trainee], [np.arange(ROWS) % 5], training)
     return trial_rates, final_rates
 
@@ -49,6 +49,13 @@ def record_rates(slopes, slow_slope=BAD):
 def test_only_a_clear_rise_of_the_loss_brings_the_cool_down_forward(slopes, round_count):
     _, final_rates = record_rates(slopes)
     assert final_rates == [1] * round_count + [0.1]
+
+
+@pytest.mark.parametrize("short", [{"steps": 1}, {"batch_size": ROWS}], ids=str)
+def test_a_trial_of_short_rounds_outlasts_a_plateau(short):
+    slopes = [3.0, *[BAD] * 7, *np.linspace(2, GOOD, 12)]
+    assert record_rates(slopes, **short)[1] == [1] * 20 + [0.1]
+    assert record_rates(slopes, **short, evens_baseline_rounds=False)[1] == [1, 0.1]
 
 
 def test_a_lower_rate_must_be_clearly_better():
