@@ -202,11 +202,11 @@ def test_a_turned_class_is_a_remark_only_if_other_kernels_moved_a_score(run, mon
     elsewhere = replace(provenance(), environment={"processor": "other"})
     with monkeypatch.context() as patch:
         patch.setattr(inputs, "provenance", lambda: elsewhere)
-        assert audit(run, "L4").exit_status == 3
+        assert audit(run, "L4").exit_status == 1
         edit_json(run / "run.json", "test_score.coalition", score - 1)
         assert any("near tie" in each for each in audit(run, "L4").limits)
         turned = table.read_bytes()
         table.write_bytes(turned.replace(b",0.9", b",0.1", 1))
-        assert audit(run, "L4").exit_status == 3  # no near tie moves a probability so far
+        assert audit(run, "L4").exit_status == 1  # no near tie moves a probability so far
         table.write_bytes(turned)
     assert audit(run, "L4").exit_status == 1

@@ -93,7 +93,7 @@ def test_another_processor_repeats_the_simulation_of_a_reproduced_run(tmp_path, 
     status, report = audit(run, *L5)
     assert (status, report["replayed"]["blocks"]) == (0, 20)
     (run / "run.json").write_text(json.dumps(summary(run) | {"simulated_us": 1}))
-    assert audit(run, *L5, "--tolerance", "1%")[0] == 3
+    assert audit(run, *L5, "--tolerance", "1%")[0] == 1
 
 
 OWN_ATTACK = """

@@ -240,7 +240,7 @@ def pretend(monkeypatch, **changes):
     monkeypatch.setattr(inputs, "provenance", lambda: here)
 
 
-def test_an_edited_score_on_t_is_found_by_any_version_on_the_same_machine(run, monkeypatch):
+def test_an_edited_score_on_t_is_found_by_any_version_on_any_machine(run, monkeypatch):
     edit_summary(run, test_score=read_summary(run).test_score | {"coalition": 999_000})
     assert any(
         f"{STATED}, and were not checked: the test scores," in each
@@ -251,7 +251,7 @@ def test_an_edited_score_on_t_is_found_by_any_version_on_the_same_machine(run, m
     pretend(monkeypatch, sources=sha256(b"later"))
     assert found_in(tclearn.audit(run, level="L4")) == [("SUMMARY_DIFFERS", "run.json")]
     pretend(monkeypatch, environment={"processor": "other"})
-    assert tclearn.audit(run, level="L5", tolerance="50%").exit_status == 3
+    assert tclearn.audit(run, level="L5", tolerance="50%").exit_status == 1
 
 
 def test_a_forged_preprocessing_is_found_without_its_values_and_a_removed_one_is_no_fault(run):

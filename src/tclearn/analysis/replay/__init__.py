@@ -6,7 +6,8 @@ compares all that it recorded; a `Timeline` keeps what one hospital knew and dec
 
 `differences.py` says what a recomputed difference means, and `distance.py` measures that of a
 retrained model. `declared.py` finds declared steps that the ledger does not show.
-`stated_results.py` and `stated_scores.py` check the results beside the ledger.
+`stated_results.py` and `stated_scores.py` check the results beside the ledger, and
+`result_rounding.py` measures how far another machine can move them.
 """
 
 from .audit import audit_by_replay

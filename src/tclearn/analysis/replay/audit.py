@@ -77,25 +77,21 @@ def audit_by_replay(
         ScenarioError: `data` is not the data set of the run.
         StoreError: When ``run`` is not a run directory, or there is no room for the replay.
     """
-    builder = ReplayReportBuilder()
+    builder = ReplayReportBuilder(tolerance_ppm=tolerance_ppm)
     groups = group_by_genesis(run, builder)
     chain_ids = {replica.name: group.chain_id for group in groups for replica in group.replicas}
     scope = ConvictionScope(chain_ids, anchored)
 
     # Each genesis commits to its own inputs, so each chain is recomputed separately.
     for group in groups:
-        inputs = rebuild_group_inputs(
-            run, group, builder, data, alone=len(groups) == 1, tolerance_ppm=tolerance_ppm
-        )
+        inputs = rebuild_group_inputs(run, group, builder, data, alone=len(groups) == 1)
         if inputs is None:
             continue
         if BlobStore(run / BLOBS_FOLDER).locked:
             builder.leave(LOCKED)
             continue
         try:
-            _recompute(
-                run, group.replicas, inputs, level, scope, builder, progress, tolerance_ppm, engine
-            )
+            _recompute(run, group.replicas, inputs, level, scope, builder, progress, engine)
         except (ScenarioError, SimulationError, FlError) as error:  # own code, or unopened inputs
             builder.leave(f"the recomputation stopped: {error}")
     return builder.report()
@@ -109,7 +105,6 @@ def _recompute(
     scope: ConvictionScope,
     builder: ReplayReportBuilder,
     progress: Progress,
-    tolerance_ppm: int | None,
     engine: EngineChoice,
 ) -> None:
     """Recompute the verdicts of one chain; at L5 also its training and, if possible, the run."""
@@ -118,7 +113,7 @@ def _recompute(
 
     from .differences import Comparisons
     from .recomputation import Recomputation
-    from .rerun import rerun
+    from .rerun import rerun, rerun_for_results
     from .retrain import retrain
     from .revalidate import revalidate
     from .stated_scores import check_test_scores
@@ -126,9 +121,9 @@ def _recompute(
     from .uncompared import Uncompared, describe_uncompared
 
     # Verdicts and test scores follow from the stored models, so they need no training.
-    recomputation = Recomputation(run, inputs, builder, Comparisons(inputs, tolerance_ppm))
+    recomputation = Recomputation(run, inputs, builder, Comparisons(inputs, builder.tolerance_ppm))
     revalidate(recomputation, replicas, scope, progress)
-    check_test_scores(run, recomputation.ends.values(), inputs, builder)
+    final_model = check_test_scores(run, recomputation.ends.values(), inputs, builder)
     if level == "L4":
         if asks_for_step_limit(inputs.scenario):
             builder.limit(_NO_TRIAL)
@@ -136,21 +131,25 @@ def _recompute(
         return
 
     # Retraining follows the ledger. Only a new simulation can also compare the timing.
-    repeat_step_trial(inputs, builder, progress, is_tolerant=tolerance_ppm is not None)
+    repeat_step_trial(inputs, builder, progress)
     with open_workers(engine, inputs.scenario, inputs.coalition, write_stderr) as workers:
         declarations = retrain(recomputation, replicas, scope, progress, workers)
         recomputation.conclude()
-        uncompared: Mapping[Uncompared, set[int]] = recomputation.uncompared
+        is_simulated = False
         if recomputation.obstacle is None:
-            rerun(run, replicas, inputs, builder, progress, workers)
-            uncompared = {Uncompared.ATTACK: recomputation.uncompared[Uncompared.ATTACK]}
-        else:
+            is_simulated = rerun(run, replicas, inputs, builder, progress, workers, final_model)
+        elif inputs.other_sources or inputs.unopened or builder.has_differences:
             builder.limit(_NOT_SIMULATED.format(recomputation.obstacle))
+        else:  # only tolerated rounding keeps the blocks from repeating
+            rerun_for_results(run, inputs, builder, progress, workers, final_model)
 
     # A value that was not compared must not pass for an equal one.
+    uncompared: Mapping[Uncompared, set[int]] = recomputation.uncompared
+    if is_simulated:
+        uncompared = {Uncompared.ATTACK: recomputation.uncompared[Uncompared.ATTACK]}
     for sentence in describe_uncompared(uncompared):
         builder.limit(sentence)
-    for sentence in declarations.describe_gaps(is_simulated=recomputation.obstacle is None):
+    for sentence in declarations.describe_gaps(is_simulated=is_simulated):
         builder.limit(sentence)
 
 
@@ -191,7 +190,6 @@ def rebuild_group_inputs(
     data: Path | None,
     *,
     alone: bool,
-    tolerance_ppm: int | None = None,
 ) -> "RunInputs | None":
     """Rebuild the inputs that a genesis names, and report those that differ; None on failure."""
     from tclearn.simulation.runs.reading.inputs import rebuild
@@ -211,15 +209,14 @@ def rebuild_group_inputs(
         builder.leave(f"{names}: not revalidated or replayed: {error}")
         return None
     report(inputs.changed)
-    if tolerance_ppm is not None:
-        inputs = _tolerate_first_model(run, group.genesis, inputs, tolerance_ppm, builder)
+    inputs = _tolerate_first_model(run, group.genesis, inputs, builder)
     for reason in inputs.unopened:
         builder.leave(f"{names}: an input does not open its commitment: {reason}")
     return inputs
 
 
 def _tolerate_first_model(
-    run: Path, genesis: Block, inputs: "RunInputs", tolerance_ppm: int, builder: ReplayReportBuilder
+    run: Path, genesis: Block, inputs: "RunInputs", builder: ReplayReportBuilder
 ) -> "RunInputs":
     """The inputs without the objection to a first model that is within the tolerance."""
     from .distance import measure_first_model
@@ -234,8 +231,10 @@ def _tolerate_first_model(
         share = measure_first_model(coalition.plan.model, coalition.first_model.file, model_bytes)
     except (BlobError, WeightsError):
         return inputs
-    builder.add_distance(ModelDistance(0, share))
-    if share > tolerance_ppm / PPM:
+    if builder.tolerance_ppm is not None:
+        builder.add_distance(ModelDistance(0, share))
+    if not builder.tolerates(share * PPM):
+        builder.need_tolerance(share * PPM)
         return inputs
     builder.note_tolerated()
     return replace(

@@ -16,7 +16,8 @@ differ by rounding, and updates whose model is that close to the stored one. Sou
 docs/spec/recomputation.md.
 """
 
-from dataclasses import dataclass, field
+import math
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
@@ -28,7 +29,7 @@ from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
 from tclearn.simulation.coalition.learning.setup.precision import is_built_in_on_cpu
 from tclearn.simulation.runs.reading.inputs import RunInputs
 
-from .report import ReplayReportBuilder
+from .report import ADVISED_PPM, ReplayReportBuilder
 from .rounding import Gap
 
 _MILLION: Final = 1_000_000
@@ -71,6 +72,11 @@ def innocent_causes(inputs: RunInputs) -> list[str]:
     return causes if is_built_in_on_cpu(inputs.scenario) else [*causes, _OWN_CODE]
 
 
+def without_environment(inputs: RunInputs) -> RunInputs:
+    """The inputs for a difference that exceeds rounding, which no other machine excuses."""
+    return replace(inputs, other_environment=())
+
+
 def may_round_otherwise(inputs: RunInputs) -> bool:
     """Whether this machine is known not to compute exactly as the hospitals did."""
     return bool(inputs.other_environment) or inputs.scenario.training.device != "cpu"
@@ -100,8 +106,9 @@ class Comparisons:
         self.distances: dict[Place, float | None] = {}
         """For each block whose updates or mean differ, the distance of its model as a share of the
         step; None if it has no model."""
+        self._nearly_rebuilt: set[int] = set()
+        """The heights whose models follow from their updates within the advised tolerance."""
         self._tolerance_ppm = tolerance_ppm
-        self._may_round_otherwise = may_round_otherwise(inputs)
         self._causes = innocent_causes(inputs)
         """Innocent reasons for a difference; with any, only the public files give findings."""
         self._sources = ["other sources of tclearn"] * inputs.other_sources
@@ -124,11 +131,6 @@ class Comparisons:
         )
         return has_control or not self._causes or self._tolerance_ppm is not None
 
-    @property
-    def has_tolerance(self) -> bool:
-        """Whether the auditor accepts rounding."""
-        return self._tolerance_ppm is not None
-
     def tolerates(self, distance: float, *, is_near: bool) -> bool:
         """Whether a model may be this far from ours, because this machine rounds otherwise.
 
@@ -137,6 +139,11 @@ class Comparisons:
         if self._tolerance_ppm is None or not (self._causes or is_near):
             return False
         return distance <= self._tolerance_ppm / _MILLION
+
+    def add_rebuilt(self, height: int, distance: float, *, is_near: bool) -> None:
+        """Note a model that differs from the one that its stored updates give here."""
+        if (self._causes or is_near) and distance <= ADVISED_PPM / _MILLION:
+            self._nearly_rebuilt.add(height)
 
     def add_equal(self, kind: Kind, signer: NodeId) -> None:
         """Note a statement that was reproduced exactly."""
@@ -156,17 +163,23 @@ class Comparisons:
         for (height, _), share in self.distances.items():
             if share is not None:
                 tally.add_distance(ModelDistance(height, share))
-        close_heights = self._find_close_heights()
+        close_heights = self._find_close_heights(self._tolerance_ppm)
+        advised_heights = self._find_close_heights(ADVISED_PPM)
         for kind, by_signer in self._differing.items():
             reproduced = {node for equal_kind, node in self._reproduced if equal_kind is kind}
             controls = reproduced - by_signer.keys()
             causes = self._causes or ([] if controls else [_NO_CONTROL])
-            excused = close_heights if kind in (Kind.UPDATES, Kind.MEANS) else set()
+            is_trained = kind in (Kind.UPDATES, Kind.MEANS)
+            excused = close_heights if is_trained else set()
+            covered = advised_heights if is_trained else set()
+            if kind in (Kind.MODELS, Kind.VERDICTS):
+                covered = self._nearly_rebuilt
             open_gaps = {Gap.SMALL, Gap.LARGE} if causes else {Gap.SMALL}
             if self._tolerance_ppm is None:
                 open_gaps.add(Gap.ROUNDING)
             unexplained: dict[NodeId, set[int]] = {}
             may_be_rounding = False
+            is_covered = True
             for signer, differing in by_signer.items():
                 for finding in differing.public_findings:
                     tally.add(finding)
@@ -176,19 +189,20 @@ class Comparisons:
                     if gap in open_gaps and height not in excused:
                         unexplained.setdefault(signer, set()).add(height)
                         may_be_rounding |= gap is not Gap.LARGE
+                        is_covered &= gap is Gap.ROUNDING or height in covered
             if unexplained:
                 rounding = [ROUNDING] if may_be_rounding else []
                 what = _describe(kind, unexplained)
-                tally.may_be_rounding |= may_be_rounding or self._may_round_otherwise
-                tally.not_reproduced(what, [*causes, *rounding, *self._sources])
+                needed_ppm = ADVISED_PPM if is_covered else math.inf
+                tally.not_reproduced(what, [*causes, *rounding, *self._sources], needed_ppm)
         if self._tolerance_ppm is not None and self._differing:
             tally.note_tolerated()
 
-    def _find_close_heights(self) -> set[int]:
-        """The heights at which the model of every branch is within the tolerance."""
-        if self._tolerance_ppm is None:
+    def _find_close_heights(self, tolerance_ppm: int | None) -> set[int]:
+        """The heights at which the model of every branch is within a tolerance."""
+        if tolerance_ppm is None:
             return set()
-        most = self._tolerance_ppm / _MILLION
+        most = tolerance_ppm / _MILLION
         measured = self.distances.items()
         far = {height for (height, _), share in measured if share is None or share > most}
         return {height for height, _ in self.distances} - far

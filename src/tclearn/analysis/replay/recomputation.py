@@ -11,7 +11,6 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.learning.setup.precision import is_built_in_on_cpu
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
@@ -52,12 +51,6 @@ class Recomputation:
             return "other sources of tclearn made the run"
         if inputs.unopened or not self.comparisons.all_reproduced or self.tolerated_models:
             return "not everything before it was reproduced"
-        # No tolerance applies to a simulation, so it must not undo what the auditor has accepted.
-        # An own attack computes in float32, even if the model is portable.
-        is_portable = inputs.coalition.plan.model.is_portable
-        is_exact = is_portable and is_built_in_on_cpu(inputs.scenario) and not self.tally.tolerated
-        if inputs.other_environment and self.comparisons.has_tolerance and not is_exact:
-            return "this machine may round differently, and no tolerance applies to a simulation"
         return None
 
     @property

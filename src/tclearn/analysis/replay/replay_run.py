@@ -6,6 +6,7 @@ are the same under any version. Other sources or libraries may simulate otherwis
 difference is only not reproduced.
 """
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -193,13 +194,14 @@ def _replay(
             _check_files(run, tally, with_summary=is_cut_short(stated))
         if has_same_blocks and whole:
             _check_checkpoints(run, [row.instance for row in outcome.instances], scratch, tally)
-            compare_results(run, repetition, inputs, tally, NO_WORKERS)
+            compare_results(run, repetition, inputs, tally, NO_WORKERS, trace)
         elif has_same_blocks and is_cut_short(stated):
             check_test_scores(run, [state for state in states.values() if state], inputs, tally)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     causes = simulation_causes(inputs) if has_same_blocks else tally.causes
     if causes and trace is not None and trace.parting is not None:
-        tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes)
+        needed_ppm = math.inf if has_same_blocks else 0  # other blocks have their own need
+        tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes, needed_ppm)
     if status not in frozenset(Ending):
         tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
     names = {find_folder(run / LEDGER_FOLDER, instance).name: end for instance, end in ends.items()}

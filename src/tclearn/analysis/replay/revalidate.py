@@ -244,6 +244,7 @@ class _Replica:
         if work.comparisons.tolerates(rebuilt.distance, is_near=rebuilt.is_near):
             work.tolerated_models.add(core.height)
             return
+        work.comparisons.add_rebuilt(core.height, rebuilt.distance, is_near=rebuilt.is_near)
 
         answers = signers.answers(leader, Proposal)
         gap = Gap.SMALL if rebuilt.is_near or rebuilt.distance <= _SMALL_DISTANCE else Gap.LARGE

@@ -23,11 +23,11 @@ from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_scores
 
 _SMOOTH_SCORES: Final = frozenset({"likelihood", "class-likelihood", "fit", "r2", "return"})
 """The scores that change only a little if the outputs of a model do."""
-_LAST_DIGITS_PPM: Final = 100
+LAST_DIGITS_PPM: Final = 100
 """The rounding error of a smooth score, in millionths."""
-_ROUNDING_MAX_PPM: Final = 50_000
+ROUNDING_MAX_PPM: Final = 50_000
 """A larger difference is never excused, even if one tied row of a rare class can cause it."""
-_DISTURBANCE: Final = 1e-5
+DISTURBANCE: Final = 1e-5
 """The relative error of an output: about a hundred times the precision of float32."""
 _THRESHOLD_FACTOR: Final = 4
 """A threshold is an earlier score less up to three standard errors, and a row moves each."""
@@ -67,7 +67,7 @@ class Assessment:
 def measure_rounding(spec: ModelSpec, weights: Weights, samples: Samples, score: str) -> int:
     """How far other kernels can move the score of a model on a set, in millionths."""
     if score in _SMOOTH_SCORES:
-        return _LAST_DIGITS_PPM
+        return LAST_DIGITS_PPM
 
     def score_with(error: float) -> int:
         model = partial(_disturb_outputs, spec, weights, error)
@@ -76,7 +76,7 @@ def measure_rounding(spec: ModelSpec, weights: Weights, samples: Samples, score:
 
     # The same disturbance in both directions turns every near tie at least once.
     exact_score = score_with(0)
-    return max(abs(score_with(error) - exact_score) for error in (_DISTURBANCE, -_DISTURBANCE))
+    return max(abs(score_with(error) - exact_score) for error in (DISTURBANCE, -DISTURBANCE))
 
 
 def _disturb_outputs(
@@ -101,14 +101,14 @@ class SetRounding:
 
     def grade(self, difference_ppm: int, factor: int = 1) -> Gap:
         """The size of a difference of two scores, or of values that move `factor` times as far."""
-        if abs(difference_ppm) <= _LAST_DIGITS_PPM:
+        if abs(difference_ppm) <= LAST_DIGITS_PPM:
             return Gap.ROUNDING
         return self.grade_move(abs(difference_ppm), factor)
 
     def grade_move(self, move_ppm: int, factor: int = 1) -> Gap:
         """The size of the move that a score must make, such as to cross its threshold."""
         rounding_ppm = factor * self.measure_ppm()
-        if move_ppm <= min(rounding_ppm, _ROUNDING_MAX_PPM):
+        if move_ppm <= min(rounding_ppm, ROUNDING_MAX_PPM):
             return Gap.ROUNDING
         one_row_ppm = 0 if self.score in _SMOOTH_SCORES else -(-PPM // max(self.row_count, 1))
         return Gap.SMALL if move_ppm <= max(rounding_ppm, one_row_ppm) else Gap.LARGE

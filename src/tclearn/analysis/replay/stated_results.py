@@ -11,7 +11,7 @@ Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import fields, replace
 from itertools import groupby
 from pathlib import Path
@@ -21,14 +21,12 @@ from tclearn.crypto.digest import sha256
 from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
-from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
-from tclearn.ledger.codes import Code
 from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
 from tclearn.ledger.storage.durability import read_regular
-from tclearn.simulation.coalition.evaluation import BASELINE_FAILED
+from tclearn.simulation.coalition.evaluation import BASELINE_FAILED, evaluate_on_test
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.workers import Workers
 from tclearn.simulation.engine.directory import TRACE_FILE
@@ -45,16 +43,19 @@ from tclearn.simulation.runs.summary import (
     read_summary_json,
     read_summary_or_unknown,
 )
-from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
+from tclearn.simulation.runs.summary_parts.performance import SCORES_FILE
 from tclearn.simulation.runs.writing.baseline_kernels import find_other_kernels
 from tclearn.simulation.runs.writing.measuring import begin_summary, write_results
 from tclearn.simulation.screening.result import Screening
 from tclearn.simulation.screening.trial import predict_screening
 
-from .differences import simulation_causes
+from .differences import ROUNDING, may_round_otherwise, simulation_causes, without_environment
 from .repetition import Repetition
 from .report import ReplayReportBuilder
-from .stated_values import Mismatch, compare_csv, compare_json, format_value
+from .result_differences import report_mismatch, report_rounded
+from .result_rounding import ResultRounding, depends_on_baselines
+from .stated_values import Mismatch, compare_csv, compare_json
+from .traces import TraceComparison
 
 _OF_THE_PROCESS: Final = (
     "started",
@@ -81,14 +82,17 @@ _SKIPPED: Final = frozenset(
     }
 )
 """The entries of a run that have checks of their own, or only serve to resume it."""
-_OF_BASELINES: Final = {
-    SUMMARY_FILE: re.compile(
-        r"(warnings|gain|trigger_control|trigger_at_cut_off\.1)\b"
-        r"|test_score\.(?!coalition)|performance\.scores\.\d+\.baselines\."
-    ),
-    SCORES_FILE: re.compile(r"row \d+, (baseline|own)_"),
-}
-"""By file, the beginnings of the places whose values depend on the baselines."""
+_STABLE: Final = re.compile(
+    r"(status|as_expected|verdicts|verdicts\.[^.]+(\.verdict)?|privacy|test_score|performance)$"
+    r"|(privacy\.(epsilon|delta)|gain|trigger_control|trigger_at_cut_off\.1)\b"
+    r"|test_score\.(?!coalition)|performance\.scores($|\.\d+\.(baselines|interval))"
+)
+"""The places of a summary that need no equal blocks, and that level L4 has not compared."""
+_UNSTABLE: Final = (
+    "warnings, times, traffic, the tables in metrics/, the trace, and all other results beside the "
+    "ledger, except scores on T, baselines, gains, epsilon and the status of each invariant"
+)
+NOT_FINISHED: Final = "the results were not compared: the run reports that it did not finish"
 _KEYS_MAX: Final = 10
 """The most keys that a sentence names."""
 
@@ -107,17 +111,14 @@ def compare_results(
     inputs: RunInputs,
     tally: ReplayReportBuilder,
     workers: Workers,
+    trace: TraceComparison | None = None,
 ) -> None:
     """Write the results of a simulation that gave the recorded blocks, and compare the run's."""
-    scenario, coalition, scratch = inputs.scenario, inputs.coalition, repetition.directory
-    beginning = replace(begin_summary(scenario, coalition), resumed_at=repetition.resumed_at)
+    scratch = repetition.directory
+    outcome = repetition.outcome
     stated = read_summary_or_unknown(run)
-    outcome = _with_expectations(repetition.outcome, stated)
-    summary = write_results(
-        scratch, scenario, coalition, beginning, outcome, workers, repetition.meter
-    )
-    # Every key is present, so that a difference is reported under its plain name.
-    ours = dict.fromkeys(field.name for field in fields(summary)) | summary.as_json()
+    summary = _write_results(repetition, inputs, stated, workers)
+    ours = _with_all_keys(summary)
     unrepeatable: tuple[str, ...] = _OF_THE_PROCESS
     # Notes follow from what the author wrote, which the stored scenario does not tell.
     tally.stated = f"the notes on settings, {_ALWAYS_STATED}" if stated.notes else _ALWAYS_STATED
@@ -127,54 +128,154 @@ def compare_results(
         places = tuple(f"screening.{name}" for name in others)
         unrepeatable += places
         tally.stated = ", ".join((*places, tally.stated))
-    causes = find_other_kernels(stated, scenario, coalition, workers)
-    has_other_kernels = bool(causes)
-    has_other_baselines = _list_failed_baselines(stated) != _list_failed_baselines(summary)
-    if has_other_baselines:
-        causes.append("a baseline that failed on one machine only, as for lack of memory")
 
-    def is_excused(file: str, mismatch: Mismatch) -> bool:
-        if not _OF_BASELINES[file].match(mismatch.place):
-            return False
-        return has_other_kernels or (file == SUMMARY_FILE and _may_follow_from_failure(mismatch))
-
-    def report(file: str, mismatches: Iterable[Mismatch]) -> None:
-        if causes and file in _OF_BASELINES:
-            listed = list(mismatches)
-            excusable = [mismatch for mismatch in listed if is_excused(file, mismatch)]
-            report_mismatches(file, excusable, inputs, tally, causes)
-            mismatches = [mismatch for mismatch in listed if not is_excused(file, mismatch)]
-        report_mismatches(file, mismatches, inputs, tally)
-
-    try:
-        mismatches = compare_json("", ours, read_summary_json(run))
-    except ReportError as error:
-        tally.leave(f"{SUMMARY_FILE} was not compared: {error}")
-    else:
-        results = [mismatch for mismatch in mismatches if mismatch.place not in unrepeatable]
-        kept = _pass_over_absent(SUMMARY_FILE, results, inputs, tally)
-        for _, of_one_key in groupby(kept, lambda mismatch: mismatch.place.partition(".")[0]):
-            report(SUMMARY_FILE, of_one_key)
+    # Once the trace has repeated too, another machine explains nothing but rounding.
+    has_same_lines = trace is not None and trace.parting is None
+    has_same_trace = has_same_lines or stated.trace_digest == summary.trace_digest
+    causes = simulation_causes(without_environment(inputs) if has_same_trace else inputs)
+    judge = _ResultJudge(
+        inputs, tally, workers, outcome.model, stated=stated, ours=summary, causes=causes
+    )
+    judge.compare_summary(run, ours, lambda place: place not in unrepeatable)
     for name in _list_results(scratch.path):
         if name == PREPROCESSING_FILE and not (run / name).exists():
             continue  # it states nothing, because the preprocessing is then fitted again
-        if name == SCORES_FILE and has_other_baselines and stated.performance is not None:
+        if name == SCORES_FILE and judge.has_other_baselines and stated.performance is not None:
             # It may have other columns than ours, but must repeat the summary, which was compared.
             table = csv_text(tabulate_scores(stated.performance.scores))
             (scratch.path / name).write_bytes(table.encode())
         try:
             mismatches = _compare_file(scratch.path / name, run / name)
-            report(name, _pass_over_absent(name, mismatches, inputs, tally))
+            judge.report(name, _pass_over_absent(name, mismatches, inputs, tally))
         except OSError as error:
             tally.leave(describe_unread(name, error))
+
+
+def compare_stable_results(
+    run: Path,
+    repetition: Repetition,
+    inputs: RunInputs,
+    tally: ReplayReportBuilder,
+    workers: Workers,
+    final_model: bytes | None,
+) -> None:
+    """Compare the main results with those of a simulation whose blocks are rounded otherwise.
+
+    Rounding may have turned one of its votes, so no difference is a finding.
+
+    Args:
+        final_model: The stored model that the run's scores refer to, if it states any.
+    """
+    tally.limit("The blocks repeat only within the tolerance, so their timing was not compared.")
+    stated = read_summary_or_unknown(run)
+    if is_cut_short(stated):
+        tally.leave(NOT_FINISHED)
+        return
+
+    # The simulated model has gathered the rounding of all rounds, so the stored one is scored.
+    model = final_model or repetition.outcome.model
+    on_test = evaluate_on_test(inputs.scenario, inputs.coalition, model, workers=workers)
+    outcome = replace(repetition.outcome, model=model, on_test=on_test)
+    summary = _write_results(replace(repetition, outcome=outcome), inputs, stated, workers)
+    causes = simulation_causes(inputs) or [ROUNDING]
+    judge = _ResultJudge(inputs, tally, workers, model, stated=stated, ours=summary, causes=causes)
+    judge.compare_summary(run, _with_all_keys(summary), lambda place: bool(_STABLE.match(place)))
+    tally.stated = _UNSTABLE
+
+
+def _write_results(
+    repetition: Repetition, inputs: RunInputs, stated: Summary, workers: Workers
+) -> Summary:
+    scenario = inputs.scenario
+    coalition = inputs.coalition
+    beginning = replace(begin_summary(scenario, coalition), resumed_at=repetition.resumed_at)
+    outcome = _with_expectations(repetition.outcome, stated)
+    return write_results(
+        repetition.directory, scenario, coalition, beginning, outcome, workers, repetition.meter
+    )
+
+
+def _with_all_keys(summary: Summary) -> dict[str, Any]:
+    """The JSON of a summary with every key, so that a difference has its plain name."""
+    return dict.fromkeys(field.name for field in fields(summary)) | summary.as_json()
+
+
+class _ResultJudge:
+    """Sorts the differences between stated and repeated results by what can have caused them."""
+
+    def __init__(
+        self,
+        inputs: RunInputs,
+        tally: ReplayReportBuilder,
+        workers: Workers,
+        final_model: bytes,
+        *,
+        stated: Summary,
+        ours: Summary,
+        causes: Sequence[str],
+    ) -> None:
+        self.has_other_baselines = _list_failed_baselines(stated) != _list_failed_baselines(ours)
+        self._inputs = inputs
+        self._tally = tally
+        self._causes = causes
+        """The innocent reasons for a difference of any size."""
+        self._solver_causes = find_other_kernels(stated, inputs.scenario, inputs.coalition, workers)
+        self._rounding = ResultRounding(inputs, final_model, workers, bool(self._solver_causes))
+
+    def compare_summary(
+        self, run: Path, ours: dict[str, Any], is_compared: Callable[[str], bool]
+    ) -> None:
+        """Report how some places of a run's summary differ, key by key."""
+        try:
+            mismatches = compare_json("", ours, read_summary_json(run))
+        except ReportError as error:
+            self._tally.leave(f"{SUMMARY_FILE} was not compared: {error}")
+            return
+        results = [mismatch for mismatch in mismatches if is_compared(mismatch.place)]
+        kept = _pass_over_absent(SUMMARY_FILE, results, self._inputs, self._tally)
+        for _, of_one_key in groupby(kept, lambda mismatch: mismatch.place.partition(".")[0]):
+            self.report(SUMMARY_FILE, of_one_key)
+
+    def report(self, file: str, mismatches: Iterable[Mismatch]) -> None:
+        """Report the first difference that nothing explains, or else one of each explanation."""
+        tally = self._tally
+        in_last_digit = None
+        of_failure = None
+        rounded = []
+        for mismatch in mismatches:
+            if mismatch.is_rounding:
+                in_last_digit = in_last_digit or mismatch
+            elif self.has_other_baselines and _may_follow_from_failure(file, mismatch):
+                of_failure = of_failure or mismatch
+            elif self._may_round(file, mismatch) and self._rounding.explains(file, mismatch):
+                rounded.append(mismatch)
+            else:
+                report_mismatch(file, mismatch, self._causes, tally)
+                return
+
+        causes = simulation_causes(self._inputs)
+        report_rounded(file, rounded, [*causes, *self._solver_causes], tally)
+        if of_failure is not None:
+            failure = "a baseline that failed on one machine only, as for lack of memory"
+            report_mismatch(file, of_failure, [*causes, failure], tally)
+        if in_last_digit is not None:
+            tally.limit(
+                f"{file} is equal only up to the seventh digit, as in {in_last_digit.place}."
+            )
+
+    def _may_round(self, file: str, mismatch: Mismatch) -> bool:
+        has_other_solver = bool(self._solver_causes) and depends_on_baselines(file, mismatch)
+        return has_other_solver or may_round_otherwise(self._inputs)
 
 
 def _list_failed_baselines(summary: Summary) -> list[str]:
     return [warning for warning in summary.warnings or () if BASELINE_FAILED in warning]
 
 
-def _may_follow_from_failure(mismatch: Mismatch) -> bool:
+def _may_follow_from_failure(file: str, mismatch: Mismatch) -> bool:
     """A baseline that fails loses its scores, and changes no score of another one."""
+    if file != SUMMARY_FILE or not depends_on_baselines(file, mismatch):
+        return False
     is_score = mismatch.place.startswith(("test_score.", "performance."))
     return not is_score or mismatch.ours is None or mismatch.theirs is None
 
@@ -196,34 +297,6 @@ def _pass_over_absent(
 def describe_unread(file: str, error: OSError) -> str:
     """The reason why a file leaves an audit incomplete."""
     return f"{file} is missing or unreadable, and was not compared: {error.strerror}"
-
-
-def report_mismatches(
-    file: str,
-    mismatches: Iterable[Mismatch],
-    inputs: RunInputs,
-    tally: ReplayReportBuilder,
-    own_causes: Sequence[str] = (),
-) -> None:
-    """Report the first of some differences that exceeds rounding, or else the rounding.
-
-    Args:
-        own_causes: Innocent reasons for a difference that hold only for these values.
-    """
-    rounded = None
-    for mismatch in mismatches:
-        if mismatch.is_rounding:
-            rounded = rounded or mismatch
-            continue
-        if causes := [*simulation_causes(inputs), *own_causes]:
-            tally.not_reproduced(f"{mismatch.place} of {file}", causes)
-            if not inputs.coalition.plan.model.is_portable:
-                tally.may_be_rounding |= bool(inputs.other_environment)
-        else:
-            tally.add(make_finding(file, mismatch))
-        return
-    if rounded is not None:
-        tally.limit(f"{file} is equal only up to the seventh digit, as in {rounded.place}.")
 
 
 def _predict_screening(inputs: RunInputs, outcome: Outcome, stated: Summary) -> dict[str, Any]:
@@ -272,21 +345,3 @@ def _compare_content(ours: bytes, theirs: bytes) -> list[Mismatch]:
         return list(compare_json("", parse_content(ours), parse_content(theirs)))
     except (ValueError, LookupError, TypeError, RecursionError):
         return []  # the files then differ as wholes
-
-
-def make_finding(file: str, mismatch: Mismatch) -> Finding:
-    """The finding for a value of a file beside the ledger."""
-    expected, found = format_value(mismatch.ours), format_value(mismatch.theirs)
-    # A report is passed on, and these values may be a patient's.
-    if file in (PREDICTIONS_FILE, PREPROCESSING_FILE):
-        expected, found = "as it is computed here", "another"
-    return Finding(
-        code=Code.SUMMARY_DIFFERS if file == SUMMARY_FILE else Code.RESULT_DIFFERS,
-        level="LA",
-        node=None,
-        height=None,
-        file=file,
-        offset=None,
-        expected=f"{mismatch.place} {expected}",
-        found=found,
-    )

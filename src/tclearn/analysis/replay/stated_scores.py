@@ -6,7 +6,7 @@ docs/spec/recomputation.md, results beside the ledger.
 """
 
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -42,10 +42,12 @@ from tclearn.simulation.runs.summary_parts.performance import (
     Performance,
 )
 
-from .differences import innocent_causes
+from .differences import innocent_causes, without_environment
 from .report import ReplayReportBuilder
+from .result_differences import make_finding, report_mismatch
+from .result_rounding import ResultRounding
 from .rounding import Gap, SetRounding, measure_rounding
-from .stated_results import describe_unread, make_finding
+from .stated_results import describe_unread
 from .stated_values import Mismatch, compare_csv, compare_json, format_value
 
 _STILL_STATED: Final = (
@@ -59,32 +61,42 @@ _OUTPUT_ROUNDING: Final = 1e-4
 
 def check_test_scores(
     run: Path, ends: Collection[ChainState], inputs: RunInputs, tally: ReplayReportBuilder
-) -> None:
-    """Evaluate the model at the stated head of the chain on T, and compare what the run states."""
+) -> bytes | None:
+    """Evaluate the model at the stated head of the chain on T, and compare what the run states.
+
+    Returns:
+        The file of that model; None if no scores were compared.
+    """
     try:
         stated = read_summary(run)
     except ReportError as error:
         if not is_absent(run / SUMMARY_FILE):  # a missing summary states nothing
             tally.leave(f"the test scores were not compared: {error}")
-        return
+        return None
     coalition = inputs.coalition
     if not (stated.test_score or stated.test_recalls or stated.performance):
-        return
+        return None
     if not len(coalition.cohort.test_set):
         tally.add(make_finding(SUMMARY_FILE, Mismatch("without a test set,", None, "test scores")))
-        return
+        return None
     end = _find_stated_end(stated, ends, tally)
     if end is None:
-        return
+        return None
     try:
         file = BlobStore(run / BLOBS_FOLDER).get(end.model.file)
         weights = from_bytes(coalition.plan.model, file)
     except BlobError:
-        return  # a finding of level L3
+        return None  # a finding of level L3
     except WeightsError as error:
         tally.leave(f"the test scores were not compared: {error}")
-        return
-    model = _FinalModel(inputs, tally, weights, score_held_out(coalition, weights))
+        return None
+    model = _FinalModel(
+        inputs=inputs,
+        tally=tally,
+        weights=weights,
+        on_test=score_held_out(coalition, weights),
+        rounding=ResultRounding(inputs, file),
+    )
     model.report(SUMMARY_FILE, model.compare_summary(stated))
     are_compared = [
         model.check_table(run, name, stated.performance) for name in (SCORES_FILE, PREDICTIONS_FILE)
@@ -93,6 +105,7 @@ def check_test_scores(
     tally.stated = _STILL_STATED.format(checked)
     if stated.trigger_success is not None:  # its control is a baseline
         tally.stated = f"the backdoor's control, {tally.stated}"
+    return file
 
 
 def _find_stated_end(
@@ -118,6 +131,9 @@ class _FinalModel:
     tally: ReplayReportBuilder
     weights: Weights
     on_test: HeldOutModel
+    rounding: ResultRounding
+    tied_places: set[str] = field(default_factory=set)
+    """The scores that a tie may have moved: float32 kernels can round equal rows unequally."""
     has_rounded_score: bool = False
     """Whether a stated score was equal only up to rounding."""
 
@@ -126,16 +142,23 @@ class _FinalModel:
         return self.inputs.coalition.plan.reported_score
 
     def report(self, file: str, mismatches: Iterable[Mismatch]) -> None:
-        """Report the first difference of a file."""
-        first = next(iter(mismatches), None)
-        if first is None:
-            return
-        finding = make_finding(file, first)
-        if causes := innocent_causes(self.inputs):
-            what = f"{file}, with {finding.found} instead of {finding.expected}"
-            self.tally.not_reproduced(what, causes)
-        else:
-            self.tally.add(finding)
+        """Report the first difference of a file that no other machine explains, or else any."""
+        explained = None
+        for mismatch in mismatches:
+            if not self._may_be_of_machine(file, mismatch):
+                causes = innocent_causes(without_environment(self.inputs))
+                report_mismatch(file, mismatch, causes, self.tally)
+                return
+            explained = explained or mismatch
+        if explained is not None:
+            report_mismatch(file, explained, innocent_causes(self.inputs), self.tally)
+
+    def _may_be_of_machine(self, file: str, mismatch: Mismatch) -> bool:
+        if not self.inputs.other_environment:
+            return False
+        if file == SCORES_FILE:  # it is compared with the summary, and nothing is computed
+            return False
+        return mismatch.place in self.tied_places or self.rounding.explains(file, mismatch)
 
     def compare_summary(self, stated: Summary) -> Iterator[Mismatch]:
         """Compare each score that a summary states; earlier releases state fewer."""
@@ -272,6 +295,8 @@ class _FinalModel:
         samples = test_set.take(rows[metric.select(test_set, rows)])
         measure = partial(measure_rounding, spec, self.weights, samples, metric.score)
         gap = SetRounding(metric.score, len(samples), measure).grade(pair.ours - pair.theirs)
+        if gap is Gap.SMALL and not spec.is_portable:
+            self.tied_places.add(pair.place)
         if gap is Gap.ROUNDING:
             self.has_rounded_score = True
             self.tally.limit("Some test scores are equal only up to rounding.")

@@ -1,5 +1,6 @@
 """Level L5 for the step limit: repeats the founders' trial on G, and compares its result."""
 
+import math
 from functools import partial
 from typing import Final
 
@@ -18,9 +19,7 @@ _LAST_DIGIT: Final = 0.1
 """A length has two digits, so the least rounding can change it by up to this share."""
 
 
-def repeat_step_trial(
-    inputs: RunInputs, tally: ReplayReportBuilder, progress: Progress, *, is_tolerant: bool
-) -> None:
+def repeat_step_trial(inputs: RunInputs, tally: ReplayReportBuilder, progress: Progress) -> None:
     """Report a step limit in the genesis that the trial does not give here."""
     coalition = inputs.coalition
     watch = partial(progress, "repeating the trial on G")
@@ -29,15 +28,17 @@ def repeat_step_trial(
     if ours == recorded:
         return
     causes = innocent_causes(inputs)
+    needed_ppm = math.inf
     if _differ_in_last_digit(ours, recorded):
-        if is_tolerant:
+        needed_ppm = 0
+        if tally.tolerates(needed_ppm):
             tally.note_tolerated()
             return
         causes.append(ROUNDING)
     expected = f"{_describe(ours)}, as the trial on G gives"
     actual = f"{_describe(recorded)} in the genesis"
     if causes:
-        tally.not_reproduced(f"{actual}, instead of {expected}", causes)
+        tally.not_reproduced(f"{actual}, instead of {expected}", causes, needed_ppm)
     else:
         tally.add(
             Finding(Code.STEP_LIMIT_DIFFERS, "L5", None, 0, SCENARIO_FILE, None, expected, actual)

@@ -15,6 +15,7 @@ from tclearn.fl.lru_cache import LruCache
 from tclearn.loading.scenario import iter_files
 
 if TYPE_CHECKING:
+    from tclearn.fl.models.model import Weights
     from tclearn.fl.training.baselines import BaselineModels, Learner
     from tclearn.fl.validation.validate import Score
 
@@ -117,7 +118,7 @@ def _score_models(
 ) -> tuple[ScoredBaselines, Mapping[str, str]]:
     from .held_out import score_held_out
 
-    train = partial(_train_models, scenario, coalition, workers)
+    train = partial(train_run_baselines, scenario, coalition, workers)
     models, in_training = train() if key is None else _MODELS.get_or_compute(key, train)
     failures = dict(in_training)
     scored = {}
@@ -140,9 +141,10 @@ def _noting_failure(failures: dict[str, str], baselines: Sequence[str]) -> Itera
             failures.setdefault(name, reason)
 
 
-def _train_models(
-    scenario: Scenario, coalition: "Coalition", workers: "Workers"
+def train_run_baselines(
+    scenario: Scenario, coalition: "Coalition", workers: "Workers", start: "Weights | None" = None
 ) -> tuple["BaselineModels", Mapping[str, str]]:
+    """Train the baselines, by default from the first model; also return why any has failed."""
     from tclearn.fl.models.model import from_bytes
     from tclearn.fl.training.baselines import train_baselines
 
@@ -150,7 +152,8 @@ def _train_models(
     training = plan.training
     if plan.semantics.has_fair_baselines:
         training = replace(training, prox=0.0)  # there is no common model to stay close to
-    start = from_bytes(plan.model, coalition.first_model.file)
+    if start is None:
+        start = from_bytes(plan.model, coalition.first_model.file)
     failures: dict[str, str] = {}
     models = train_baselines(
         plan.model,

@@ -8,6 +8,7 @@ kernels are stated beside the results, and not in the launch.
 from dataclasses import replace
 from typing import Final
 
+from tclearn.config.provenance import environment
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import printable
 from tclearn.osutil.engines.local import LocalEngine
@@ -18,6 +19,7 @@ from ..summary import Summary
 
 KERNELS_KEY: Final = "baseline kernels"
 """Its key in the `environment` of a summary."""
+_SOLVERS: Final = ("numpy", "scipy")
 _UNKNOWN: Final = "those of a cluster"
 
 
@@ -36,9 +38,13 @@ def find_other_kernels(
 ) -> list[str]:
     """The reason why baselines may come out otherwise here than in a run; none if they cannot."""
     here = _describe_kernels(scenario, coalition, workers)
-    there = (stated.environment or {}).get(KERNELS_KEY)
-    if here is None or there is None or here == there != _UNKNOWN:
+    stated_environment = stated.environment or {}
+    there = stated_environment.get(KERNELS_KEY)
+    if here is None or there is None:
         return []
+    if here == there != _UNKNOWN:
+        solvers = (name for name in _SOLVERS if stated_environment.get(name) != environment()[name])
+        return [f"another version of {name}, which fits linear baselines" for name in solvers]
     return [f"the kernels of linear baselines ({printable(there)} there and {here} here)"]
 
 

@@ -1,0 +1,168 @@
+"""Decides whether another machine's rounding explains a difference in a run's stated results.
+
+Rounding reaches a score only through a model, so its effect is measured: each model is disturbed
+far more than rounding does, and scored again. A baseline is also trained from a disturbed start,
+because training can amplify an error. Counts, times and invariants follow from the blocks and the
+trace, and are never rounded. Source: docs/spec/recomputation.md, results beside the ledger.
+"""
+
+import math
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property, partial
+from typing import Final
+
+import numpy as np
+import torch
+
+from tclearn.config.schema.units import PPM
+from tclearn.fl.evaluation.performance import list_metrics
+from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.ledger.audit.summary import SUMMARY_FILE
+from tclearn.simulation.coalition.baselines import score_run_baselines, train_run_baselines
+from tclearn.simulation.coalition.held_out import HeldOutModel, score_held_out
+from tclearn.simulation.coalition.workers import NO_WORKERS, Workers
+from tclearn.simulation.runs.measurements.performance_files import group_by_site
+from tclearn.simulation.runs.reading.inputs import RunInputs
+from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
+
+from .rounding import DISTURBANCE, LAST_DIGITS_PPM
+from .stated_values import Mismatch
+
+_OF_BASELINES: Final = {
+    SUMMARY_FILE: re.compile(
+        r"(warnings|gain|trigger_control|trigger_at_cut_off\.1)\b(?!.*row_count)"
+        r"|test_score\.(?!coalition)|performance\.scores\.\d+\.baselines\."
+    ),
+    SCORES_FILE: re.compile(r"row \d+, (baseline|own)_"),
+}
+"""By file, the beginnings of the places whose values depend on the baselines."""
+_OF_FINAL_MODEL: Final = {
+    SUMMARY_FILE: re.compile(
+        r"(test_score|test_recalls|certified)\.|trigger_"
+        r"|performance\.(cut_off|mean_risk|scores\.\d+\.(score|interval))"
+    ),
+    SCORES_FILE: re.compile(r"row \d+, \w+_score"),
+}
+"""By file, the beginnings of the other places that hold scores on T."""
+_DERIVED_FACTOR: Final = 4
+"""The end of a gain's interval has two scores and about two standard errors; a row moves each."""
+
+
+def depends_on_baselines(file: str, mismatch: Mismatch) -> bool:
+    """Whether a value follows from models that no block confirms."""
+    return file in _OF_BASELINES and _OF_BASELINES[file].match(mismatch.place) is not None
+
+
+def measure_size_ppm(file: str, mismatch: Mismatch) -> float:
+    """The difference of two scores, or the relative one of other decimals; otherwise infinite."""
+    ours = mismatch.ours
+    theirs = mismatch.theirs
+    if type(ours) is int and type(theirs) is int and _is_score(file, mismatch):
+        return abs(ours - theirs)
+    if not (isinstance(ours, float) and isinstance(theirs, float) and math.isfinite(ours - theirs)):
+        return math.inf
+    scale = 1 if _is_score(file, mismatch) else max(abs(ours), abs(theirs))
+    return PPM * abs(ours - theirs) / scale
+
+
+def _is_score(file: str, mismatch: Mismatch) -> bool:
+    if depends_on_baselines(file, mismatch):
+        return True
+    return file in _OF_FINAL_MODEL and _OF_FINAL_MODEL[file].match(mismatch.place) is not None
+
+
+@dataclass(frozen=True)
+class ResultRounding:
+    """The reach of rounding in one run. It is measured only when a score differs."""
+
+    inputs: RunInputs
+    final_model: bytes
+    """The file of the model that is scored on T."""
+    workers: Workers = NO_WORKERS
+    has_other_solver: bool = False
+    """Whether other kernels or libraries have fitted the run's linear baselines."""
+
+    def explains(self, file: str, mismatch: Mismatch) -> bool:
+        """Whether rounding may have caused a difference."""
+        size_ppm = measure_size_ppm(file, mismatch)
+        if size_ppm <= LAST_DIGITS_PPM or self._is_unbounded(file, mismatch):
+            return True
+        if not _is_score(file, mismatch):
+            return False
+        move_ppm = self._final_move_ppm
+        if depends_on_baselines(file, mismatch):
+            move_ppm = max(move_ppm, self._baseline_move_ppm)
+        if size_ppm == math.inf:  # a warning or an answer changes only if some score jumps
+            return move_ppm > LAST_DIGITS_PPM
+        return size_ppm <= _DERIVED_FACTOR * move_ppm
+
+    def _is_unbounded(self, file: str, mismatch: Mismatch) -> bool:
+        """Whether rounding reaches a value in a way that no disturbance here imitates."""
+        is_float32 = not self.inputs.coalition.plan.model.is_portable
+        if file == PREDICTIONS_FILE:  # large weights magnify the error of a single output
+            return is_float32 or mismatch.is_within(LAST_DIGITS_PPM / PPM)
+        if mismatch.place.startswith("records.years"):  # they come from further trainings
+            return True
+        if self.inputs.scenario.training.device != "cpu":  # a GPU may keep fewer digits
+            return _is_score(file, mismatch)
+        # L-BFGS ignores the start, and stops before the optimum.
+        return is_float32 and self.has_other_solver and depends_on_baselines(file, mismatch)
+
+    @cached_property
+    def _final_move_ppm(self) -> float:
+        coalition = self.inputs.coalition
+        if not len(coalition.cohort.test_set):
+            return 0
+        weights = from_bytes(coalition.plan.model, self.final_model)
+        measure = partial(self._measure_move, score_held_out(coalition, weights), weights)
+        # The same disturbance in both directions turns every near tie at least once.
+        return max(measure(DISTURBANCE), measure(-DISTURBANCE))
+
+    @cached_property
+    def _baseline_move_ppm(self) -> float:
+        scenario = self.inputs.scenario
+        coalition = self.inputs.coalition
+        if scenario.training.baselines == "none" or not len(coalition.cohort.test_set):
+            return 0
+        exact = score_run_baselines(scenario, coalition, self.workers)
+        start = from_bytes(coalition.plan.model, coalition.first_model.file)
+        moves = [0.0]
+        for error in (DISTURBANCE, -DISTURBANCE):
+            trained, _ = train_run_baselines(
+                scenario, coalition, self.workers, _disturb(start, error)
+            )
+            if exact.keys() - trained.keys():
+                return math.inf
+            for name, models in exact.items():
+                pairs = zip(models, trained[name], strict=True)
+                moves += (self._measure_move(model, weights, error) for model, weights in pairs)
+        return max(moves)
+
+    def _measure_move(self, exact: HeldOutModel, weights: Weights, error: float) -> float:
+        """The largest change of any score on T, if some weights are disturbed."""
+        disturbed = score_held_out(self.inputs.coalition, _disturb(weights, error))
+        pairs = zip(self._list_scores(exact), self._list_scores(disturbed), strict=False)
+        return max(abs((before or 0) - (after or 0)) for before, after in pairs)
+
+    def _list_scores(self, model: HeldOutModel) -> Iterator[float | None]:
+        yield model.score_ppm
+        for scores in (model.recalls, model.triggers, model.triggers_at_cut_off):
+            yield from scores.values()
+        if model.rows is None:
+            return
+        coalition = self.inputs.coalition
+        for metric in list_metrics(coalition.plan.model, coalition.plan.reported_score):
+            for _, rows in group_by_site(coalition.cohort):
+                yield model.rows.score(metric, rows)
+        if model.rows.cut_off is not None:
+            yield PPM * model.rows.cut_off.probability
+
+
+def _disturb(weights: Weights, error: float) -> Weights:
+    rng = np.random.default_rng(0)
+    return {
+        name: tensor * (1 + error * torch.tensor(rng.standard_normal(tensor.shape, np.float32)))
+        for name, tensor in weights.items()
+    }

@@ -1,0 +1,177 @@
+"""Neither another machine nor a tolerance excuses a result that rounding cannot explain."""
+
+import json
+import re
+import shutil
+from dataclasses import replace
+from functools import reduce
+from operator import getitem
+from unittest.mock import patch
+
+import pytest
+
+import tclearn
+from tclearn import system
+from tclearn.config.provenance import provenance
+from tclearn.fl.models.model import from_bytes
+from tclearn.simulation.coalition import baselines
+from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
+from tclearn.simulation.runs.reading import inputs
+from tests.support.campaign import thinned
+from tests.support.portable import call_elsewhere
+from tests.support.program import summary
+
+pytestmark = pytest.mark.slow
+
+SMALL = """
+scenario: small
+rounds: 1
+hospitals: 4
+signature: Ed25519
+protocol: majority
+ledger: {witnesses: 1}
+model: logistic
+training: {scheme: fedavg, epochs: 1}
+"""
+FLOAT32 = "training.precision=float32"
+MLP = "model={kind: mlp, hidden: [8]}"
+POINT_PPM = 10_000
+SCORES_AND_INVARIANTS = re.compile(
+    r"(global_score|test_score|test_recalls)\..*|verdicts\..*\.verdict"
+    r"|performance\.scores\.\d+\.(score|interval|baselines).*|gain\..*\.(scores|gain|interval).*"
+)
+MAIN = "test_score.coalition", "test_score.local", "gain.total.gain", "verdicts.agreement.verdict"
+
+
+def make_run(folder, *settings):
+    return tclearn.run(SMALL, folder / "run", settings=settings).path
+
+
+@pytest.fixture(scope="module")
+def portable(tmp_path_factory):
+    return make_run(tmp_path_factory.mktemp("portable"))
+
+
+@pytest.fixture(scope="module")
+def float32(tmp_path_factory):
+    return make_run(tmp_path_factory.mktemp("float32"), FLOAT32, MLP)
+
+
+def list_places(value, path=()):
+    if isinstance(value, dict | list):
+        for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from list_places(inner, (*path, str(key)))
+    elif value is not None:
+        yield ".".join(path)
+
+
+def forge(run, folder, place, change=-POINT_PPM):
+    """Copy a run, and move one number of its summary or turn one word."""
+    stated = summary(run)
+    *parents, key = (int(key) if key.isdigit() else key for key in place.split("."))
+    parent = reduce(getitem, parents, stated)
+    if isinstance(parent[key], str):
+        parent[key] = "undecided" if parent[key] == "held" else "held"
+    else:
+        parent[key] += change
+    copy = shutil.copytree(run, folder / place)
+    (copy / "run.json").write_text(json.dumps(stated), "utf-8")
+    return copy
+
+
+def audit_elsewhere(run, tolerance=None, error=0.0, **options):
+    """Audit in another environment, in which every update is off by a share."""
+    begin = BatchTraining.begin
+
+    def add_error(trained):
+        return replace(trained, delta=trained.delta * (1 + error))
+
+    def begin_with_error(*arguments, **keywords):
+        return begin(*arguments, **keywords).then(add_error)
+
+    here = replace(provenance(), environment={"processor": "other"})
+    with (
+        patch.object(inputs, "provenance", lambda: here),
+        patch.object(BatchTraining, "begin", begin_with_error),
+    ):
+        return tclearn.audit(run, level="L5", tolerance=tolerance, **options)
+
+
+@pytest.mark.campaign
+@pytest.mark.skipif("avx2" not in system.processor_flags(), reason="it has one set of kernels")
+def test_with_other_kernels_every_edited_score_and_invariant_is_a_finding(
+    portable, float32, tmp_path
+):
+    places = filter(SCORES_AND_INVARIANTS.fullmatch, list_places(summary(portable)))
+    runs = {place: forge(portable, tmp_path, place) for place in thinned(places, MAIN)}
+    assert runs.keys() >= set(MAIN)
+    expected = dict.fromkeys(runs, (1, 1)) | {"portable": (0, 0), "float32": (3, 0)}
+    runs |= {"portable": portable, "float32": float32}
+
+    strict = {name: ["audit", run, "--level", "L5"] for name, run in runs.items()}
+    tolerant = {f"~{name}": [*words, "--tolerance", "0.1%"] for name, words in strict.items()}
+    audits = call_elsewhere(strict | tolerant)
+    assert {name: (audits[name][0], audits[f"~{name}"][0]) for name in runs} == expected
+
+
+def test_a_claim_of_other_kernels_excuses_no_portable_baseline(portable, tmp_path):
+    claiming = forge(portable, tmp_path, "environment.baseline kernels")
+    (finding,) = audit_elsewhere(forge(claiming, tmp_path, "test_score.local"), "50%").findings
+    score = summary(portable)["test_score"]["local"]
+    assert (finding.expected, finding.found) == (
+        f"test_score.local {score}",
+        f"{score - POINT_PPM}",
+    )
+
+
+@pytest.mark.parametrize("place", MAIN)
+def test_a_tolerance_skips_no_main_result_in_float32(float32, tmp_path, place):
+    forged = forge(float32, tmp_path, place, -3 * POINT_PPM)
+    assert audit_elsewhere(forged, "0.1%").exit_status == 1
+    with_other_blocks = audit_elsewhere(forged, "0.1%", error=1e-5)
+    assert with_other_blocks.exit_status == (1 if place == "test_score.coalition" else 3)
+
+
+def test_a_tolerance_skips_no_result_of_own_code(tmp_path):
+    (tmp_path / "own.py").write_text("def combine(updates, faulty):\n    return updates.mean(0)\n")
+    (tmp_path / "small.yaml").write_text(SMALL + "combination: {rules: [own.py]}")
+    run = tclearn.run(tmp_path / "small.yaml", tmp_path / "run", allow_code=True).path
+    assert audit_elsewhere(run, "0.1%", allow_code=True).exit_status == 0
+    report = audit_elsewhere(forge(run, tmp_path, "test_score.local"), "50%", allow_code=True)
+    (gap,) = report.incomplete_because
+    score = summary(run)["test_score"]["local"]
+    assert (report.exit_status, f"{score}, found {score - POINT_PPM}" in gap) == (3, True)
+
+
+@pytest.mark.parametrize(("error", "is_advised"), [(1e-5, True), (0.02, False)])
+def test_the_tolerance_is_advised_only_if_it_covers_the_distance(float32, error, is_advised):
+    assert audit_elsewhere(float32, error=error).may_be_rounding is is_advised
+    assert audit_elsewhere(float32, "0.1%", error).exit_status == (0 if is_advised else 3)
+
+
+def test_a_tolerance_bounds_the_last_digits_of_a_score_but_no_count(portable, tmp_path):
+    rounded = forge(portable, tmp_path, "test_score.local", 17)
+    report = audit_elsewhere(rounded)
+    assert report.may_be_rounding
+    assert "0.0017 %" in report.incomplete_because[0]
+    assert [audit_elsewhere(rounded, share).exit_status for share in ("0.001%", "0.1%")] == [3, 0]
+    miscounted = forge(portable, tmp_path, "gain.total.row_count", 1)
+    assert audit_elsewhere(miscounted, "50%").exit_status == 1
+
+
+def test_baselines_that_amplify_their_rounding_are_no_finding(tmp_path):
+    train = baselines.train_run_baselines
+
+    def train_otherwise(scenario, coalition, workers):
+        start = from_bytes(coalition.plan.model, coalition.first_model.file)
+        return train(
+            scenario, coalition, workers, {name: w * (1 + 2e-7) for name, w in start.items()}
+        )
+
+    unstable = "training.learning_rate=3", "training.epochs=4", "training.batch_size=8"
+    with patch.multiple(
+        baselines, train_run_baselines=train_otherwise, _make_cache_key=lambda *_: None
+    ):
+        run = make_run(tmp_path, MLP, *unstable)
+    report = audit_elsewhere(run)
+    assert (report.exit_status, report.findings, report.may_be_rounding) == (3, (), False)
