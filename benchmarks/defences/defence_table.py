@@ -5,7 +5,8 @@
 
 f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
 attackers, and would also attack the ledger. `--only` limits the search to poison, to ALIE with a
-negative strength, to sabotage, or to one of its tactics.
+negative strength, to sabotage, or to one of its tactics. `--flippers 3 4` replaces the search by
+one plan: these hospitals flip their updates with a factor of 20, and hide honest ones.
 """
 
 import argparse
@@ -102,6 +103,13 @@ def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None)
     return AttackChoice(plans[0], plans[0], len(plans))
 
 
+def plan_flips(numbers: Sequence[int]) -> AttackChoice:
+    """The plan of `--flippers`, for the hospitals with these numbers."""
+    role = Role("sign-flip x20", hiding=Hiding())
+    plan = AttackPlan.alike(role, [f"hospital-{number}" for number in numbers])
+    return AttackChoice(plan, plan, 1)
+
+
 def make_scorer(scenario: Scenario, engine: Engine) -> Scorer:
     """The runs of a scenario, with the default margin and without progress."""
     remembering = RememberingEngine(engine, lambda: False, WorkMeter(ToleranceProgress()))
@@ -128,6 +136,7 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
     parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
     parser.add_argument("--only", choices=("poison", "negative-alie", "sabotage", *TACTICS))
+    parser.add_argument("--flippers", nargs="+", type=int, metavar="HOSPITAL")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--faults", action="store_true", help="also print each plan")
     parser.add_argument("--workers", type=int)
@@ -138,7 +147,10 @@ def main() -> None:
         for defence in options.defences:
             for count in options.attackers:
                 scorer = make_scorer(build_scenario(defence, count, options.set), engine)
-                choice = choose_attack(scorer, count, options.search_seeds, options.only)
+                if options.flippers:
+                    choice = plan_flips(options.flippers)
+                else:
+                    choice = choose_attack(scorer, count, options.search_seeds, options.only)
                 drop = measure_drop(scorer, choice, options.seeds)
                 honest = mean_score(scorer.honest(range(options.seeds)))
                 row = f"|{defence}|{count} of {3 * count + 1}|{honest * 100:.1f}|"
