@@ -8,18 +8,19 @@ from random import Random
 import pytest
 
 import tclearn
+from tclearn import system
 from tclearn.config.errors import InputChangedError
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.osutil.engines import cluster
 from tclearn.studies.errors import StudyError
 from tclearn.studies.running import StudyInterruptedError, run_study
 from tests.support.clusters import DASK_WARNINGS, cluster_here, worker_of
+from tests.support.portable import OTHER_KERNELS
 from tests.support.program import TIME_LIMIT_S
 from tests.support.studies import RATES, Here, files, planned
 
 pytestmark = [pytest.mark.slow, DASK_WARNINGS]
 
-OTHER_KERNELS = {"ATEN_CPU_CAPABILITY": "default", "MKL_CBWR": "COMPATIBLE"}
 WAITING = "has no workers; waiting"
 STUDY = """
 study: table
@@ -53,6 +54,7 @@ def on_cluster(study, out, address, *, poll=0, action=lambda: None, resume=False
     run_study(study, out, engine="dask", scheduler=address, stopped=stopped, resume=resume)
 
 
+@pytest.mark.skipif("avx2" not in system.processor_flags(), reason="it has one set of kernels")
 def test_a_late_worker_of_another_kind_gives_the_local_bytes_or_a_refusal(tmp_path, capfd):
     """The trials share one worker, because it takes seconds to load torch."""
     study = plan_on(tmp_path / "same.csv")
