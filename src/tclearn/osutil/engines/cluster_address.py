@@ -19,18 +19,18 @@ def find_address(scheduler: Scheduler) -> str:
     Raises:
         EngineError: It is neither an address, nor a scheduler file, nor an open client.
     """
-    match scheduler:
-        case DaskClient(scheduler=None):
+    if isinstance(scheduler, DaskClient):
+        if scheduler.scheduler is None:
             raise EngineError("scheduler: this Client is not connected")
-        case DaskClient():
-            return str(scheduler.scheduler.address)
-        case str() | Path() if is_file(Path(scheduler)):
-            return _read_address(Path(scheduler))
-        case str() if ":" in scheduler:
-            return scheduler
+        return str(scheduler.scheduler.address)
+    name = str(scheduler)
+    if is_file(Path(name)):
+        return _read_address(Path(name))
+    if isinstance(scheduler, str) and ":" in scheduler:
+        return scheduler
     raise EngineError(
         "scheduler: expected an address such as tcp://host:8786, an existing scheduler file, "
-        f"or in Python a Client, found '{scheduler}'"
+        f"or in Python a Client, found '{name}'"
     )
 
 
