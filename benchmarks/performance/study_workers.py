@@ -34,7 +34,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--baseline", default="none", help="a revision, or a checkout's folder")
     parser.add_argument("--workers", nargs="+", default=["1", "2"])
-    parser.add_argument("--steps", type=int, default=200)
+    parser.add_argument("--steps", type=int, default=350)
     options = parser.parse_args()
     with TemporaryDirectory() as folder, checked_out(options.baseline) as baseline:
         study = write_study(Path(folder), options.steps)

@@ -28,7 +28,7 @@ from tclearn.reports.run.key_numbers import list_ledger_numbers
 from tclearn.reports.run.poisoning import name_or_count
 from tclearn.reports.run_charts import _current_scores
 from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Cause
-from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.simulation.engine.findings import Invariant

@@ -11,7 +11,8 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
 from tclearn.simulation.coalition.monitor.recorder import Recorder
 from tclearn.simulation.coalition.outcome import Outcome

@@ -17,7 +17,8 @@ from tclearn.consensus.messages import Broadcast, Receive
 from tclearn.consensus.statements import Verdict
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial

@@ -7,7 +7,8 @@ from tclearn.config.user_code.permission import code_allowed
 from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
 

@@ -3,7 +3,7 @@
 import pytest
 
 from tclearn.loading.scenario import load
-from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tests.support.fl_only import check_equal
 
 pytestmark = pytest.mark.slow

@@ -9,7 +9,7 @@ from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
 from tclearn.simulation.coalition.baselines import count_authors
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.timeouts import extend_timeouts, find_untimely_setting
 from tclearn.simulation.engine.findings import Ending
 from tests.support.engine import run

@@ -11,7 +11,8 @@ from tclearn.fl.data import Samples
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.runs.measurements.model_quality import Comparison

@@ -8,7 +8,7 @@ import pytest
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load, parse
 from tclearn.reports.threshold.model import list_plans
-from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.threshold import model_threshold

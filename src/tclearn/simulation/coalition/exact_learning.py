@@ -7,7 +7,8 @@ from tclearn.config.scenario import Scenario
 from tclearn.ledger.state import ChainState
 
 from .bootstrap import Coalition
-from .fl_only import learn, unsupported_reason
+from .fl_only import learn
+from .fl_only_limits import unsupported_reason
 from .outcome import Outcome
 from .silent_leaders import agrees_in_time, is_plain_absence
 from .timeouts import find_untimely_setting

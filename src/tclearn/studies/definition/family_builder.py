@@ -125,7 +125,7 @@ class FamilyBuilder:
         """Refuse a scenario with features that the fidelity `learning` does not simulate."""
         if self.file.study.fidelity != "learning":
             return
-        from tclearn.simulation.coalition.fl_only import unsupported_reason
+        from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 
         if any(fault.kind in FULL_RUN_FAULTS for fault in scenario.faults):
             return

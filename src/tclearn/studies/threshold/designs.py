@@ -13,7 +13,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.fl.errors import FlError
 from tclearn.loading.scenario import parse, resolve_scenario, resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.timeouts import extend_timeouts, find_untimely_setting
 from tclearn.simulation.engine.network import find_relay_graph
 
