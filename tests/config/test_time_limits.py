@@ -7,7 +7,7 @@ from tclearn.config.user_code.plugins import Plugin, PluginError
 
 pytestmark = pytest.mark.slow
 
-STEP_S, HALF_HOUR_S = 10, 1800
+STEP_S, HALF_HOUR_S, DAY_S = 10, 1800, 86400
 SPIN = """
 import torch
 from tclearn.config.user_code.plugins import _cpu_timer
@@ -43,7 +43,7 @@ HOOKS = [
         HALF_HOUR_S,
     ),
     ("task=mine.py", "class Task:\n def __init__(self): spin()", HALF_HOUR_S),
-    ("training.loop=mine.py", "def train(model, round): spin()", None),
+    ("training.loop=mine.py", "def train(model, round): spin()", DAY_S),
 ]
 SCENARIO = """
 scenario: hooks
@@ -59,7 +59,7 @@ training: {scheme: fedavg, baselines: none}
 def test_a_hook_is_stopped_at_its_limit(setting, code, limit_s, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "mine.py").write_text(SPIN + code)
-    said = f"mine.py:8: did not finish within {limit_s} s" if limit_s else "no limit"
+    said = f"mine.py:8: did not finish within {limit_s} s"
     with pytest.raises(tclearn.Error, match=said):
         tclearn.run(SCENARIO, "out", settings=[setting], allow_code=True)
 

@@ -49,6 +49,9 @@ STEP_SECONDS_MAX: Final = 10
 LEARNING_SECONDS_MAX: Final = 1800
 """The CPU time limit of one call of a rule, an attack or a check, and of executing a file."""
 
+LOOP_SECONDS_MAX: Final = 24 * 3600
+"""The CPU time limit of one call of a training loop; an honest one may take hours."""
+
 
 _RUNNING: Final[set[tuple[int, str]]] = set()
 """The files that a thread is executing; a script that starts a run with its own functions would
@@ -122,23 +125,23 @@ class Plugin:
         """
         return self.calling(lambda: self.made(*arguments), f"in {self.name}", LEARNING_SECONDS_MAX)
 
-    def calling(self, call: Callable[[], Any], where: str, seconds: float | None) -> Any:
+    def calling(self, call: Callable[[], Any], where: str, seconds: float) -> Any:
         """Run user code with a time limit.
 
         Args:
             where: The context of the call, for messages.
-            seconds: The limit of CPU time, if any. It includes the user code that this code calls.
+            seconds: The limit of CPU time. It includes the user code that this code calls.
 
         Raises:
             OwnCodeError: It raised an exception, or did not finish; the message names the line.
         """
-        limit_s = seconds if _is_timer_free() else None
+        sets_timer = _is_timer_free()
         try:
-            return call() if limit_s is None else _call_with_time_limit(call, limit_s)
+            return _call_with_time_limit(call, seconds) if sets_timer else call()
         except _TimeLimitExceeded as error:
-            if limit_s is None:
+            if not sets_timer:
                 raise  # the limit is that of an outer call
-            sentence = f"did not finish within {limit_s:g} s of CPU time"
+            sentence = f"did not finish within {seconds:g} s of CPU time"
             raise PluginError(f"{self.place_of(error)}: {sentence}, {where}") from None
         except KeyboardInterrupt as error:
             error.add_note(f"{self.place_of(error)}: did not finish, {where}")

@@ -11,7 +11,7 @@ from tclearn.config.errors import MisfitError, sanitise_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.learning_sections import TrainingSection
 from tclearn.config.user_code.plugin_children import importable_by_children
-from tclearn.config.user_code.plugins import Plugin, load_plugin
+from tclearn.config.user_code.plugins import LOOP_SECONDS_MAX, Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.readers.text import format_names
@@ -104,8 +104,7 @@ def check_device(section: TrainingSection) -> None:
 def _run_loop(loop: Plugin, model: nn.Module, local_round: LocalRound, *, pipeline: bool) -> None:
     """Call a user's loop, and check the state that it leaves."""
     with importable_by_children(loop):
-        # An honest training may take hours, so no time limit fits.
-        loop.calling(lambda: loop.made(model, local_round), f"in {loop.name}", None)
+        loop.calling(lambda: loop.made(model, local_round), f"in {loop.name}", LOOP_SECONDS_MAX)
     if fault := find_state_fault(local_round.state):
         loop.fail(f"expected tensors by name in round.state, found {fault}")
     if pipeline and local_round.state:
