@@ -121,6 +121,12 @@ def test_a_call_that_kills_its_process_fails_and_the_worker_goes_on(engine):
     assert call(engine, abs, -1) == 1
 
 
+def test_an_error_of_the_system_in_a_call_is_no_lost_scheduler(engine, tmp_path):
+    with pytest.raises(FileNotFoundError) as raised:
+        call(engine, os.stat, str(tmp_path / "missing"))
+    assert raised.value.filename == str(tmp_path / "missing")
+
+
 def test_each_call_checks_the_software_of_its_worker(engine, monkeypatch):
     with pytest.raises(EngineError, match="cannot run tclearn: No module named 'not_installed'"):
         call(engine, import_module, "not_installed")

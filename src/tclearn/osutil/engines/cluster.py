@@ -287,11 +287,12 @@ class DaskEngine:
         if failed.cancelled():
             raise self._lost()
         from distributed import KilledWorker
+        from distributed.comm import CommClosedError
 
         error = failed.exception()
         if isinstance(error, KilledWorker):
             raise WorkersLost(f"the scheduler {self._name} lost several workers to one task")
-        if isinstance(error, CancelledError | OSError):
+        if isinstance(error, CancelledError | CommClosedError):  # other OSErrors are the call's own
             raise self._lost(error)
         if isinstance(error, ImportError):
             raise EngineError(
