@@ -20,7 +20,8 @@ _OF_THE_DIVISION: Final = frozenset(
 
 def describe_reading(data: DataSection) -> str:
     """Return a text that is equal for sections which read the same data in the same way."""
-    return data.model_dump_json(exclude={*_OF_THE_DIVISION, "sha256"})
+    unread = dict.fromkeys([*_OF_THE_DIVISION, "sha256"], True)
+    return data.model_dump_json(exclude={**unread, "arrivals": {"used"}})
 
 
 def source_digest(data: DataSection, path: Path) -> Digest:

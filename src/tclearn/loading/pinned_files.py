@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.pinning import Input, InputKey, Pins, current_pins, file_input
+from tclearn.config.parsing.pinning import RESTORE, Input, InputKey, Pins, current_pins, file_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_checkpoints import find_anywhere
@@ -67,7 +67,12 @@ def checkpoints_unchanged() -> Iterator[None]:
 
 
 def _checkpoint_input(file: Path) -> Input:
-    return Input(InputKey(str(file), _CHECKPOINT), lambda: [file], partial(_hash_checkpoint, file))
+    return Input(
+        InputKey(str(file), _CHECKPOINT),
+        lambda: [file],
+        partial(_hash_checkpoint, file),
+        remedy=f"{RESTORE}, or if your code writes it, use a temporary file",
+    )
 
 
 def _hash_checkpoint(file: Path) -> Digest:

@@ -2,6 +2,7 @@
 
 import json
 from contextlib import ExitStack, closing
+from functools import partial
 from itertools import count
 from random import Random
 
@@ -18,6 +19,7 @@ from tests.support.clusters import DASK_WARNINGS, cluster_here, worker_of
 from tests.support.portable import OTHER_KERNELS
 from tests.support.program import TIME_LIMIT_S
 from tests.support.studies import RATES, Here, files, planned
+from tests.support.systems import needs_path
 
 pytestmark = [pytest.mark.slow, DASK_WARNINGS]
 
@@ -86,6 +88,31 @@ def test_a_late_worker_of_another_kind_gives_the_local_bytes_or_a_refusal(tmp_pa
         with pytest.raises(StudyError, match="use workers of the first kind"):
             on_cluster(study, out, address, resume=True)
         assert files(out) == saved
+
+
+@needs_path("/proc/self/cwd")
+def test_a_worker_is_held_to_the_clients_table_although_it_has_its_own_disk(tmp_path, monkeypatch):
+    """A link to the working directory makes one path mean another folder in each process."""
+    mount, ours, theirs = (tmp_path / name for name in ("mount", "ours", "theirs"))
+    mount.mkdir()
+    theirs.mkdir()
+    study = plan_on(mount / "table.csv")
+    mount.rename(ours)
+    mount.symlink_to("/proc/self/cwd")
+
+    monkeypatch.chdir(theirs)
+    with cluster_here(0) as running, worker_of(running.scheduler_address):
+        monkeypatch.chdir(ours)
+        run_remotely = partial(on_cluster, study, tmp_path / "remote", running.scheduler_address)
+        with pytest.raises(InputChangedError, match=r"table\.csv is missing on the worker"):
+            run_remotely()
+        write_table(theirs / "table.csv", seed=1)
+        with pytest.raises(InputChangedError, match="has another content on the worker"):
+            run_remotely()
+        write_table(theirs / "table.csv")
+        run_remotely()
+    run_study(study, tmp_path / "local", engine=Here())
+    assert files(tmp_path / "remote") == files(tmp_path / "local")
 
 
 def test_own_code_and_what_it_imports_travel_to_a_worker(tmp_path):

@@ -15,8 +15,10 @@ from PIL import Image
 import tclearn
 from tclearn.config.errors import InputChangedError
 from tclearn.config.networks.network_files import read_graph
-from tclearn.config.parsing.pinning import pinned_inputs
+from tclearn.config.parsing.pinning import Input, pinned_inputs
+from tclearn.config.schema.data_section import DataSection
 from tclearn.loading import data, data_digest
+from tclearn.loading.pinned_files import pin_checkpoints
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.osutil.engines.batches import BatchMapper
 from tclearn.simulation.coalition import bootstrap
@@ -221,6 +223,58 @@ def test_a_checkpoint_that_the_code_only_writes_is_no_input(folder):
     (folder / "rule.py").write_text(RULE.replace("    return", saving), "utf-8")
     np.save(folder / "last.npy", 0)
     assert len(replications(task_in(folder, OWN_RULE), 0, 1).lines) == 1
+
+
+@pytest.mark.parametrize(
+    ("code", "is_input"),
+    [
+        ("PATH = HERE / 'weights/w.pt'; torch.save(model, PATH)", False),
+        ("self.path = 'weights/w.pt'; array.tofile(self.path)", False),
+        ("PATH = HERE / 'weights/w.pt'; torch.save(model, PATH); restore(PATH)", True),
+        ("torch.save(torch.load('weights/w.pt'), other)", True),
+        ("state = torch.load('weights/w.pt'); torch.save(state, other)", True),
+        ("torch.load(os.path.join('weights', 'w.pt'))", True),
+        ("torch.load(Path('{}/weights') / 'w.pt')", True),
+    ],
+)
+def test_a_checkpoint_is_pinned_unless_it_is_only_saved(code, is_input, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    checkpoint, file = tmp_path / "weights/w.pt", tmp_path / "own.py"
+    checkpoint.parent.mkdir()
+    checkpoint.touch()
+    file.write_text(code.format(tmp_path.as_posix()).replace("HERE", "Path(__file__).parent"))
+    pinned = [Path(key.path).absolute() for key in pin_checkpoints([str(file)])]
+    assert pinned == ([checkpoint] if is_input else [])
+
+
+def test_a_worker_imports_no_module_that_only_its_own_folder_has(folder):
+    (folder / "rule.py").write_text("from helpers import combine", "utf-8")
+    (folder / "helpers.py").write_text(RULE, "utf-8")
+    task = task_in(folder, OWN_RULE)
+    expected = replications(task, 0, 1)
+    (folder / "helpers").mkdir()
+    stale = "def combine(updates, faulty):\n    return -updates.mean(0)"
+    (folder / "helpers/__init__.py").write_text(stale, "utf-8")
+    assert replications(task, 0, 1) == expected
+
+
+def test_a_table_is_compared_even_if_the_system_shows_no_write(folder, monkeypatch):
+    monkeypatch.setattr(Input, "_read_status", lambda _: 0)  # Windows has no time of change
+    task = task_in(folder, TABLE)
+    edit(folder / "rows.csv")
+    with pytest.raises(InputChangedError):
+        replications(task, 0, 1)
+
+
+def test_the_comparison_without_arrivals_keeps_to_the_images_of_its_run(folder):
+    table = folder / "scans.csv"
+    listed = {**LISTED["data"], "source": str(table)}
+    used, unused = (DataSection(**listed, arrivals={"used": each}) for each in (True, False))
+    with pinned_inputs({}):
+        data_digest.source_digest(used, table)
+        edit(folder / IMAGES[0])
+        with pytest.raises(InputChangedError):
+            data.read_described(unused)
 
 
 def edit_after_founding(file, monkeypatch):

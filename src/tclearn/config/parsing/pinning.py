@@ -35,6 +35,8 @@ class InputKey(NamedTuple):
 Pins: TypeAlias = Mapping[InputKey, Digest]
 """The digest that each input must have."""
 
+RESTORE: Final = "put the version with which this command began at that path"
+
 _UNREADABLE: Final = Digest(b"")
 """Stands for the digest of an input that cannot be read; its reader reports the cause."""
 
@@ -67,6 +69,10 @@ class Input:
     """Lists the files and folders that it consists of now."""
     compute_digest: Callable[[], Digest]
     """Hashes its present content."""
+    is_large: bool = True
+    """Whether an equal status spares a second hash. Windows and coarse clocks can hide a write."""
+    remedy: str = RESTORE
+    """What a refusal advises."""
 
     def pin(self) -> Digest:
         """Return the digest that the command saw first; raises like `compute_digest`."""
@@ -95,7 +101,7 @@ class Input:
 
         pinned = self.try_pin()
         status = self._read_status()
-        if _HASHED.get(self.key) != (status, pinned):
+        if not self.is_large or _HASHED.get(self.key) != (status, pinned):
             self._compare(status, pinned)
         try:
             yield
@@ -132,12 +138,9 @@ class Input:
         place = platform.node()
         if parent_process() is not None:
             place = f"the worker {place} (process {os.getpid()})"
-        return InputChangedError(
-            f"{self.key.path} {problem} on {place}; "
-            "put the version with which this command began at that path"
-        )
+        return InputChangedError(f"{self.key.path} {problem} on {place}; {self.remedy}")
 
 
 def file_input(file: Path) -> Input:
     """Describe a single file, whose digest is its SHA-256."""
-    return Input(InputKey(str(file)), lambda: [file], partial(hash_file, file))
+    return Input(InputKey(str(file)), lambda: [file], partial(hash_file, file), is_large=False)

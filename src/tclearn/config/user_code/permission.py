@@ -13,6 +13,7 @@ from typing import Final
 
 _ALLOWED: Final[ContextVar[bool]] = ContextVar("tclearn-code-allowed", default=False)
 _READ: Final[ContextVar[dict[str, bytes] | None]] = ContextVar("tclearn-code-read", default=None)
+_RECEIVED: Final[ContextVar[frozenset[str]]] = ContextVar("tclearn-code-received")
 _EXECUTED: Final[ContextVar[dict[Hashable, ModuleType]]] = ContextVar("tclearn-code-executed")
 _EXECUTED_IN_WORKER: Final[dict[Hashable, ModuleType]] = {}
 """A worker's modules outlive its tasks, so that it does not load a checkpoint for each training."""
@@ -27,6 +28,11 @@ def code_read() -> dict[str, bytes]:
     """The users' files read since the permission was granted, by path; empty without it."""
     files = _READ.get()
     return {} if files is None else files
+
+
+def code_received() -> frozenset[str]:
+    """The paths of the files that came from another process, together with all their siblings."""
+    return _RECEIVED.get(frozenset())
 
 
 def code_executed() -> dict[Hashable, ModuleType]:
@@ -45,15 +51,17 @@ def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) 
     """Grant the permission permanently, in a worker that received the files from its parent."""
     _ALLOWED.set(allowed)
     _READ.set(dict(read))
+    _RECEIVED.set(frozenset(read))
 
 
 @contextmanager
 def code_allowed(allowed: bool) -> Iterator[None]:
     """Grant the permission within a context."""
-    tokens = _ALLOWED.set(allowed), _READ.set({}), _EXECUTED.set({})
+    tokens = _ALLOWED.set(allowed), _READ.set({}), _EXECUTED.set({}), _RECEIVED.set(frozenset())
     try:
         yield
     finally:
         _ALLOWED.reset(tokens[0])
         _READ.reset(tokens[1])
         _EXECUTED.reset(tokens[2])
+        _RECEIVED.reset(tokens[3])

@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from ..errors import ScenarioError
 from ..parsing.input_files import exists
-from .permission import code_read
+from .permission import code_read, code_received
 
 SIBLINGS_MAX: Final = 200
 PACKAGE_SUFFIX: Final = "_folder"
@@ -45,8 +45,9 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
 
     def look_up(path: str) -> bytes | None:
         sibling = file.parent / path
-        if not exists(sibling):
-            return code_read().get(str(sibling))  # a worker receives it with its task
+        # A worker's folder may hold other modules than the client's, or none.
+        if str(file) in code_received() or not exists(sibling):
+            return code_read().get(str(sibling))
         return read(sibling) if holds_file(file.parent, path) else None
 
     sought: dict[str, bytes | None] = {}

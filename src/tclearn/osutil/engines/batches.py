@@ -10,7 +10,7 @@ from time import process_time
 from typing import Any, Final, TypeVar
 
 from tclearn.config.parsing.pinning import Pins, current_pins, pinned_inputs
-from tclearn.config.user_code.permission import allow_code, code_is_allowed, code_read
+from tclearn.config.user_code.permission import code_read
 from tclearn.errors import Error
 
 from .choice import EngineChoice
@@ -100,7 +100,7 @@ def _map_batch(
     load: Callable[[bytes], Any],
     batch: Sequence[Any],
 ) -> _Outcome:
-    allow_code(code_is_allowed(), code)
+    code_read().update(code)
     began_s = process_time()
     results = []
     try:
