@@ -37,16 +37,16 @@ def advise(scenario: Scenario, coalition: Coalition, halfway_ppm: int) -> str:
     control_ppm = _score_control(coalition, scenario.rounds)
     control = f"the same training on pooled rows reaches {percent(control_ppm)}"
     if control_ppm >= halfway_ppm:
-        return f"{control}, so {_advise_on_averaging(scenario, steps)}"
+        return _advise_on_averaging(scenario, steps, control)
 
     rounds = _ROUNDS_FACTOR * scenario.rounds
     longer_ppm = _score_control(coalition, rounds)
     control += f", and {percent(longer_ppm)} in {rounds} rounds"
     if longer_ppm >= halfway_ppm:
-        return f"{control}, so training ends too early: try --set rounds={rounds}"
+        return f"training ends too early, since {control}: try --set rounds={rounds}"
     return (
-        f"{control}, so no setting is known to close the gap; the pooled model is fitted exactly, "
-        "tunes its weight decay and also trains on L"
+        f"no setting is known to close the gap, since {control}; the pooled model is fitted "
+        "exactly, tunes its weight decay and also trains on L"
     )
 
 
@@ -73,20 +73,21 @@ def _score_control(coalition: Coalition, rounds: int) -> int:
     return score_on_test(coalition, weights)
 
 
-def _advise_on_averaging(scenario: Scenario, steps: int) -> str:
+def _advise_on_averaging(scenario: Scenario, steps: int, control: str) -> str:
     """Advise the same steps in shorter rounds first, because that keeps every defence."""
     if steps > _FEW_STEPS:
         rounds = math.ceil(scenario.rounds * steps / _FEW_STEPS)
         advice = (
-            "the likely cause is client drift, in which local steps pull the hospitals apart: try "
+            f"the likely cause is client drift in the local steps, since {control}: try "
             f"--set training.steps={_FEW_STEPS} --set rounds={rounds}, which discloses more updates"
         )
         if scenario.selection is not None:
             advice += f"; adding --set selection=none may close more, but {_UNDEFENDED}"
         return advice
     if scenario.selection is not None:
-        return f"the likely cause is selection: try --set selection=none, which {_UNDEFENDED}"
-    return "averaging or the vote loses the rest, and no setting is known to close the gap"
+        remedy = f"try --set selection=none, which {_UNDEFENDED}"
+        return f"the likely cause is selection, since {control}: {remedy}"
+    return f"no setting is known to close the gap, although {control}"
 
 
 def _list_suspects(scenario: Scenario) -> str:
