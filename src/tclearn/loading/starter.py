@@ -26,7 +26,7 @@ from tclearn.fl.validation.sampling_error import jackknife
 
 from .data import fractions_of
 from .starter_request import StarterRequest, apply_settings
-from .starter_settings import Choices, choose_settings
+from .starter_settings import Choices, choose_rounds, choose_settings
 
 _LINE_CHARACTERS: Final = 78
 _COMMENT_COLUMN: Final = 24
@@ -72,6 +72,7 @@ def propose_scenario(
             for key, choice in choices.items()
             if _fits(request, f"{name}.{key}", choice.value)
         }
+    tree |= choose_rounds(tree["training"], sections["training"])
     if count >= _SELECTING_HOSPITALS_MIN and _fits(request, "selection", SelectionSection()):
         tree["selection"] = {}
 

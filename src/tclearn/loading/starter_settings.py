@@ -3,6 +3,7 @@
 The choices follow from counts of rows, columns and outcomes alone: nothing is trained for them.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
@@ -19,6 +20,9 @@ _AMPLE_CASES_PER_COLUMN: Final = 15
 """Hospitals then hold about ten, the usual minimum for a logistic regression."""
 _FULL_RATE_COLUMNS_MAX: Final = 50
 """With more columns, correlated ones can curve the loss so much that the full rate overshoots."""
+_AMPLE_ROWS_PER_COLUMN: Final = 3
+"""With fewer, ten local steps can overfit so much that the first candidate is worse on G than
+random weights. The hospitals would then repeat it, and lose every round."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +39,9 @@ Choices: TypeAlias = dict[str, Choice]
 """One section of a scenario, by key."""
 
 _ADAM: Final = Choice("adam", "needs less tuning than SGD")
+_FEW_STEPS: Final = Choice(3, "few, or a hospital overfits so many columns")
+_SHORT_ROUND_COUNT: Final = 50
+"""The rounds that make up for `_FEW_STEPS`."""
 
 
 def choose_settings(dataset: Dataset) -> dict[str, Choices]:
@@ -46,6 +53,13 @@ def choose_settings(dataset: Dataset) -> dict[str, Choices]:
         "validation": _choose_validation(dataset, is_linear=model.value == "logistic"),
     }
     return {name: choices for name, choices in sections.items() if choices}
+
+
+def choose_rounds(training: Mapping[str, object], choices: Choices) -> dict[str, int]:
+    """Return the key `rounds` if the section `training` has kept a choice of few steps."""
+    if choices.get("steps") == _FEW_STEPS and training.get("steps") == _FEW_STEPS.value:
+        return {"rounds": _SHORT_ROUND_COUNT}
+    return {}
 
 
 def _choose_model(dataset: Dataset) -> tuple[Choice, Choices]:
@@ -105,13 +119,18 @@ def _choose_linear_training(dataset: Dataset) -> Choices:
     if column_count > _FULL_RATE_COLUMNS_MAX:
         rate *= _FULL_RATE_COLUMNS_MAX / column_count
         rate_reason = "lower for more columns"
-    return {
+
+    choices = {
         "steps": Choice(10, "as many at a small site as at a large one"),
         "batch_size": Choice("all", "no noise from batches"),
         "momentum": Choice(0.8, "for correlated columns; remove it for adam"),
         "learning_rate": Choice(_round(rate), rate_reason),
         **_choose_decay(dataset),
     }
+    if len(dataset) < _AMPLE_ROWS_PER_COLUMN * column_count:
+        choices["steps"] = _FEW_STEPS
+        del choices["momentum"]  # so short a round would end while it overshoots
+    return choices
 
 
 def _choose_decay(dataset: Dataset) -> Choices:
