@@ -3,7 +3,12 @@
 import pytest
 
 from benchmarks.learning.starter.coverage import try_table
-from benchmarks.learning.starter.running import TABLE_FILE, run_starter, write_starter
+from benchmarks.learning.starter.running import (
+    TABLE_FILE,
+    learn_starter,
+    run_starter,
+    write_starter,
+)
 from benchmarks.learning.starter.tables import GENERATED_TABLES, GeneratedTable
 from benchmarks.learning.starter.trial import judge_run
 
@@ -40,6 +45,25 @@ def test_the_starter_learns_from_more_columns_than_rows(tmp_path):
     trial = run_trial(kind.draw(300, seed=1), tmp_path)
     assert trial.rejected_count == 0
     assert trial.leads["coalition"] > -5
+
+
+def test_the_first_candidate_of_a_small_wide_table_is_not_so_overfitted_that_it_fails(tmp_path):
+    kind = GeneratedTable(columns=150, informative_columns=5, correlation=0.2, log_odds=-0.1)
+    starter = write_starter(kind.draw(160, seed=1), ["outcome"], "site", tmp_path)
+    outcome, score_ppm = learn_starter(starter, 16036)
+    assert outcome.accepted_count == 50
+    assert score_ppm > 650_000
+    long_rounds = "training.steps=10", "training.momentum=0.8", "rounds=2"
+    outcome, _ = learn_starter(starter, 16036, settings=long_rounds)
+    assert outcome.accepted_count == 0
+
+
+def test_the_short_rounds_of_a_wide_table_do_not_overshoot_along_correlated_columns(tmp_path):
+    kind = GeneratedTable(columns=100, informative_columns=5, correlation=0.3)
+    starter = write_starter(kind.draw(150, seed=67001), ["outcome"], "site", tmp_path)
+    for settings, accepted_count in (([], 1), (["training.momentum=0.8"], 0)):
+        outcome, _ = learn_starter(starter, 67025, settings=["rounds=1", *settings])
+        assert outcome.accepted_count == accepted_count
 
 
 def test_the_risks_from_a_small_table_are_no_worse_than_a_constant(tmp_path):

@@ -56,10 +56,10 @@ def write_starter(
     return starter
 
 
-def run_starter(
-    starter: Path, seed: int, attack: str | None = None, settings: Sequence[str] = ()
-) -> StarterRun:
-    """Simulate the learning of a starter.
+def _load_starter(
+    starter: Path, seed: int, attack: str | None, settings: Sequence[str]
+) -> Scenario:
+    """Return the scenario of one run.
 
     Args:
         attack: A key of `ATTACKS`, which as many hospitals carry out as stay below a third.
@@ -73,8 +73,25 @@ def run_starter(
         attackers = list(range(1, attacker_count + 1))
         fault = {"kind": "poison", "hospital": attackers, "attack": attack, **ATTACKS[attack]}
         overrides.append(f"faults={json.dumps([fault])}")
+    return load(starter, overrides)
 
-    scenario = load(starter, overrides)
+
+def learn_starter(
+    starter: Path, seed: int, attack: str | None = None, settings: Sequence[str] = ()
+) -> tuple[Outcome, int]:
+    """Simulate the learning of a starter without baselines; also return its score on T."""
+    scenario = _load_starter(starter, seed, attack, [*settings, "training.baselines=none"])
+    outcome = learn(scenario, bootstrap(scenario))
+    if outcome.on_test is None:
+        raise SystemExit("the benchmark needs a test set")
+    return outcome, outcome.on_test.coalition
+
+
+def run_starter(
+    starter: Path, seed: int, attack: str | None = None, settings: Sequence[str] = ()
+) -> StarterRun:
+    """Simulate the learning of a starter, and train its baselines."""
+    scenario = _load_starter(starter, seed, attack, settings)
     coalition = bootstrap(scenario)
     outcome = learn(scenario, coalition)
     if outcome.on_test is None:

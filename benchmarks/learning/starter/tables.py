@@ -1,4 +1,4 @@
-"""The real tables of the benchmark, and generated ones on which a site has little to gain."""
+"""The real tables of the benchmark, and generated ones."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -71,6 +71,17 @@ class GeneratedTable:
         latent = 1.3 * signal / signal.std() + rng.logistic(size=row_count)
         outcome = latent.round(2) if self.log_odds is None else (latent > -self.log_odds) * 1
         return pd.DataFrame(values.round(2)).add_prefix("lab").assign(site=sites, outcome=outcome)
+
+
+def draw_ages(row_count: int) -> pd.DataFrame:
+    """Return four sites of young patients and two of old ones; the outcome is the age."""
+    rng = np.random.default_rng(0)
+    sites = rng.choice(6, row_count)
+    ages = np.array([22, 23, 25, 27, 60, 70])[sites] + 3 * rng.normal(size=row_count)
+    values = (ages[:, None] - 35) / 18 * np.random.default_rng(1).normal(0, 0.3, 30)
+    values += rng.normal(size=(row_count, 1)) + rng.normal(size=(row_count, 30))
+    volumes = pd.DataFrame(values.round(2)).add_prefix("volume")
+    return volumes.assign(site=sites, outcome=ages.round(1))
 
 
 GENERATED_TABLES: Final = {

@@ -1,0 +1,115 @@
+"""The warning that pooling does better finds the cause, and its printed advice works."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.metrics import roc_auc_score
+
+from benchmarks.learning.starter.advice import read_settings
+from benchmarks.learning.starter.running import (
+    learn_starter,
+    read_predictions,
+    run_starter,
+    write_starter,
+)
+from benchmarks.learning.starter.tables import GeneratedTable, draw_ages
+from tclearn.simulation.coalition.sites import list_sites
+from tclearn.simulation.runs.measurements.pooling import estimate_lead_within_sites, warn_of_pooling
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def unlike(tmp_path_factory):
+    return write_starter(draw_ages(2000), ["outcome"], "site", tmp_path_factory.mktemp("unlike"))
+
+
+@pytest.fixture(scope="module")
+def alike(tmp_path_factory):
+    table = GeneratedTable(columns=8, informative_columns=8, log_odds=0).draw(1500, seed=1)
+    return write_starter(table, ["outcome"], "site", tmp_path_factory.mktemp("alike"))
+
+
+def warn(starter, *settings):
+    run = run_starter(starter, 1, settings=settings)
+    (warning,) = warn_of_pooling(run.scenario, run.coalition, run.on_test)
+    return run, warning
+
+
+def closed_share(starter, run, settings):
+    _, score = learn_starter(starter, 1, settings=settings)
+    before = run.on_test.coalition
+    return (score - before) / (run.on_test.without["pooled"] - before)
+
+
+def lead_within_sites(run):
+    sites = list_sites(run.scenario, run.coalition)
+    (pooled,) = run.on_test.baselines["pooled"]
+    return estimate_lead_within_sites(run.coalition, sites, pooled.rows, run.on_test.rows)[0] / 1e6
+
+
+def list_test_patients(starter, run):
+    """The rows of T by site, with the predictions of both models."""
+    rows = run.coalition.cohort.test_set.source_rows
+    table = pd.read_csv(starter.with_name("table.csv")).loc[rows, ["site", "outcome"]]
+    for model in ("pooled", "coalition"):
+        table[model] = read_predictions(run, model)[0].reshape(len(rows), -1)[:, -1]
+    return [patients for _, patients in table.groupby("site")]
+
+
+def test_shorter_rounds_close_half_of_the_gap_of_unlike_sites_and_keep_selection(unlike):
+    run, warning = warn(unlike)
+    *defended, last = read_settings(warning)
+    assert closed_share(unlike, run, defended) > 0.5
+    assert (defended, last) == (["training.steps=2", "rounds=50"], "selection=none")
+    assert "gives up" in warning
+
+
+def test_a_regression_that_only_tells_the_sites_apart_has_no_lead_within_them(unlike):
+    run, warning = warn(unlike)
+    centred = pd.concat(site - site.mean() for site in list_test_patients(unlike, run))
+    errors = centred.sub(centred.outcome, axis=0).pow(2).sum() / centred.outcome.pow(2).sum()
+    assert lead_within_sites(run) == pytest.approx(errors.coalition - errors.pooled, abs=1e-3)
+    assert "only tells the sites apart" in warning
+
+
+def test_slow_training_gets_more_rounds_and_loses_within_the_sites_too(alike):
+    slow = "training.learning_rate=0.002", "rounds=3"
+    run, warning = warn(alike, *slow)
+    assert read_settings(warning) == ["rounds=15"]
+    assert closed_share(alike, run, [*slow, "rounds=15"]) > 0.5
+
+    sites = list_test_patients(alike, run)
+    leads = [
+        roc_auc_score(site.outcome, site.pooled) - roc_auc_score(site.outcome, site.coalition)
+        for site in sites
+    ]
+    expected = np.average(leads, weights=list(map(len, sites)))
+    assert lead_within_sites(run) == pytest.approx(expected, abs=1e-4)
+    assert "also leads within" in warning
+
+
+def test_rounds_that_are_short_already_leave_only_selection(unlike):
+    _, warning = warn(unlike, "training.steps=2")
+    assert read_settings(warning) == ["selection=none"]
+    assert "gives up" in warning
+
+
+@pytest.mark.parametrize(
+    ("setting", "words"),
+    [
+        ("training.weight_decay=10", "no setting is known"),
+        ("training.batch_size=32", "no remedy was measured"),
+        ("training.client_momentum=0.9", "no remedy was measured"),
+        ("training.server={}", "no remedy was measured"),
+    ],
+)
+def test_a_run_without_a_known_remedy_advises_no_setting(unlike, setting, words):
+    _, warning = warn(unlike, setting, "rounds=2")
+    assert not read_settings(warning)
+    assert words in warning
+
+
+def test_an_earlier_release_keeps_the_warning_that_its_replay_compares(unlike):
+    _, warning = warn(unlike, "data.semantics=9", "rounds=2")
+    assert warning.split("; ")[1].startswith("try more rounds, or another training.learning_rate")
