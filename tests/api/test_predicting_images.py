@@ -162,6 +162,7 @@ def test_pictures_of_another_depth_get_a_warning(tmp_path):
 
     for number in range(COUNT):
         save(f"scans/{number % 2}/{number}", 12)
+    save_picture(tmp_path / "scans/0/black.png", np.zeros((8, 8), np.uint16))
     model, _ = train(tmp_path, str(tmp_path / "scans"), model="logistic")
     for bits in (11, 12, 13):
         assert list_warnings(model.predict, save("new", bits)) == []

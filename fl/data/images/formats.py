@@ -70,6 +70,11 @@ class Header:
     loses_depth: bool = False
     """Whether it is a colour picture of 16 bits, of which Pillow reads the upper 8."""
 
+    @property
+    def stored_bits(self) -> int:
+        """The depth in which a picture is saved."""
+        return 16 if self.loses_depth or self.dtype is np.uint16 else 8
+
 
 class Mask(NamedTuple):
     """A mask as it is stored, and as a viewer shows it."""

@@ -127,8 +127,9 @@ def _profile_volumes(headers: Sequence[Header]) -> ImageProfile:
 
 
 def _profile_pictures(headers: Sequence[Header], rows: npt.NDArray[Any]) -> ImageProfile:
-    stored_bits = {8 * np.dtype(header.dtype).itemsize for header in headers}
-    used_bits = set(map(count_used_bits, rows)) if 16 in stored_bits else set()
+    stored_bits = {header.stored_bits for header in headers}
+    used_bits = set(map(count_used_bits, rows)) if rows.dtype == np.uint16 else set()
+    used_bits.discard(0)  # a black picture shows no depth
     return ImageProfile(stored_bits=sorted(stored_bits), used_bits=sorted(used_bits))
 
 

@@ -76,18 +76,15 @@ def _compare_volume(
 def _compare_picture(
     files: Channels, header: Header, profile: ImageProfile, shape: Sequence[int], pixel_max: int
 ) -> Iterator[_Remark]:
-    if pixel_max == 255:
-        return  # a deeper picture is refused
     advice = "save it like those, or the prediction may be wrong"
-
-    if header.dtype is np.uint8:
-        if 8 not in profile.stored_bits:
-            read = "only its upper 8 bits are read, and" if header.loses_depth else "its 8 bits are"
-            yield "stored bits", f"{read} stretched to the 16 of the training pictures; {advice}"
-        return
-
-    # Files of 16 bits also hold the 10, 12 or 14 bits of a detector.
-    if profile.used_bits:
+    # An earlier release stored only the divisor, which is 255 for colours of 16 bits too.
+    depths = profile.stored_bits or ([8, 16] if pixel_max == 255 else [16])
+    if header.stored_bits not in depths:
+        text = f"it is saved with {header.stored_bits} bits, and the training pictures with"
+        yield "stored bits", f"{text} {depths[0]}; {advice}"
+    elif header.loses_depth and pixel_max > 255:
+        yield "colour", "only the upper 8 bits of a colour picture are read; save it in grey"
+    elif profile.used_bits:  # files of 16 bits also hold the 10, 12 or 14 bits of a detector
         fewest = min(profile.used_bits)
         most = max(profile.used_bits)
         bits = count_used_bits(read_new_image(files, shape, pixel_max))

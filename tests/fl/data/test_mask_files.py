@@ -9,6 +9,7 @@ import pytest
 from PIL import Image
 
 from tclearn.fl.data.images.label_shares import count_labels
+from tclearn.fl.data.images.unlike_images import describe_unlike
 from tests.support.image_files import (
     class_folders,
     describe,
@@ -212,6 +213,15 @@ def deep_colour_png(pixels):
 def test_colour_of_16_bits_gets_a_remark(tmp_path):
     (class_folders(tmp_path) / "ill/x.png").write_bytes(deep_colour_png(np.full((12, 10, 3), 4000)))
     assert "such as 'x.png', are colour pictures of 16 bits" in read(tmp_path).remarks[-1]
+
+
+def test_colour_of_16_bits_is_unlike_pictures_of_8(tmp_path):
+    shallow = read(class_folders(tmp_path)).image_profile
+    path = tmp_path / "ill/x.png"
+    path.write_bytes(deep_colour_png(np.full((12, 10, 3), 4000)))
+    for profile, count in ((shallow, 1), (read(tmp_path).image_profile, 0)):
+        remarks = describe_unlike([(path,)], profile, (3, 12, 10), 255, predicts_masks=False)
+        assert len([*remarks]) == count
 
 
 def test_masks_whose_labels_are_lost_with_their_depth_say_so(tmp_path):
