@@ -6,13 +6,17 @@ from collections.abc import Sequence
 from typing import Final
 
 from ..errors import DataError
+from .answers import NO, YES
 from .codebook import Codebook, Entry, ValueLabels, find_unknown_codes
 from .codes import code_as_number, plain_code
 from .missing_values import MissingValues
 from .text import fold_text, format_names, normalise_text, quote_cell
 
-_ANSWERS: Final = {"true": "yes", "false": "no"}
-_FLAGS: Final = {"yes": "1", "no": "0"}
+_FLAGS: Final = {
+    **{word: "1" for word in (*YES, "present") if word.isalpha()},
+    **{word: "0" for word in (*NO, "absent") if word.isalpha()},
+}
+"""The usual code of each word for yes or no."""
 
 
 class CodeReader:
@@ -26,6 +30,8 @@ class CodeReader:
             self._by_code[_fold_code(entry.code)].append(entry)
             if entry.label:
                 self._by_label[_fold_label(entry.label)].append(entry)
+        self._answers = [entry for entry in codebook.entries if _as_flag(entry.label)]
+        """The entries whose label says yes or no."""
 
     def read(
         self, cells: Sequence[object], labels: ValueLabels, *, prefers_labels: bool
@@ -58,7 +64,7 @@ class CodeReader:
     def _check_same_codes(self, labels: ValueLabels) -> None:
         """If a file has other codes than training, nothing says what its unlabelled ones mean."""
         for code, label in labels.items():
-            entries = self._by_label.get(_fold_label(label), [])
+            entries = self._find_label(label)
             if entries and code not in (entry.code for entry in entries):
                 raise self._refusal(f"{code} is {quote_cell(label)}", entries, "recode the file")
 
@@ -73,7 +79,7 @@ class CodeReader:
         if others := [entry for entry in self._find_code(code) if entry.label]:
             remedy = "use the labels of the training data"
             raise self._refusal(f"{code} is {quote_cell(label)}", others, remedy)
-        if _FLAGS.get(_fold_label(label), code) != code:
+        if _as_flag(label) not in (None, code):
             self._warn(f"{quote_cell(label)} is read as {code}; check that training had that code")
         return code
 
@@ -85,13 +91,15 @@ class CodeReader:
             return self._choose(text, entries)
 
         # Beside 1 = No and 2 = Yes, a 0 shows that the cells have other codes.
-        answers = [entry for word in _FLAGS for entry in self._by_label.get(word, [])]
-        has_other_codes = any(entry.code not in _FLAGS.values() for entry in answers)
-        if has_other_codes and _fold_code(text) in _FLAGS.values():
-            raise self._refusal(f"{text} is no code", answers, "give its label")
+        # In a measurement with 88 = No, it is a number like any other.
+        codes = {entry.code for entry in self._answers}
+        is_coded = self._codebook.uses_labels or codes == {"1", "2"}
+        has_other_codes = is_coded and not codes <= {"0", "1"}
+        if has_other_codes and _fold_code(text) in ("0", "1"):
+            raise self._refusal(f"{text} is no code", self._answers, "give its label")
 
         # True is the code 1 of a flag, but neither of 1 = male and 2 = female.
-        flag = _FLAGS.get(_ANSWERS.get(fold_text(text), ""))
+        flag = _as_flag(text) if fold_text(text) in ("true", "false") else None
         if flag is None or "1" not in self._by_code:
             return text
         if "2" in self._by_code:
@@ -100,6 +108,8 @@ class CodeReader:
 
     def _find_label(self, label: str) -> list[Entry]:
         entries = self._by_label.get(_fold_label(label), [])
+        if not entries and fold_text(label) in ("yes", "no", "true", "false"):
+            entries = [each for each in self._answers if _as_flag(each.label) == _as_flag(label)]
         return [entry for entry in entries if entry.label == label] or entries
 
     def _find_code(self, code: str) -> list[Entry]:
@@ -110,7 +120,9 @@ class CodeReader:
         """Return the value on which the entries of a cell agree."""
         values = {"" if entry.value in self._gaps else entry.value for entry in entries}
         if len(values - {""}) > 1:
-            remedy = "give it in a file with value labels, or its label in a pandas Categorical"
+            remedy = "give its label"
+            if self._find_label(text):
+                remedy += " in a pandas Categorical, or a file with value labels"
             raise self._refusal(f"{quote_cell(text)} is ambiguous", entries, remedy)
         if len(values) > 1:
             self._warn(
@@ -137,5 +149,8 @@ def _fold_code(code: str) -> str:
 
 
 def _fold_label(label: str) -> str:
-    word = fold_text(plain_code(label))
-    return _ANSWERS.get(word, word)
+    return fold_text(plain_code(label))
+
+
+def _as_flag(label: str) -> str | None:
+    return _FLAGS.get(fold_text(label))

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import tclearn
+from benchmarks.learning.starter.tables import REAL_TABLES
 from tclearn.fl.data.advice.coding_warnings import remark_on_codes
 from tclearn.fl.data.advice.column_warnings import collect_warnings
 from tclearn.fl.data.sources import read_table
@@ -17,6 +18,7 @@ from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.formats import save_table
+from tests.support.places import SHARED, needs
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
@@ -252,3 +254,50 @@ def test_only_the_check_doubts_the_unit_of_sites_that_differ_gradually():
     check = inspect_data_file(paths)
     assert any("another unit" in remark for remark in collect_remarks(check))
     assert not list(collect_warnings(check.dataset))
+
+
+@pytest.mark.parametrize(("no", "yes"), [("N", "Y"), ("Absent", "Present"), ("Non", "Oui")])
+def test_other_words_for_yes_and_no_keep_their_meaning(no, yes):
+    model = model_of(read(labelled("a.dta", {0: yes, 1: no})))
+    assert inputs(model, True, False, "yes") == inputs(model, yes, no, yes)
+    with pytest.raises(DataError, match="0 is no code"):
+        inputs(model_of(read(labelled("a.dta", {1: no, 2: yes}))), 0, 1)
+
+
+@pytest.mark.parametrize(
+    ("further", "named"),
+    [
+        ({"c": {"0": 200, "1": 99, "2": 1}}, "is '1', '2' at west, but '0', '1' at a"),
+        ({"west": {"0": 1, "1": 99, "2": 200}}, "is '1', '2' at west, but '0', '1' at a"),
+        ({"east": {"-1": 200, "1": 100}}, "at east, west, but '0', '1' at a"),
+    ],
+)
+def test_neither_a_stray_cell_nor_a_third_coding_hides_a_site(further, named):
+    usual = {"0": 200, "1": 100}
+    counts = {"a": usual, "b": usual, "west": {"1": 100, "2": 200}}
+    assert named in remark_on_codes(counts | further).text
+
+
+def test_a_flag_with_opposite_shares_has_one_coding():
+    assert remark_on_codes({"a": {"0": 500, "1": 1}, "b": {"0": 1, "1": 500}}) is None
+
+
+@needs(SHARED / "data" / "tables")
+@pytest.mark.parametrize("name", [name for name, table in REAL_TABLES.items() if table.site])
+def test_no_site_of_a_real_table_is_told_to_recode(name):
+    table = REAL_TABLES[name]
+    is_number = name in ("azpro", "opt-depth", "fcon") or len(table.outcomes) > 1
+    outcome = f"targets={[*table.outcomes]}" if is_number else f"label={table.outcomes[0]}"
+    settings = [outcome, f"site={table.site}", f"columns.drop={[*table.unused]}"]
+    path = str(SHARED / "data" / table.file)
+    check = inspect_data_file(path, [f"data.{setting}" for setting in settings])
+    assert len(check.dataset.site_names) > 1
+    assert [text for text in collect_remarks(check) if "recode" in text] == []
+    of_run = collect_warnings(check.dataset)
+    assert [text for text in of_run if "recode" in text or "another unit" in text] == []
+
+
+@pytest.mark.parametrize("label", ["No", "Negative"])
+def test_one_answer_among_measurements_leaves_0_and_1_numbers(label):
+    model = model_of(read(labelled("a.dta", {88: label}, [88, 0, 1, 20])))
+    assert inputs(model, 0, 1, label) == [0, 1, 88]

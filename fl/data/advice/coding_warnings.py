@@ -1,7 +1,7 @@
 """Finds a column that sites code differently, such as 1 and 2 beside 0 and 1."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import permutations
 from typing import Final
 
@@ -13,6 +13,8 @@ CODES_MAX: Final = 10
 EXPECTED_ROWS_MIN: Final = 10
 """A site that should have so many rows with a value hardly lacks it by chance."""
 
+_ROWS_PER_STRAY: Final = 50
+"""A value that a site writes so many times less often than the others may be a typing error."""
 _EXAMPLES_MAX: Final = 3
 _REMEDY: Final = "if they mean the same, recode one site, or drop the column"
 
@@ -24,19 +26,29 @@ def remark_on_codes(counts: Counts) -> Remark | None:
     """Name the sites that seem to have other codes for a feature, with the remedy."""
     # One value for all patients describes the site.
     varied = {site: own for site, own in counts.items() if len(own) > 1}
-    groups = _find_rival_sites(varied)
-    if groups is None:
+    odd: dict[str, Mapping[str, int]] = {}
+    usual: list[str] = []
+    while groups := _find_rival_sites(varied):
+        fewer, usual = sorted(groups, key=len)
+        odd |= {site: varied.pop(site) for site in fewer}
+    if not odd:
         return None
-    odd, usual = sorted(groups, key=len)
+
     sites = ", ".join(odd)
-    own, others = (
-        sorted({text for site in each for text in varied[site]}) for each in (odd, usual)
-    )
+    own = _list_common(odd.values())
+    others = _list_common(varied[site] for site in usual)
     return Remark(
-        f"is {format_names(own)} at {sites}, but {format_names(others)} at {usual[0]}"
+        f"is {own} at {sites}, but {others} at {usual[0]}"
         f"{' and others' if usual[1:] else ''}: {_REMEDY}",
         f"has other codes at {sites}: {_REMEDY}",
     )
+
+
+def _list_common(counts: Iterable[Mapping[str, int]]) -> str:
+    """List the values of some sites, without the strays."""
+    rows: Counter[str] = sum(map(Counter, counts), Counter())
+    common = sum(count * _ROWS_PER_STRAY > rows.total() for count in rows.values())
+    return format_names(sorted(text for text, _ in rows.most_common(max(common, 2))))
 
 
 def remark_on_categories(counts: Counts) -> Remark | None:
@@ -47,26 +59,30 @@ def remark_on_categories(counts: Counts) -> Remark | None:
 
 
 def _find_rival_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
-    """Return two groups of sites, of which each has a value that the other never writes."""
+    """Return two groups of sites, of which each has a value that the other hardly ever writes."""
     rows: dict[str, Counter[str]] = {}
     for site, own in counts.items():
         for text, count in own.items():
             rows.setdefault(fold_text(text), Counter())[site] += count
-    if len(rows) > 2 * CODES_MAX:
+    if not 2 < len(rows) <= 2 * CODES_MAX:
         return None
     sizes = {site: sum(own.values()) for site, own in counts.items()}
 
-    def is_missed(value: Counter[str], rival: Counter[str]) -> bool:
-        share = value.total() / sum(sizes[site] for site in value)
-        return share * sum(sizes[site] for site in rival) >= EXPECTED_ROWS_MIN
+    def is_missed(value: Counter[str], users: list[str], others: list[str]) -> bool:
+        share = sum(value[site] for site in users) / sum(sizes[site] for site in users)
+        expected = share * sum(sizes[site] for site in others)
+        strays = sum(value[site] for site in others)
+        return expected >= EXPECTED_ROWS_MIN + _ROWS_PER_STRAY * strays
 
     for one, other in permutations((rows[key] for key in sorted(rows)), 2):
-        if one.keys() & other.keys() or not is_missed(one, other):
+        with_one = [site for site in one if one[site] >= other[site]]
+        with_other = [site for site in other if other[site] > one[site]]
+        if not (with_one and with_other and is_missed(one, with_one, with_other)):
             continue
         # Of a flag, the second code may be rare.
-        is_flag = all(len(counts[site]) == 2 for site in (*one, *other))
-        if is_flag or is_missed(other, one):
-            return [*other], [*one]
+        are_flags = all(len(counts[site]) == 2 for site in (*one, *other))
+        if (are_flags and one.keys().isdisjoint(other)) or is_missed(other, with_other, with_one):
+            return with_other, with_one
     return None
 
 
