@@ -83,8 +83,6 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     reserved, overlaps = read_reserved(tables, spec, whose)
     targets = read_targets(each, spec, shown) if spec.targets else None
     options = {"encoding": spec.encoding, "sheet": spec.sheet}
-    if spec.semantics.keeps_meaning_of_cells:
-        options["semantics"] = str(spec.semantics.number)
     return Dataset(
         name,
         measurements,
@@ -132,8 +130,9 @@ def _read_days(
 def check_named(tables: Mapping[str, Table], spec: TableSpec) -> None:
     """Raise `DataError` if a table lacks a declared column; one to drop may be in any of them."""
     column_spec = replace(spec, public={}) if names_files(tables, spec) else spec
+    present = {name for table in tables.values() for name in (*table.names, *table.skipped)}
     for column, what in column_spec.named():
-        if column not in spec.drop or not any(column in table.names for table in tables.values()):
+        if column not in spec.drop or column not in present:
             for table in tables.values():
                 table.check(column, what)
 

@@ -189,7 +189,7 @@ class Dataset:
     """Whether the check of a split counts G as it is drawn, from the patients who are not reserved
     for T; otherwise from all patients."""
     file_options: Mapping[str, str] = field(default_factory=dict)
-    """The `semantics` of its tables, and their `encoding` and `sheet` if declared."""
+    """The `encoding` and the `sheet` of its tables, as far as they were declared."""
 
     def __len__(self) -> int:
         return len(self.labels)

@@ -33,7 +33,7 @@ class ModelInputs:
     rules: Mapping[int, ColumnRule]
     """How the cells of a table were read, by the number of the column."""
     file_options: Mapping[str, str]
-    """The `semantics` of the training files, and their `encoding` and `sheet` if declared."""
+    """The `encoding` and the `sheet` of the training files, as far as they were declared."""
     categories: Mapping[int, tuple[str, ...]]
     """All categories of each such column. They are private, since a rare one may tell a patient."""
     disclosed: Mapping[str, int]

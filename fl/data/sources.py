@@ -16,7 +16,7 @@ from ..readers.suffixes import (
     WORKBOOK_SUFFIXES,
     suffix_of,
 )
-from ..semantics import CURRENT_SEMANTICS, SEMANTICS, SEMANTICS_OF_RELEASES, Semantics
+from ..semantics import CURRENT_SEMANTICS, Semantics
 from .arrays import read_npz, settle_axes
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
@@ -146,8 +146,8 @@ def read_stored_table(path: Path, spec: TableSpec, *, keeps_empty: bool = False)
     )
 
 
-def read_new_table(path: Path, column: str, options: Mapping[str, str]) -> "Table":
-    """Read the table of new patients that has a column, and warn of what it skips.
+def read_new_table(path: Path, spec: TableSpec) -> "Table":
+    """Read the table of new patients that has the column `spec.label`, and warn of what it skips.
 
     The `encoding` and the `sheet` of the training data apply only if the file needs them.
 
@@ -157,7 +157,7 @@ def read_new_table(path: Path, column: str, options: Mapping[str, str]) -> "Tabl
     if suffix_of(path) not in TABLE_SUFFIXES:
         raise DataError(f"{path}: expected a table that ends in {', '.join(TABLE_SUFFIXES)}")
     try:
-        table = _read_with_fallback(path, column, options)
+        table = _read_with_fallback(path, spec)
     except EncodingError:  # these two advise keys of a scenario, which the caller does not have
         raise DataError(
             f"{path}: the encoding is unknown; save the file as UTF-8 (Excel: CSV UTF-8)"
@@ -171,15 +171,12 @@ def read_new_table(path: Path, column: str, options: Mapping[str, str]) -> "Tabl
     return table
 
 
-def _read_with_fallback(path: Path, column: str, options: Mapping[str, str]) -> "Table":
-    number = int(options.get("semantics", SEMANTICS_OF_RELEASES["0.10.0"]))  # it stored none
-    spec = TableSpec(column, semantics=SEMANTICS.get(number, CURRENT_SEMANTICS))
-    if suffix_of(path) == ".dta":  # an old one cannot show that it needs an encoding
-        spec = replace(spec, encoding=options.get("encoding"))
+def _read_with_fallback(path: Path, spec: TableSpec) -> "Table":
+    # An old Stata file cannot show that it needs an encoding.
+    plain = spec if suffix_of(path) == ".dta" else replace(spec, encoding=None, sheet=None)
     try:
-        return read_stored_table(path, spec, keeps_empty=True)
+        return read_stored_table(path, plain, keeps_empty=True)
     except (EncodingError, SheetError):
-        spec = replace(spec, encoding=options.get("encoding"), sheet=options.get("sheet"))
         return read_stored_table(path, spec, keeps_empty=True)
 
 

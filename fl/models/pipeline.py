@@ -3,6 +3,7 @@
 import math
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from os import PathLike
 from pathlib import Path
 from types import MappingProxyType
@@ -27,6 +28,7 @@ from ..errors import DataError
 from ..readers.missing_values import MissingValues
 from ..readers.rules import ColumnRule
 from ..readers.suffixes import TABLE_SUFFIXES, suffix_of
+from ..semantics import CURRENT_SEMANTICS
 
 if TYPE_CHECKING:
     from ..readers.table import Table
@@ -208,7 +210,7 @@ class PreprocessingModel(nn.Module):
             and isinstance(given, str | PathLike)
             and suffix_of(Path(given)) in TABLE_SUFFIXES
         ):
-            table = read_new_table(Path(given), column, self._file_options)
+            table = read_new_table(Path(given), self._describe_table(column))
             given = read_paths(table, column, TableSpec(""))
         elif column and hasattr(given, "keys") and column in given:
             given = given[column]
@@ -343,4 +345,14 @@ class PreprocessingModel(nn.Module):
             raise DataError(
                 f"{path}: the model was trained on arrays, not on image files; give it an array"
             )
-        return read_new_table(path, self.columns[0], self._file_options)
+        return read_new_table(path, self._describe_table(self.columns[0]))
+
+    def _describe_table(self, column: str) -> TableSpec:
+        """Return how the training files were read, for a new table that has this column."""
+        has_codebooks = all(rule.codebook is not None for rule in self._rules.values())
+        return TableSpec(
+            column,
+            encoding=self._file_options.get("encoding"),
+            sheet=self._file_options.get("sheet"),
+            semantics=replace(CURRENT_SEMANTICS, keeps_meaning_of_cells=has_codebooks),
+        )

@@ -19,7 +19,7 @@ from .header import clean_column_name
 from .measurements import read_measurements
 from .missing_values import MissingValues
 from .new_codes import CodeReader
-from .numbers import find_own_separator, has_ambiguous_numbers
+from .numbers import find_own_separator, has_ambiguous_numbers, infer_decimal_separator
 from .parquet import typed_table
 from .rules import ColumnRule, Separators
 from .table import Column, Table, is_text
@@ -123,7 +123,7 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
     # Arrays, and the pickled models of earlier releases, have no separators of their own.
     separators = rule.separators or Separators(rule.decimal or ".")
     if rows.table is not None and abs(typical) < _THOUSANDS_MIN:
-        _warn_of_thousands(rows.table, name, separators)
+        separators = _fit_separators(rows.table, name, separators, rule)
     rule = replace(rule, gaps=gaps, separators=separators)
     values: list[float] = read_measurements(table, name, rule, lambda: None).tolist()
     return values
@@ -149,16 +149,19 @@ def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) 
     return cells
 
 
-def _warn_of_thousands(table: Table, name: str, separators: Separators) -> None:
-    """Warn if a file's decimals would be read as the thousands of the training data."""
-    if not (table.separator and separators.decimal and separators.thousands):
-        return
-    if has_ambiguous_numbers(table.cells(name)) and find_own_separator(table, separators.decimal):
+def _fit_separators(table: Table, name: str, trained: Separators, rule: ColumnRule) -> Separators:
+    """Return the separators for a file's small numbers; warn if its decimals become thousands."""
+    if not (table.separator and has_ambiguous_numbers(table.cells(name))):
+        return trained
+    if trained == Separators():  # each site's file had its own, and so has this one
+        return Separators(infer_decimal_separator(table) or rule.decimal)
+    if trained.decimal and trained.thousands and find_own_separator(table, trained.decimal):
         warnings.warn(
-            f'{table.path}, column {name!r}: "{separators.thousands}" separates thousands, as in '
+            f'{table.path}, column {name!r}: "{trained.thousands}" separates thousands, as in '
             "training; if it separates decimals here, give the table as a data frame",
             stacklevel=4,
         )
+    return trained
 
 
 def _translate(rows: NewRows, name: str, rule: ColumnRule) -> list[object]:

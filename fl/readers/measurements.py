@@ -11,6 +11,7 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from .buffers import mask_array, text_array, to_numpy
+from .cells import text_at
 from .dates import (
     count_seconds,
     is_time,
@@ -97,7 +98,7 @@ def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
     elif is_time(column):
         if rule.dates is None:
             row = int(np.flatnonzero(to_mask(column.is_valid()))[0])
-            text = str(column[row].as_py())
+            text = re.sub(r"\.0+$", "", text_at(column, row))  # Python's years end at 9999
             raise DataError(f"{table.at(row, name)}: {_of_date(text, name, ['year-first'])}")
         values = parse_dates(column, rule.dates)
     elif rule.dates is not None:

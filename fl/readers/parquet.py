@@ -12,9 +12,10 @@ from pyarrow import parquet
 from tclearn.errors import raise_if_out_of_memory
 
 from ..errors import DataError
+from .buffers import text_array
 from .files import FILE_BYTES_MAX
 from .non_data_rows import mark_index_columns
-from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, is_text, normalise_column
+from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, normalise_column
 from .text import normalise_text
 
 CELL_COUNT_MAX: Final = FILE_BYTES_MAX // 8
@@ -25,7 +26,7 @@ def read_parquet(path: Path, rows_max: int = ROW_COUNT_MAX) -> Table:
     """Read a Parquet file; a row's number takes the place of its line.
 
     Raises:
-        DataError: It cannot be read, is too large, or has a column of no single values.
+        DataError: It cannot be read, or is too large.
     """
     try:
         with parquet.ParquetFile(path) as file:
@@ -45,27 +46,37 @@ def typed_table(path: Path, arrow_table: Any) -> Table:
     """Convert a `pyarrow.Table`, using its pandas metadata on the index.
 
     Raises:
-        DataError: A name stands there twice, or a column holds lists or the like.
+        DataError: A column has no name, or that of another.
     """
     names = tuple(map(normalise_text, arrow_table.column_names))
-    columns = []
+    columns, skipped = {}, {}
     for name, column in zip(names, arrow_table.columns, strict=True):
         if not name or names.count(name) > 1:
             what = f"column {name!r} appears twice" if name else "a column has no name"
             raise DataError(f"{path}: {what}; rename it")
-        columns.append(_simplify_column(path, name, column.combine_chunks()))
+        cells = _simplify_column(column.combine_chunks())
+        if cells is None:
+            content = "lists or records" if arrow.types.is_nested(column.type) else "binary data"
+            skipped[name] = f"column {name!r} contains {content}"
+        else:
+            columns[name] = cells
+    if skipped and not columns:
+        raise DataError(f"{path}: {skipped[names[0]]}; give each value a column of its own")
+
     index, categories = (
         set(map(normalise_text, each)) for each in _read_pandas_metadata(arrow_table.schema)
     )
     table = Table(
         path=path,
-        names=names,
-        columns=tuple(columns),
+        names=tuple(columns),
+        columns=tuple(columns.values()),
         line_of=lambda row: row + 1,
         rows=np.arange(arrow_table.num_rows),
         header_line=0,
         decimal=None,
-        index=tuple(name for name in names if name in index),
+        index=tuple(name for name in columns if name in index),
+        skipped=skipped,
+        remarks=tuple(f"{reason}, and is skipped" for reason in skipped.values()),
         categories=frozenset(
             {
                 normalise_text(each.name)
@@ -91,19 +102,22 @@ def _read_pandas_metadata(schema: Any) -> tuple[list[str], list[str]]:
     return [], []
 
 
-def _simplify_column(path: Path, name: str, column: Column) -> Column:
-    """Return a column as text, numbers, truths or times."""
+def _simplify_column(column: Column) -> Column | None:
+    """Return a column as text, numbers, truths or times; None if it is none of these."""
     kind = column.type
     if arrow.types.is_dictionary(kind):
         column = column.dictionary_decode()
         kind = column.type
-    if arrow.types.is_null(kind) or is_text(column) or str(kind) == "string_view":
-        return normalise_column(column.cast(arrow.string()))
     if arrow.types.is_decimal(kind) or arrow.types.is_float16(kind):
         return column.cast(arrow.float64())
-    if arrow.types.is_primitive(kind):
+    if arrow.types.is_primitive(kind) and not arrow.types.is_null(kind):
         return column
-    raise DataError(f"{path}, column {name!r}: contains {kind}, not single values; remove it")
+    if str(kind) == "extension<arrow.uuid>":
+        return text_array(str(cell or "") for cell in column.to_pylist())
+    try:
+        return normalise_column(column.cast(arrow.string()))  # some programs store text as bytes
+    except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError, UnicodeDecodeError):
+        return None
 
 
 def check_size(

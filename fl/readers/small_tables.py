@@ -93,6 +93,8 @@ def _read_typed(path: Path, rows_max: int) -> list[Row]:
 
     read = read_statistical if suffix_of(path) in STATISTICAL_FORMATS else read_parquet
     table = read(path, rows_max=rows_max)
+    for name in table.skipped:  # it may restrict a consent, so it is refused
+        table.check(name, "column")
     for name in table.labels:
         table = table.with_cells(name, read_labels(table, name, MissingValues(())))
     # pandas stores the index last, and it names the rows of a matrix.

@@ -55,6 +55,8 @@ class Table:
     """Columns that hold categories, as the file itself says."""
     remarks: tuple[str, ...] = ()
     """Remarks on skipped content, a sentence each."""
+    skipped: Mapping[str, str] = field(default_factory=dict)
+    """The columns of the file that cannot be read, such as lists, each with the reason."""
     labels: Mapping[str, ValueLabels] = field(default_factory=dict)
     """The value labels that the file states, by column."""
     codebooks: Mapping[str, Codebook] = field(default_factory=dict)
@@ -114,6 +116,8 @@ class Table:
         """
         if name in self.names:
             return
+        if name in self.skipped:
+            raise DataError(f"{self.path}: {self.skipped[name]}; save it as numbers or UTF-8 text")
         for part in self.parts.values():
             part.check(name, what)
         by_folded = {fold_text(each): each for each in self.names}

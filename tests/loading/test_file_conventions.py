@@ -2,14 +2,20 @@
 
 from dataclasses import replace
 from datetime import time
+from pathlib import Path
+from uuid import UUID
 
 import numpy as np
 import pandas as pd
+import pyarrow as arrow
 import pyreadstat
 import pytest
+from pyarrow import parquet
 
+import tclearn
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError, EncodingError
+from tclearn.fl.readers.small_tables import read_rows
 from tclearn.fl.readers.statistical import read_statistical
 from tclearn.fl.semantics import SEMANTICS
 from tclearn.loading.data import read_data
@@ -146,3 +152,59 @@ def test_labels_count_towards_the_size():
     path = save_table(frame, "a.dta", variable_value_labels={"x": {1: "a" * 30_000}})
     with pytest.raises(DataError, match="labels of 'x', over the limit"):
         read_statistical(path)
+
+
+@pytest.mark.parametrize(("last", "declared"), [(2.004, ","), (2.5, None)])
+def test_a_model_of_sites_with_both_separators_reads_their_files(last, declared):
+    frame = patients(x=[1.961, last]).drop(columns="crp")
+    paths = save_table(frame, "a.csv"), save_table(frame, "b.csv", sep=";", decimal=",")
+    model = model_of(read(*paths, spec=replace(SPEC, decimal=declared)))
+    for path in paths:
+        assert model.tensor(path)[:2, 0].tolist() == [1.961, last]
+    with pytest.raises(DataError, match="'x'"):
+        model.tensor({"x": "1,961"})
+
+
+def save_parquet(cells):
+    column = arrow.concat_arrays([cells] * (ROWS // len(cells)))
+    parquet.write_table(arrow.table(patients()).add_column(0, "x", column), "a.parquet")
+    return Path("a.parquet")
+
+
+@pytest.mark.parametrize(
+    "cells",
+    [
+        *map(arrow.array, ([["I10"], []], [{"a": 1}], [b"\xff"])),
+        arrow.array([b"\xff"]).view("str"),
+    ],
+)
+def test_a_column_of_lists_or_bytes_is_skipped_unless_it_is_needed(cells):
+    path = save_parquet(cells)
+    assert "'x' contains" in start(str(path))[0]
+    for spec in (SPEC, replace(SPEC, drop=("x",))):
+        assert read(path, spec=spec).feature_names == ("crp",)
+    with pytest.raises(DataError, match="'x' contains"):
+        read(path, spec=replace(SPEC, patient="x"))
+    with pytest.raises(DataError, match="'x' contains"):
+        read_rows(path, path.read_bytes(), len)
+
+
+def test_ids_that_parquet_stores_as_bytes_are_text():
+    key = UUID(int=2**127)
+    for cell, kind in ((key.bytes, arrow.uuid()), (str(key).encode(), arrow.binary())):
+        path = save_parquet(arrow.array([cell, None], kind))
+        assert read_table(path, SPEC).cells("x").to_pylist()[:2] == [str(key), ""]
+
+
+def test_a_parquet_date_beyond_the_calendar_is_left_out_like_any_date():
+    path = save_parquet(arrow.array([9_999_999, 1], arrow.date32()))
+    assert start(str(path))[1].data.columns.drop == ("x",)
+
+
+def test_a_run_reads_the_durations_that_the_check_of_a_frame_keeps():
+    frame = patients(x=[*pd.to_timedelta([30, 0.5, None], "h")])
+    assert "data=frame," in str(tclearn.check(frame, label="outcome"))
+    settings = ["hospitals=1", "rounds=1", "training.baselines=none", "data.partition=iid"]
+    model = tclearn.run("fedavg", "run", data=frame, label="outcome", settings=settings).model()
+    for given in (frame, "run.csv"):
+        np.testing.assert_array_equal(model.tensor(given)[:3, 0], [108_000, 1800, np.nan])

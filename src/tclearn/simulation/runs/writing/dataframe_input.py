@@ -160,10 +160,16 @@ def _declare_types(frame: pd.DataFrame, section: dict[str, Any], data: DataSecti
     """Add the categories and missing values of a frame to a section, of which `data` is the value.
 
     Returns:
-        The frame, with text for the floats whose point could be taken for one between thousands.
+        The frame, with seconds for durations, and text for the floats whose point could be taken
+        for one between thousands.
     """
     declared = list_declared(data)
     features = [name for name in frame.columns if name not in declared]
+    frame = frame.copy(deep=False)
+    for name in features:
+        if frame[name].dtype.kind == "m":
+            frame[name] = frame[name].dt.total_seconds()
+
     markers = {name: {*data.missing.values, *data.missing.where.get(name, ())} for name in features}
     texts = {
         name: [word for word in _distinct(frame[name]) if word not in markers[name]]
@@ -188,7 +194,6 @@ def _declare_types(frame: pd.DataFrame, section: dict[str, Any], data: DataSecti
         for name in measured.intersection(frame.columns) - {*coded, *data.columns.categories}
         if frame[name].dtype == object or (data.decimal == "," and frame[name].dtype.kind == "f")
     ]
-    frame = frame.copy(deep=False)
     for name in unclear:
         frame[name] = frame[name].map(_format_floats, na_action="ignore")
     return frame
@@ -301,11 +306,11 @@ def _is_text(column: "pd.Series[Any]") -> bool:
     """Whether a column holds text that is not declared as categories.
 
     Raises:
-        ScenarioError: It holds dates or spans of time.
+        ScenarioError: It holds dates or periods.
     """
     if isinstance(column.dtype, pd.CategoricalDtype) or is_numeric_dtype(column):
         return False
-    if column.dtype.kind in "mM" or isinstance(column.dtype, pd.PeriodDtype):
+    if column.dtype.kind == "M" or isinstance(column.dtype, pd.PeriodDtype):
         raise _dates_error(str(column.name))
     return True
 
