@@ -301,3 +301,10 @@ def test_no_site_of_a_real_table_is_told_to_recode(name):
 def test_one_answer_among_measurements_leaves_0_and_1_numbers(label):
     model = model_of(read(labelled("a.dta", {88: label}, [88, 0, 1, 20])))
     assert inputs(model, 0, 1, label) == [0, 1, 88]
+
+
+def test_a_code_of_two_meanings_is_refused_and_not_only_doubted():
+    model = model_of(read(labelled("a.dta", NO_YES), labelled("b.sav", {0: "No", 1: "Yes"})))
+    assert inputs(model, 0, 2) == inputs(model, "No", "Yes")
+    with pytest.raises(DataError, match=r"'1 = No', '1 = Yes'; give its label$"):
+        inputs(model, 1)
