@@ -15,6 +15,7 @@ from typing import Final
 
 from tclearn.config.faults import TACTICS
 from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
 from tclearn.reports.threshold.model import describe_attack, describe_points
@@ -106,7 +107,7 @@ def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None)
 def plan_flips(numbers: Sequence[int]) -> AttackChoice:
     """The plan of `--flippers`, for the hospitals with these numbers."""
     role = Role("sign-flip x20", hiding=Hiding())
-    plan = AttackPlan.alike(role, [f"hospital-{number}" for number in numbers])
+    plan = AttackPlan.alike(role, [NodeId(f"hospital-{number}") for number in numbers])
     return AttackChoice(plan, plan, 1)
 
 
