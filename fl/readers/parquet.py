@@ -110,6 +110,11 @@ def _simplify_column(column: Column) -> Column | None:
         kind = column.type
     if arrow.types.is_decimal(kind) or arrow.types.is_float16(kind):
         return column.cast(arrow.float64())
+    if arrow.types.is_timestamp(kind) and kind.tz is not None:
+        try:
+            column.drop_null()[:1].cast(arrow.string())
+        except arrow.ArrowInvalid:  # this machine does not know the zone; the values are in UTC
+            return column.cast(arrow.timestamp(kind.unit, "UTC"))
     if arrow.types.is_primitive(kind) and not arrow.types.is_null(kind):
         return column
     if str(kind) == "extension<arrow.uuid>":

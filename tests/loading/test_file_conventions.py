@@ -20,6 +20,7 @@ from tclearn.fl.readers.statistical import read_statistical
 from tclearn.fl.semantics import SEMANTICS
 from tclearn.loading.data import read_data
 from tests.support.formats import save_table
+from tests.support.program import called
 from tests.support.site_tables import ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
@@ -208,3 +209,15 @@ def test_a_run_reads_the_durations_that_the_check_of_a_frame_keeps():
     model = tclearn.run("fedavg", "run", data=frame, label="outcome", settings=settings).model()
     for given in (frame, "run.csv"):
         np.testing.assert_array_equal(model.tensor(given)[:3, 0], [108_000, 1800, np.nan])
+
+
+def test_times_in_an_unknown_zone_are_read_as_utc():
+    def check(zone):
+        table = arrow.Table.from_pandas(patients())
+        times = arrow.array(range(0, len(table) * 10**8, 10**8), arrow.timestamp("ms", zone))
+        parquet.write_table(table.append_column("seen", times), "t.parquet")
+        return called("data", "check", "t.parquet", "--set", f"data.label={SPEC.label}", "--json")
+
+    expected = check("UTC")
+    assert expected[0] == 0
+    assert check("Mars/Olympus") == expected
