@@ -6,4 +6,6 @@ program      the command `tclearn` with one of them
 hunting      runs that command and reads its findings
 defences     the protections of updates, each with the test that fails without it
 checks       the same for checks of the verifier that the corpus cannot reach
+faults       the places where a check can be broken, each with a switch
+drawn        plants a random sample of those, and counts how many the tests notice
 """
