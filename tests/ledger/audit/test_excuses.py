@@ -1,0 +1,100 @@
+"""A power failure or a missing permission excuses only the findings that it can cause."""
+
+import pytest
+
+from tclearn.ledger.audit.permissions import DENIED
+from tclearn.ledger.format.block import encode_block
+from tclearn.ledger.format.record import frame
+from tclearn.ledger.storage.barrier import BARRIER_FILE, Barrier, encode_barrier
+from tclearn.ledger.storage.segments import checkpoint_path
+from tests.corpus.attacks import H2, H3, anchored, flip
+from tests.corpus.runs import summarise
+from tests.support.audit_scenes import audit, mentions, sign_log, with_false_signature
+from tests.support.auditors import denied
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def stopped(scene):
+    """An unfinished run that has flushed its first two blocks."""
+    summarise(scene, scene.blocks, replicas=None)
+    size = sum(len(frame(encode_block(block))) for block in scene.blocks[:2])
+    barrier = encode_barrier(Barrier(1, 0, 0), {f"h1/{scene.segment.name}": size})
+    (scene.run / BARRIER_FILE).write_bytes(barrier)
+    return scene
+
+
+def is_excused(run, **options):
+    report = audit(run, **options)
+    assert mentions(report.gaps, "writes after its resume point") == (not report.findings)
+    assert report.exit_status == (1 if report.findings else 3)
+    return not report.findings
+
+
+@pytest.mark.parametrize("height", [1, 2])
+def test_a_record_may_be_damaged_from_the_first_byte_after_the_barrier(stopped, height):
+    flip(stopped, height, 0, 1)
+    assert is_excused(stopped.run) == (height == 2)
+
+
+@pytest.mark.parametrize("size", [1, 2])
+def test_a_log_may_be_cut_down_to_the_barrier(stopped, size):
+    sign_log(stopped, stopped.blocks)
+    stopped.put(stopped.blocks[:size])
+    assert is_excused(stopped.run) == (size == 2)
+
+
+@pytest.mark.parametrize("size", [1, 2, 3])
+def test_only_a_checkpoint_after_the_barrier_may_be_empty(stopped, size):
+    sign_log(stopped, stopped.blocks)
+    checkpoint_path(stopped.segment.parent, size).touch()
+    assert is_excused(stopped.run) == (size == 3)
+
+
+def test_no_write_is_lost_in_a_replica_that_the_barrier_does_not_name(stopped):
+    stopped.put(stopped.blocks[:2], "h2")
+    sign_log(stopped, stopped.blocks, "h2")
+    assert not is_excused(stopped.run)
+
+
+def test_no_write_is_lost_in_an_anchored_or_finished_run(stopped):
+    flip(stopped, 2, 0, 1)
+    assert not is_excused(stopped.run, anchor=anchored(stopped.forge, stopped.blocks[:2]))
+    summarise(stopped, stopped.blocks)
+    assert not is_excused(stopped.run)
+
+
+def test_a_power_failure_forges_no_signature(stopped):
+    stopped.put(with_false_signature(stopped.blocks, 3))
+    assert not is_excused(stopped.run)
+
+
+def test_an_intact_replica_needs_no_excuse(stopped):
+    assert not mentions(audit(stopped.run).gaps, "power failure")
+
+
+@pytest.mark.parametrize("limit", [1, 2])
+def test_a_full_list_of_lost_writes_may_hide_other_findings(stopped, limit_findings, limit):
+    limit_findings(limit)
+    flip(stopped, 2, 0, 1)
+    assert is_excused(stopped.run) == (limit == 2)
+
+
+@pytest.mark.parametrize(("limit", "status"), [(1, 1), (2, 3)])
+def test_a_full_list_of_denied_files_may_hide_other_findings(scene, limit_findings, limit, status):
+    limit_findings(limit)
+    scene.put(scene.blocks, "h2")
+    with denied([scene.segment]):
+        assert audit(scene.run).exit_status == status
+
+
+@pytest.mark.parametrize(("names", "more"), [([H2], "."), ([H2, H3], " and 1 more.")])
+def test_a_denied_replica_is_a_gap_and_is_not_called_empty(scene, names, more):
+    for name in names:
+        scene.put(scene.blocks, name)
+    with denied(scene.run / "ledger" / name / scene.segment.name for name in names):
+        report = audit(scene.run)
+    assert report.findings == ()
+    assert mentions(report.gaps, f"{DENIED} ledger/h2/{scene.segment.name}{more}")
+    assert not mentions(report.gaps, "contains no block")
