@@ -6,7 +6,7 @@ The seed shuffles all faults that `tests.mutants.faults` finds in the source, an
 `--first 60` therefore draws new ones, as long as the source is the same.
 
 1. Each test runs without a fault, which shows its cost and the faults that could change it. This is
-   kept in `build/drawn` until the source or the test's file changes.
+   kept in `build/drawn` until the source or the test's file changes. Delete it after other edits.
 2. Each fault runs in a fork against those tests, the cheapest first, until one fails.
 3. That test runs again without the fault, and the fault is killed only if it now passes.
 
