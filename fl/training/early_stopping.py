@@ -7,7 +7,7 @@ Rounds exist for the coalition's sake, so their length should not decide how goo
 """
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -19,7 +19,7 @@ from ..data import Samples
 from ..models.model import ModelSpec
 from .learning import count_work, learn
 from .loop_memory import LoopMemory
-from .spec import TrainingSpec
+from .spec import ALL_ROWS, TrainingSpec
 from .validation_loss import ValidationLoss, measure_loss
 
 LOW_RATE_FACTOR: Final = 0.1
@@ -131,17 +131,19 @@ def count_validated_work(
 
 def divide_steps(training: TrainingSpec, round_count: int) -> tuple[TrainingSpec, int]:
     """Return the round of a tuned baseline and their number, which follow from the total steps."""
-    if training.steps is None or not _has_own_rounds(training):
+    if not _has_own_rounds(training):
         return training, round_count
     # Long rounds rise above the noise of batches, and many rounds show where overfitting begins.
-    step_count = training.steps * round_count
+    step_count = (training.steps or training.epochs) * round_count
     own_count = math.isqrt(step_count)
     return replace(training, steps=math.ceil(step_count / own_count)), own_count
 
 
 def _has_own_rounds(training: TrainingSpec) -> bool:
     # A user's loop may ignore `steps`, and its schedule needs the scenario's rounds.
-    return training.evens_baseline_rounds and training.loop is None
+    if training.loop is not None or not training.evens_baseline_rounds:
+        return False
+    return training.steps is not None or training.batch_size == ALL_ROWS  # such an epoch is a step
 
 
 def train_with_hold_out(
@@ -159,14 +161,8 @@ def train_with_hold_out(
     round_count = max(trainee.round_count for trainee in trainees)
     if round_count == 1:
         return train_to_end(spec, trainees, training)
-    _tune(spec, trainees, folds, training)
-
-    # Restarts would cost momentum that a coalition with longer rounds keeps. A model that stops
-    # early needs them, to end where its trial did.
-    unbroken = []
-    if training.steps is not None and _has_own_rounds(training):
-        unbroken = [trainee for trainee in trainees if trainee.round_count == round_count]
-        _train_round(spec, unbroken, replace(training, steps=training.steps * round_count), 1)
+    trials = _tune(spec, trainees, folds, training)
+    unbroken = _train_unbroken(spec, trials, training, round_count)
     if others := [trainee for trainee in trainees if trainee not in unbroken]:
         train_to_end(spec, others, training)
 
@@ -175,6 +171,27 @@ def train_with_hold_out(
         trainee.learning_rate *= LOW_RATE_FACTOR
     _train_round(spec, trainees, _shorten_for_cool_down(training), round_count)
     return torch.stack([trainee.weights for trainee in trainees])
+
+
+def _train_unbroken(
+    spec: ModelSpec, trials: Mapping[Trainee, _Trial], training: TrainingSpec, round_count: int
+) -> list[Trainee]:
+    """Train without restarts of the optimiser, which cost momentum; return the finished models."""
+    if training.steps is None or not _has_own_rounds(training):
+        return []
+    # A model that stops early needs the restarts, to end where its trial did.
+    copies = {trainee: replace(trainee) for trainee in trials if trainee.round_count == round_count}
+    _train_round(spec, [*copies.values()], replace(training, steps=training.steps * round_count), 1)
+
+    # The restarts of a trial may have hidden that the momentum overshoots.
+    finished = []
+    for trainee, copy in copies.items():
+        trial = trials[trainee]
+        loss = measure_loss(spec, copy.weights, trial.validation_set, training)
+        if not loss.is_clearly_above(trial.best_loss):
+            trainee.weights = copy.weights
+            finished.append(trainee)
+    return finished
 
 
 def count_hold_out_work(
@@ -199,8 +216,12 @@ def _tune(
     trainees: Sequence[Trainee],
     folds: Sequence[NDArray[np.intp]],
     training: TrainingSpec,
-) -> None:
-    """Lower the rate or the rounds of each model, if that is clearly better on its first fold."""
+) -> dict[Trainee, _Trial]:
+    """Lower the rate or the rounds of each model, if that is clearly better on its first fold.
+
+    Returns:
+        The trial at the chosen rate, for each model with enough rows.
+    """
     trials = {}
     slow_trials = {}
     for trainee, own_folds in zip(trainees, folds, strict=True):
@@ -223,6 +244,8 @@ def _tune(
         if trials[trainee].ends_clearly_above(best.best_loss):
             trainee.learning_rate = best.trainee.learning_rate
             trainee.round_count = best.best_round
+            trials[trainee] = best
+    return trials
 
 
 def _choose_patience(trainee: Trainee, training: TrainingSpec) -> int:

@@ -28,11 +28,11 @@ OUTCOMES = {
 """The loss of the first two begins with a plateau."""
 
 
-def score_baselines(folder, task, steps, *settings):
+def score_baselines(folder, task, steps, *settings, key="steps"):
     """The scores of each baseline's models on T, as fractions."""
     markers = np.random.default_rng(0).normal(size=(3000, 16))
     np.savez(folder / "patients.npz", features=markers, labels=OUTCOMES[task](markers).astype(int))
-    overrides = [f"rounds={STEP_COUNT // steps}", f"training.steps={steps}", *settings]
+    overrides = [f"rounds={STEP_COUNT // steps}", f"training.{key}={steps}", *settings]
     scenario = parse(SCENARIO, "steps", folder, overrides=overrides)
     baselines = score_run_baselines(scenario, bootstrap(scenario), NO_WORKERS)
     return {name: [model.score_ppm / 1e6 for model in own] for name, own in baselines.items()}
@@ -52,6 +52,19 @@ def test_the_same_steps_give_the_same_baselines_in_any_rounds(tmp_path, task, se
 def test_a_baseline_keeps_its_momentum_beyond_a_round(tmp_path):
     settings = "training.learning_rate=0.02", "training.momentum=0.9"
     assert score_baselines(tmp_path, "interaction", 2, *settings)["pooled"][0] > 0.85
+
+
+def test_a_baseline_keeps_the_restarts_without_which_its_momentum_overshoots(tmp_path):
+    settings = "training.learning_rate=0.1", "training.momentum=0.99"
+    scores = score_baselines(tmp_path, "interaction", 5, *settings)
+    assert min(map(min, scores.values())) > 0.75
+
+
+def test_an_epoch_of_a_single_full_batch_counts_as_a_step(tmp_path):
+    settings = "training.batch_size=all", "training.learning_rate=0.05", "training.momentum=0.9"
+    by_epochs = score_baselines(tmp_path, "interaction", 1, *settings, key="epochs")
+    assert by_epochs == score_baselines(tmp_path, "interaction", 100, *settings)
+    assert by_epochs["pooled"][0] > 0.9
 
 
 def test_a_stored_run_keeps_the_baselines_that_stopped_on_the_plateau(tmp_path):
