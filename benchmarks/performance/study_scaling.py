@@ -24,6 +24,7 @@ from time import process_time
 from typing import Any, Final, NamedTuple
 from unittest.mock import patch
 
+from tclearn.osutil.engines.cluster import QUEUED_MAX
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
 from tclearn.studies.definition.family import Cell
 from tclearn.studies.definition.plan import StudyPlan, plan
@@ -51,7 +52,8 @@ class VirtualEngine:
     """Workers that answer with copies of a sample, after its time on a virtual clock."""
 
     def __init__(self, workers: int, samples: Mapping[str, Sample], task_s: float) -> None:
-        self.capacity = self.backlog = workers * CALLS_PER_WORKER
+        self.capacity = workers * CALLS_PER_WORKER
+        self.backlog = self.capacity + QUEUED_MAX
         self.now_s = 0.0
         self._samples = samples
         self._task_s = task_s
@@ -107,7 +109,8 @@ def measure_dask(task: CellTask) -> float:
     """The CPU seconds that Dask's client, scheduler and worker spend on passing one task on."""
     distributed = import_module("distributed")
     loopback = {"protocol": "tcp://", "host": "127.0.0.1", "dashboard_address": "127.0.0.1:0"}
-    with distributed.Client(processes=False, silence_logs=logging.ERROR, **loopback) as client:
+    quiet = {"silence_logs": logging.ERROR, "scheduler_kwargs": {"dashboard": False}}
+    with distributed.Client(processes=False, **loopback, **quiet) as client:
         start_s = process_time()
         client.gather([client.submit(bool, task, pure=False) for _ in range(DASK_TASKS)])
         return (process_time() - start_s) / DASK_TASKS
