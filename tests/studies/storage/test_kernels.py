@@ -3,11 +3,14 @@
 import json
 from concurrent.futures import Future
 from dataclasses import replace
+from math import nextafter
 
 import pytest
 
 from tclearn.studies.execution.cell import replications
+from tclearn.studies.execution.replication import run_replication
 from tclearn.studies.execution.work import FixedCell, start_job
+from tclearn.studies.measures.outcomes import measure_run
 from tclearn.studies.running import StudyInterruptedError, run_study
 from tclearn.studies.storage.kernels import KernelsDifferError
 from tests.support.own_code import allowed
@@ -86,6 +89,14 @@ def test_a_refused_worker_loses_only_its_own_replications(tmp_path):
     engine = Processors("AAAA")
     run_study(study, tmp_path, engine=engine, resume=True)
     assert engine.computed == [1, 2]
+
+
+def test_the_last_bit_of_a_loss_changes_no_row():
+    scenario = planned(STUDY).families[0].task.scenario
+    coalition, outcome, row = run_replication(scenario, "learning")
+    assert row["final_loss"] == pytest.approx(outcome.final_loss, rel=1e-11)
+    losses = {name: nextafter(getattr(outcome, name), 0) for name in ("first_loss", "final_loss")}
+    assert measure_run(scenario, replace(outcome, **losses), coalition, "learning") == row
 
 
 def test_an_own_rule_makes_a_small_model_depend_on_the_processor(tmp_path):

@@ -81,6 +81,11 @@ def _compute_gain(run: "RunReadings") -> int | None:
     return run.on_test.coalition - run.on_test.without["local_with_global"]
 
 
+def _round_loss(loss: float | None) -> float | None:
+    """Keep 12 digits: the last bits differ between processors, even for the same model."""
+    return None if loss is None else finite_or_none(float(f"{loss:.12g}"))
+
+
 def _compute_epsilon(run: "RunReadings") -> float | None:
     loss = run.outcome.privacy_loss
     return None if loss is None else max(loss.epsilon.values(), default=0.0)
@@ -95,8 +100,8 @@ MODEL: Final = {
         lambda run: max([run.outcome.first_score, *(score for _, score in run.scores)]),
         "The initial model and all accepted models count.",
     ),
-    "first_loss": _loss_on_g("initial", lambda run: finite_or_none(run.outcome.first_loss)),
-    "final_loss": _loss_on_g("final", lambda run: finite_or_none(run.outcome.final_loss)),
+    "first_loss": _loss_on_g("initial", lambda run: _round_loss(run.outcome.first_loss)),
+    "final_loss": _loss_on_g("final", lambda run: _round_loss(run.outcome.final_loss)),
     "accepted": Measure(
         "accepted models", NUMBER, None, learning=lambda run: run.outcome.accepted_count
     ),
