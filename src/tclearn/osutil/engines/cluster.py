@@ -287,7 +287,7 @@ class DaskEngine:
         if failed.cancelled():
             raise self._lost()
         from distributed import KilledWorker
-        from distributed.comm import CommClosedError
+        from distributed.comm.core import CommClosedError
 
         error = failed.exception()
         if isinstance(error, KilledWorker):
