@@ -16,7 +16,9 @@ from tclearn.consensus.proofs.certificate import (
     check_quorum,
     check_voters,
     decided_quorum,
+    deciding_sets,
 )
+from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, signing_fields
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
@@ -328,24 +330,42 @@ def _check_certificate(
     block: Block, votes: Mapping[NodeId, Statement], context: SealContext
 ) -> Iterator[Violation]:
     """Check that the votes contain a quorum, and are of a kind that decides in the protocol."""
-    owner = context.owner
-    quorum_sets = context.members.quorum_sets
     voters = [seal.node for seal in block.seal.votes]
-    try:
-        check_voters(voters, quorum_sets)
-        if owner is not None and owner in quorum_sets:
-            check_decision(votes, owner, quorum_sets)
-        else:  # a non-member that only reads the ledger trusts any quorum of members
-            decided_quorum(votes, quorum_sets)
-    except CertificateError:
-        quorum = f"votes that form a quorum for {owner or 'any member'}"
-        expected = f"{quorum}, by distinct members in sorted order"
-        yield Violation(Code.NO_QUORUM, expected, f"votes by {', '.join(voters) or 'nobody'}")
+    if flaw := _find_quorum_flaw(voters, votes, context):
+        expected = f"votes that form a quorum for {context.owner or 'any member'}"
+        found = f"votes by {', '.join(voters)}, which {flaw}" if voters else "no vote"
+        yield Violation(Code.NO_QUORUM, expected, found)
     for seal in block.seal.votes:
         try:
             check_vote_kind(seal, context.genesis.protocol)
         except Violation as violation:
             yield violation
+
+
+def _find_quorum_flaw(
+    voters: Sequence[NodeId], votes: Mapping[NodeId, Statement], context: SealContext
+) -> str | None:
+    """The first condition of a certificate that its votes fail, in words."""
+    owner = context.owner
+    quorum_sets = context.members.quorum_sets
+    try:
+        check_voters(voters, quorum_sets)
+    except CertificateError:
+        are_members = all(voter in quorum_sets for voter in voters)
+        return "are repeated or out of order" if are_members else "are not all by members"
+
+    try:
+        if owner is not None and owner in quorum_sets:
+            check_decision(votes, owner, quorum_sets)
+        else:  # a non-member that only reads the ledger trusts any quorum of members
+            decided_quorum(votes, quorum_sets)
+    except CertificateError:
+        if not greatest_quorum(frozenset(voters), quorum_sets):
+            return "contain no quorum"
+        if frozenset(voters) not in deciding_sets(votes):
+            return "do not all decide in one view or ballot"
+        return f"do not satisfy the quorum set of {owner}"
+    return None
 
 
 def sealed_statements(

@@ -219,6 +219,8 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
                 f"{replica.name} ends in {replica.torn.size_bytes} bytes of {kind} record that no"
                 " checkpoint covers. The cause may be a crash or a truncation."
             )
+        elif replica.is_cut_short and replica.state is not None and not replica.state.ended:
+            yield f"{replica.name} could not be checked after height {replica.state.height}."
         elif replica.state is not None and not replica.state.ended:
             names_by_height.setdefault(replica.state.height, []).append(replica.name)
         elif replica.tree.size == 0:

@@ -118,6 +118,11 @@ def test_without_signatures_the_block_is_found_but_nothing_is_called_intact(scen
     assert not re.search("Intact|correctly signed", (tmp_path / "page.html").read_text("utf-8"))
 
 
+def test_a_copy_with_a_broken_link_is_not_said_to_lack_its_end(scene):
+    attacks.field_edited(scene)
+    assert audit_run(scene.run).gaps == ("h1 could not be checked after height 1.",)
+
+
 def test_copies_that_fail_the_anchor_supply_no_original(scene):
     for name in (H2, H3, H4):
         replace_copy(scene, name, rewritten(scene, ["h1", H2, H3]))

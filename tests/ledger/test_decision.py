@@ -40,7 +40,9 @@ from tclearn.ledger.format.seal import (
     sealed_statement,
     vote_seal,
 )
+from tclearn.ledger.seal_verification import build_seal_context, check_votes
 from tests.corpus.attacks import whole
+from tests.corpus.seals import islands
 from tests.support.forge import Ballots, Forge, grow, model_bytes, start
 
 pytestmark = pytest.mark.slow
@@ -339,7 +341,27 @@ def test_a_finding_on_too_few_signers_names_them_once(tmp_path: Path) -> None:
     by = forge("authority")
     report = audit_run(by.write(tmp_path, [by.genesis(), by.decided(1, (H2, H3))]))
     found = [finding.found for finding in report.findings]
-    assert found == ["acceptance by h2, h3, which is no quorum", "votes by h2, h3"]
+    assert found == [
+        "acceptance by h2, h3, which is no quorum",
+        "votes by h2, h3, which contain no quorum",
+    ]
+
+
+def test_a_finding_on_votes_names_the_condition_that_fails() -> None:
+    def explain(by, block, owner=H1, **changes):
+        context = build_seal_context(start(by.genesis()), owner)
+        altered = replace(block, seal=replace(block.seal, **changes))
+        violation = next(check_votes(altered, core_hash(block.core), context))
+        return violation.found.rpartition(", which ")[2]
+
+    by = forge("pbft")
+    block = votes_of(each_its_own(h1=commit(0), h2=commit(0), h3=commit(1)), "pbft")
+    vote = block.seal.votes[0]
+    assert explain(by, block) == "do not all decide in one view or ballot"
+    assert explain(by, block, votes=()) == "no vote"
+    assert explain(by, block, votes=(vote, vote)) == "are repeated or out of order"
+    assert explain(by, block, votes=(replace(vote, node="h9"),)) == "are not all by members"
+    assert explain(islands(), islands().blocks()[1], H3) == "do not satisfy the quorum set of h3"
 
 
 def test_an_authority_that_did_not_vote_is_not_replaced_by_all_the_others(tmp_path: Path) -> None:
