@@ -606,7 +606,7 @@ def test_equal_results_are_valid_under_any_version(
         3,
         0 if here is OTHER_SOURCES else 24,
     )
-    is_noted = any("simulation was not repeated" in each for each in report.limits)
+    is_noted = any("so its timing was not compared" in each for each in report.limits)
     assert is_noted is (here is OTHER_SOURCES)
 
 

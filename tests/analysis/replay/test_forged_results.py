@@ -132,6 +132,28 @@ def test_a_tolerance_skips_no_main_result_in_float32(float32, tmp_path, place):
     assert with_other_blocks.exit_status == (1 if place == "test_score.coalition" else 3)
 
 
+@pytest.mark.parametrize("place", ["global_score.final", "dimensions.row_counts.T"])
+def test_a_tolerance_skips_neither_the_score_on_g_nor_a_row_count(float32, tmp_path, place):
+    report = audit_elsewhere(forge(float32, tmp_path, place, POINT_PPM), "0.1%", error=1e-5)
+    assert (report.exit_status, place in report.incomplete_because[0]) == (3, True)
+
+
+def test_a_tolerance_takes_the_score_on_g_from_the_stored_model(float32):
+    assert audit_elsewhere(float32, "90%", error=-0.4).exit_status == 0
+
+
+def test_a_later_version_compares_the_main_results_of_a_portable_run(
+    portable, float32, tmp_path, monkeypatch
+):
+    later = replace(provenance(), sources=bytes(32))
+    monkeypatch.setattr(inputs, "provenance", lambda: later)
+    runs = [portable, *(forge(portable, tmp_path, place) for place in MAIN)]
+    assert [tclearn.audit(run, level="L5").exit_status for run in runs] == [0, 1, 3, 3, 3]
+    limits = tclearn.audit(float32, level="L5").limits
+    assert any("simulation was not repeated" in limit for limit in limits)
+    assert any("not checked: baselines, intervals, epsilon" in limit for limit in limits)
+
+
 def test_a_tolerance_skips_no_result_of_own_code(tmp_path):
     (tmp_path / "own.py").write_text("def combine(updates, faulty):\n    return updates.mean(0)\n")
     (tmp_path / "small.yaml").write_text(SMALL + "combination: {rules: [own.py]}")

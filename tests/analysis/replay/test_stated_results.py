@@ -273,8 +273,10 @@ def test_an_edited_epsilon_is_found_or_else_listed_as_stated(tmp_path, monkeypat
     (finding,) = tclearn.audit(run, level="L5").findings
     assert finding.expected.startswith("privacy.epsilon.hospital-1 ")
     pretend(monkeypatch, sources=sha256(b"later"))
+    (gap,) = tclearn.audit(run, level="L5").incomplete_because
+    assert "privacy.epsilon.hospital-1 " in gap
     assert any(
-        STATED in each and "epsilon" in each for each in tclearn.audit(run, level="L5").limits
+        STATED in each and "epsilon" in each for each in tclearn.audit(run, level="L4").limits
     )
 
 

@@ -138,10 +138,10 @@ def _recompute(
         is_simulated = False
         if recomputation.obstacle is None:
             is_simulated = rerun(run, replicas, inputs, builder, progress, workers, final_model)
-        elif inputs.other_sources or inputs.unopened or builder.has_differences:
+        elif recomputation.has_comparable_results:
+            rerun_for_results(recomputation, progress, workers, final_model)
+        else:
             builder.limit(_NOT_SIMULATED.format(recomputation.obstacle))
-        else:  # only tolerated rounding keeps the blocks from repeating
-            rerun_for_results(run, inputs, builder, progress, workers, final_model)
 
     # A value that was not compared must not pass for an equal one.
     uncompared: Mapping[Uncompared, set[int]] = recomputation.uncompared

@@ -11,6 +11,7 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.coalition.learning.setup.precision import is_portable_run
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
@@ -52,6 +53,16 @@ class Recomputation:
         if inputs.unopened or not self.comparisons.all_reproduced or self.tolerated_models:
             return "not everything before it was reproduced"
         return None
+
+    @property
+    def has_comparable_results(self) -> bool:
+        """Whether a simulation can check the main results in spite of an `obstacle`."""
+        inputs = self.inputs
+        if inputs.unopened or self.tally.has_differences:
+            return False
+        if inputs.other_sources:  # only portable runs keep their results between versions
+            return is_portable_run(inputs.scenario, inputs.coalition.plan.model)
+        return True
 
     @property
     def blobs(self) -> BlobStore:

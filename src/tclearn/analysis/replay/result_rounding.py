@@ -40,12 +40,12 @@ _OF_BASELINES: Final = {
 """By file, the beginnings of the places whose values depend on the baselines."""
 _OF_FINAL_MODEL: Final = {
     SUMMARY_FILE: re.compile(
-        r"(test_score|test_recalls|certified)\.|trigger_"
+        r"(global_score|test_score|test_recalls|certified)\.|trigger_"
         r"|performance\.(cut_off|mean_risk|scores\.\d+\.(score|interval))"
     ),
     SCORES_FILE: re.compile(r"row \d+, \w+_score"),
 }
-"""By file, the beginnings of the other places that hold scores on T."""
+"""By file, the beginnings of the other places that hold scores."""
 _DERIVED_FACTOR: Final = 4
 """The end of a gain's interval has two scores and about two standard errors; a row moves each."""
 

@@ -26,7 +26,7 @@ from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
 from tclearn.ledger.storage.durability import read_regular
-from tclearn.simulation.coalition.evaluation import BASELINE_FAILED, evaluate_on_test
+from tclearn.simulation.coalition.evaluation import BASELINE_FAILED
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.workers import Workers
 from tclearn.simulation.engine.directory import TRACE_FILE
@@ -85,12 +85,14 @@ _SKIPPED: Final = frozenset(
 _STABLE: Final = re.compile(
     r"(status|as_expected|verdicts|verdicts\.[^.]+(\.verdict)?|privacy|test_score|performance)$"
     r"|(privacy\.(epsilon|delta)|gain|trigger_control|trigger_at_cut_off\.1)\b"
+    r"|(scenario|seed|dimensions|rows|public_rows|global_score|certified)\b|test_recalls$"
     r"|test_score\.(?!coalition)|performance\.scores($|\.\d+\.(baselines|interval))"
 )
 """The places of a summary that need no equal blocks, and that level L4 has not compared."""
 _UNSTABLE: Final = (
-    "warnings, times, traffic, the tables in metrics/, the trace, and all other results beside the "
-    "ledger, except scores on T, baselines, gains, epsilon and the status of each invariant"
+    "warnings, losses, times, traffic, the tables in metrics/, the trace, and all other results "
+    "beside the ledger, except row counts, scores on G and T, baselines, gains, epsilon and the "
+    "status of each invariant"
 )
 NOT_FINISHED: Final = "the results were not compared: the run reports that it did not finish"
 _KEYS_MAX: Final = 10
@@ -157,26 +159,18 @@ def compare_stable_results(
     inputs: RunInputs,
     tally: ReplayReportBuilder,
     workers: Workers,
-    final_model: bytes | None,
 ) -> None:
-    """Compare the main results with those of a simulation whose blocks are rounded otherwise.
+    """Compare the main results with those of a simulation by other sources or other rounding.
 
-    Rounding may have turned one of its votes, so no difference is a finding.
-
-    Args:
-        final_model: The stored model that the run's scores refer to, if it states any.
+    That may have turned a vote or corrected a result, so no difference is a finding.
     """
-    tally.limit("The blocks repeat only within the tolerance, so their timing was not compared.")
     stated = read_summary_or_unknown(run)
     if is_cut_short(stated):
         tally.leave(NOT_FINISHED)
         return
 
-    # The simulated model has gathered the rounding of all rounds, so the stored one is scored.
-    model = final_model or repetition.outcome.model
-    on_test = evaluate_on_test(inputs.scenario, inputs.coalition, model, workers=workers)
-    outcome = replace(repetition.outcome, model=model, on_test=on_test)
-    summary = _write_results(replace(repetition, outcome=outcome), inputs, stated, workers)
+    summary = _write_results(repetition, inputs, stated, workers)
+    model = repetition.outcome.model
     causes = simulation_causes(inputs) or [ROUNDING]
     judge = _ResultJudge(inputs, tally, workers, model, stated=stated, ours=summary, causes=causes)
     judge.compare_summary(run, _with_all_keys(summary), lambda place: bool(_STABLE.match(place)))
