@@ -181,6 +181,16 @@ def test_a_tolerance_bounds_the_last_digits_of_a_score_but_no_count(portable, tm
     assert audit_elsewhere(miscounted, "50%").exit_status == 1
 
 
+def test_a_measurement_in_float32_may_lose_more_than_its_last_digits(portable, float32, tmp_path):
+    def judge(run, share):
+        change = share * summary(run)["global_loss"]["final"]
+        folder = tmp_path / f"{run.parent.name}-{share}"
+        return audit_elsewhere(forge(run, folder, "global_loss.final", change), "0.1%").exit_status
+
+    assert [judge(float32, share) for share in (0.0005, 0.01, 0.1)] == [0, 3, 1]
+    assert judge(portable, 0.0005) == 1
+
+
 def test_baselines_that_amplify_their_rounding_are_no_finding(tmp_path):
     train = baselines.train_run_baselines
 

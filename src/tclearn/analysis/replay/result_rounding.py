@@ -27,7 +27,7 @@ from tclearn.simulation.runs.measurements.performance_files import group_by_site
 from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE, SCORES_FILE
 
-from .rounding import DISTURBANCE, LAST_DIGITS_PPM
+from .rounding import DISTURBANCE, LAST_DIGITS_PPM, ROUNDING_MAX_PPM
 from .stated_values import Mismatch
 
 _OF_BASELINES: Final = {
@@ -90,7 +90,8 @@ class ResultRounding:
         if size_ppm <= LAST_DIGITS_PPM or self._is_unbounded(file, mismatch):
             return True
         if not _is_score(file, mismatch):
-            return False
+            # In float32, a small difference of weights, such as a quantisation error, loses digits.
+            return not self.inputs.coalition.plan.model.is_portable and size_ppm <= ROUNDING_MAX_PPM
         move_ppm = self._final_move_ppm
         if depends_on_baselines(file, mismatch):
             move_ppm = max(move_ppm, self._baseline_move_ppm)
