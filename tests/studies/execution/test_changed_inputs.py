@@ -230,14 +230,17 @@ def test_a_checkpoint_that_the_code_only_writes_is_no_input(folder):
     [
         ("PATH = HERE / 'weights/w.pt'; torch.save(model, PATH)", False),
         ("self.path = 'weights/w.pt'; array.tofile(self.path)", False),
-        ("PATH = HERE / 'weights/w.pt'; torch.save(model, PATH); restore(PATH)", True),
+        ("PATH = HERE / 'weights/w.pt'; torch.save(model, PATH); restore(PATH)", False),
+        ("torch.save(model, 'weights/w.pt'); torch.load('weights/w.pt')", False),
+        ("torch.save(model, Path('out') / 'w.pt'); torch.load('weights/w.pt')", True),
+        ("model = build('weights/w.pt'); model.train(); torch.save(model, other)", True),
         ("torch.save(torch.load('weights/w.pt'), other)", True),
         ("state = torch.load('weights/w.pt'); torch.save(state, other)", True),
         ("torch.load(os.path.join('weights', 'w.pt'))", True),
         ("torch.load(Path('{}/weights') / 'w.pt')", True),
     ],
 )
-def test_a_checkpoint_is_pinned_unless_it_is_only_saved(code, is_input, tmp_path, monkeypatch):
+def test_a_checkpoint_is_pinned_unless_the_code_saves_it(code, is_input, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     checkpoint, file = tmp_path / "weights/w.pt", tmp_path / "own.py"
     checkpoint.parent.mkdir()
