@@ -89,6 +89,13 @@ def test_slow_training_gets_more_rounds_and_loses_within_the_sites_too(alike):
     assert "also leads within" in warning
 
 
+def test_more_rounds_are_not_advised_if_they_would_leave_most_of_the_gap(unlike):
+    damped = "training.steps=2", "training.weight_decay=2"
+    run, warning = warn(unlike, *damped, "rounds=5")
+    assert closed_share(unlike, run, [*damped, "rounds=25"]) < 0.5
+    assert not read_settings(warning)
+
+
 def test_rounds_that_are_short_already_leave_only_selection(unlike):
     _, warning = warn(unlike, "training.steps=2")
     assert read_settings(warning) == ["selection=none"]

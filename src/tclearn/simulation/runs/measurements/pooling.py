@@ -49,8 +49,8 @@ def warn_of_pooling(
     if sites and plan.semantics.explains_pooling and _can_ignore_sites(plan.model.task, score):
         finding += f"; {_describe_sites(coalition, sites, pooled.rows, on_test.rows)}"
     doubt = "" if is_clear else "T is too small to rule out chance, but otherwise "
-    halfway_ppm = (pooled.score_ppm + on_test.coalition) // 2
-    yield f"{finding}; {doubt}{advise(scenario, coalition, halfway_ppm)}"
+    advice = advise(scenario, coalition, on_test.coalition, pooled.score_ppm)
+    yield f"{finding}; {doubt}{advice}"
 
 
 def _can_ignore_sites(task: Task, score: Score) -> bool:

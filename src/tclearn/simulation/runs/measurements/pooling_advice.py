@@ -26,23 +26,25 @@ _STEPS_MAX: Final = 10_000
 _UNDEFENDED: Final = "gives up that defence against poisoning"
 
 
-def advise(scenario: Scenario, coalition: Coalition, halfway_ppm: int) -> str:
-    """Name the likely cause and its remedy; a score of `halfway_ppm` closes half of the gap."""
+def advise(scenario: Scenario, coalition: Coalition, joint_ppm: int, pooled_ppm: int) -> str:
+    """Name a cause of at least half of the gap between two scores on T, and its remedy."""
     steps = scenario.training.steps
     if steps is None or steps * scenario.rounds > _STEPS_MAX:
         return _list_suspects(scenario)
     if not scenario.data.behaviour.explains_pooling or not _has_control(scenario, coalition):
         return _list_suspects(scenario)
 
+    half_gap_ppm = (pooled_ppm - joint_ppm) // 2
     control_ppm = _score_control(coalition, scenario.rounds)
     control = f"the same training on pooled rows reaches {percent(control_ppm)}"
-    if control_ppm >= halfway_ppm:
+    if control_ppm - joint_ppm >= half_gap_ppm:
         return _advise_on_averaging(scenario, steps, control)
 
     rounds = _ROUNDS_FACTOR * scenario.rounds
     longer_ppm = _score_control(coalition, rounds)
     control += f", and {percent(longer_ppm)} in {rounds} rounds"
-    if longer_ppm >= halfway_ppm:
+    # More rounds do not win back what averaging loses, so only the control's own progress counts.
+    if longer_ppm - max(control_ppm, joint_ppm) >= half_gap_ppm:
         return f"training ends too early, since {control}: try --set rounds={rounds}"
     return (
         f"no setting is known to close the gap, since {control}; the pooled model is fitted "
