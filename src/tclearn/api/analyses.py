@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from tclearn.analysis.assessment.security_comparison import compare_with_security
-from tclearn.analysis.auditing import plan_audit
 from tclearn.analysis.quorums.inputs import (
     document_trust,
     load_trust_graph,
@@ -16,6 +15,7 @@ from tclearn.analysis.quorums.inputs import (
 )
 from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
 from tclearn.analysis.replay import Replay, replay
+from tclearn.analysis.replay.auditing import plan_audit
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.config.parsing.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable

@@ -22,6 +22,7 @@ MOVED: Final = {
         for part, modules in _LEARNING_PARTS.items()
         for module in modules.split()
     },
+    "analysis.auditing": "analysis.replay.auditing",
     "analysis.design_facts": "analysis.assessment.design_facts",
     "analysis.exploration.workers": "osutil.engines.batches",
     "analysis.outages": "analysis.assessment.outages",

@@ -89,7 +89,7 @@ def audit(
 
     Exit status: 0 valid, 1 invalid, 2 usage or I/O, 3 incomplete.
     """
-    from tclearn.analysis.auditing import plan_audit
+    from tclearn.analysis.replay.auditing import plan_audit
     from tclearn.osutil.engines.choice import EngineChoice
     from tclearn.reports.audit.report import ReportPaths
     from tclearn.reports.audit.writing import check_report_file, write_report

@@ -56,7 +56,7 @@ class PlannedAudit:
             return report
 
         # The ledger's audit cannot score or train, so levels L4 and L5 add to its report.
-        from .replay.audit import add_replay_findings
+        from .audit import add_replay_findings
 
         return add_replay_findings(
             report, self.directory, self.options, progress, self.data, self.engine
