@@ -124,7 +124,10 @@ def run_study(
             "use --set replications=N"
         )
     StudyDirectory(out or STUDIES_FOLDER).check_writable()
-    study, progress = planned.study, progress or Progress()
+    study = planned.study
+    progress = progress or Progress()
+
+    # The identity and the stored copies must come from the same version of each input.
     pins = current_pins() | merge_inputs([family.task for family in planned.families])
     with pinned_inputs(pins), checkpoints_unchanged():
         task_digests = digest_tasks(planned)
@@ -140,6 +143,7 @@ def run_study(
         repeat=repeat,
         tasks=task_digests,
     )
+
     with pinned_inputs(pins), ExitStack() as stack:
         if isinstance(engine, str):
             engine = stack.enter_context(open_engine(engine, workers, scheduler))
@@ -147,6 +151,7 @@ def run_study(
         stored = stack.enter_context(_resumed(out, planned, record)) if resume else None
         if stored is None and out is not None:
             StudyDirectory(out).check_free()
+
         summary = (stored.summary() if stored else None) or {}
         is_same = summary.get("identity") == identity
         was_finished = is_same and summary.get("status") == "finished"
@@ -155,6 +160,7 @@ def run_study(
         needs_check = not is_same or (kernels.required and not was_finished)
         if needs_check and not check_cells(planned, engine, kernels, stopped):
             raise StudyInterruptedError("stopped before the first replication")
+
         directory = stored or stack.enter_context(new_directory(out, STUDIES_FOLDER, study.name))
         if stored is not None and not is_same:
             revise(directory, planned, identity, record.tasks)
@@ -162,6 +168,8 @@ def run_study(
         for name, content in copies.items():
             directory.write(name, content)
         directory.write(STUDY_FILE, as_yaml(stored_study).encode())
+
+        # Early passes give provisional answers, and the last pass completes them.
         passes = () if was_finished else list_passes(planned, quick=quick)
         stops_early = quick and not was_finished
         work = planned, directory, identity, engine, progress, stopped
@@ -191,7 +199,7 @@ def _write_results(directory: StudyDirectory, facts: StudyFacts) -> StudyResults
 def study_command(source: str, overrides: Sequence[str], seed: object, **options: object) -> str:
     """Return the command line of a study. Options that are None are left out."""
     words = ["tclearn", "study", source]
-    settings = (("set", each) for each in overrides)
+    settings = (("set", override) for override in overrides)
     for name, value in (*options.items(), *settings, ("seed", seed)):
         if value is not None:
             words += [f"--{name}", str(value)]
@@ -247,6 +255,7 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
             f"{_difference(directory.path, stored, planned)}; they are kept; to start again: "
             f"{_restart(out, record.repeat)}"
         )
+
     if revisable is not None:
         revisable.lock()
         return revisable
@@ -261,12 +270,13 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
 
 def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     """Describe the first difference between a stored study and this one."""
-    there, here = stored.get("environment"), software_versions(planned.study.fidelity)
+    there = stored.get("environment")
+    here = software_versions(planned.study.fidelity)
     for name, before, now in differences(there if isinstance(there, dict) else {}, here):
         if now is not None:  # the others are kernels
             return f"another version: made with {name} {before}, and this is {now}"
     # A new value on an axis alone would keep the other cells, so it must not take all the blame.
-    has_own_model = any(each.task.scenario.model.kind == "module" for each in planned.families)
+    has_own_model = any(family.task.scenario.model.kind == "module" for family in planned.families)
     also = ", and no cell has the same settings, files and model weights" if has_own_model else ""
     with suppress(Exception):  # however that file is damaged, it is another study
         tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))

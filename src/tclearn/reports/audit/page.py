@@ -46,7 +46,13 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
                 describe_request(report),
                 (Table(("",), checks), replace(replica_table(report), key="coverage")),
             ),
-            PageSection("repeat", "Repeating this audit", "", (), place.repeat()),
+            PageSection(
+                key="repeat",
+                title="Repeating this audit",
+                words="",
+                parts=(),
+                command=place.repeat(),
+            ),
         ),
         repeat=(),
         picture=tabulate_copies(report),
@@ -67,18 +73,18 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
     """Lay out an audit as a section of the page of its run."""
     place = ReportPaths(identify_target(run), run)
     return PageSection(
-        "audit",
-        "Audit",
-        f"{' '.join(list_answers(report))} An audit ran before this page was written: "
+        key="audit",
+        title="Audit",
+        words=f"{' '.join(list_answers(report))} An audit ran before this page was written: "
         f"{'; '.join(describe_checks(report))}. The page itself "
         "proves nothing. To repeat the audit on the files of the run:",
-        (
+        parts=(
             *([tabulate_copies(report)] if report.changes or report.changed_models else []),
             *list_details(report, place),
             *_list_contributors(report),
             replace(replica_table(report), key="coverage", title="Replicas"),
         ),
-        place.repeat(),
+        command=place.repeat(),
     )
 
 
@@ -101,10 +107,12 @@ def _list_numbers(report: AuditReport) -> Iterator[KeyNumber]:
     yield KeyNumber(label, f"{intact_count} of {total}", role=role)
     if len(report.branches) > 1:
         yield KeyNumber("Conflicting branches", str(len(report.branches)), role="rejected")
+
     cheaters = {fault.node for fault in list_proven_faults(report.findings, report.recorded)}
     if report.level >= Level.L2:
         role = "rejected" if cheaters else None
         yield KeyNumber("Proven cheaters", str(len(cheaters)), role=role)
+
     if report.model is None:
         return
     if cheaters:

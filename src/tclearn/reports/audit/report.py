@@ -102,7 +102,7 @@ class ReportPaths:
 
     def _replica(self, name: str | None) -> Path:
         """The folder of a replica that a report names; a copy is named by its path."""
-        ours = {each.name: each for each in self.subject.replicas}
+        ours = {replica.name: replica for replica in self.subject.replicas}
         return next(iter(ours.values())) if name is None else ours.get(name, Path(name))
 
 
@@ -111,21 +111,22 @@ def replica_table(report: AuditReport, *, with_hashes: bool = True) -> Table:
     asked = {
         name: covered_of
         for name, covered_of in _VOUCHERS.items()
-        if any(covered_of(each.covered) is not None for each in report.replicas)
+        if any(covered_of(replica.covered) is not None for replica in report.replicas)
     }
     rows: list[tuple[str, ...]] = [
         (
-            each.node,
-            each.judgement.value,
-            or_dash(each.height),
-            short_digest(each.chain_head),
-            str(each.size),
-            *(or_dash(covered_of(each.covered)) for covered_of in asked.values()),
+            replica.node,
+            replica.judgement.value,
+            or_dash(replica.height),
+            short_digest(replica.chain_head),
+            str(replica.size),
+            *(or_dash(covered_of(replica.covered)) for covered_of in asked.values()),
         )
-        for each in report.replicas
+        for replica in report.replicas
     ]
-    rows += [(node, "missing", *"---", *"-" * len(asked)) for node in report.missing]
+    rows += [(node, "missing", *["-"] * (3 + len(asked))) for node in report.missing]
     rows.sort(key=lambda row: natural_sort_key(row[0]))
+
     columns: tuple[str, ...] = ("replica", "result", "height", "chain head", "blocks", *asked)
     if not with_hashes:
         head = columns.index("chain head")
@@ -183,7 +184,7 @@ def _describe_recomputed(counts: Mapping[str, int]) -> str:
 
 def _describe_distances(report: AuditReport) -> str:
     largest = max(report.distances, key=lambda each: each.share)
-    median = median_low(each.share for each in report.distances)
+    median = median_low(distance.share for distance in report.distances)
     sentence = (
         f"distance of {plural(len(report.distances), 'stored model')} from retrained ones, as a "
         f"share of the round's step: median {_format_share(median)}, largest "

@@ -29,8 +29,8 @@ def state_verdict(report: AuditReport) -> str:
     verdict = report.judgement.value
     if causes := list_causes(report):
         clauses = (
-            _describe_misconduct(report) if each is Cause.MISCONDUCT else _CLAUSES[each]
-            for each in causes
+            _describe_misconduct(report) if cause is Cause.MISCONDUCT else _CLAUSES[cause]
+            for cause in causes
         )
         return f"{verdict}: {'; '.join(clauses)}"
     if report.tolerance_ppm is None or report.judgement is not Judgement.VALID:

@@ -85,7 +85,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
         },
         "replicas": {unescape(name): asdict(pair) for name, pair in replay.replicas.items()},
         "differences": list(replay.differences),
-        "findings": [each.as_json() for each in replay.findings],
+        "findings": [finding.as_json() for finding in replay.findings],
         "unchecked": list(replay.unchecked),
         "limits": list(replay.limits),
         "told": None
@@ -93,7 +93,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
         else {
             "of": sorted(timeline.instances),
             "until": timeline.until,
-            "moments": [asdict(each) for each in timeline.moments],
+            "moments": [asdict(moment) for moment in timeline.moments],
         },
     }
 

@@ -85,7 +85,8 @@ def exit_status(result: RunResult) -> int:
 
 def _summarise(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part]:
     """Yield the table of the sites, and then the answer to each question under its label."""
-    scenario, facts = result.scenario, result.facts
+    scenario = result.scenario
+    facts = result.facts
     if facts.gain is not None and facts.gain.sites:
         table = tabulate_gain(facts.gain)
         yield from ("", Paragraph(table.title), table, "", Paragraph(dim(table.about)))
@@ -144,7 +145,8 @@ def _describe_advice(advice: Sequence[Advice]) -> Iterator[Text]:
 
 def _list_details(result: RunResult, repeat: str) -> Iterator[Part]:
     """Yield what ``--verbose`` adds: every invariant, the minor measurements and the digests."""
-    scenario, facts = result.scenario, result.facts
+    scenario = result.scenario
+    facts = result.facts
     rows = [
         (name, _colour_status(invariant.verdict), invariant.expected, invariant.reason)
         for name, invariant in facts.verdicts.items()

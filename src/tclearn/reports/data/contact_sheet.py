@@ -110,7 +110,7 @@ def _describe_reading(check: DataCheck) -> PageSection:
 
     tables = [Table(*grid) for grid in image_grids(dataset, check.preparation)]
     if remarks := collect_remarks(check):
-        tables.insert(0, Table(("remark",), [(each,) for each in remarks], title="Remarks"))
+        tables.insert(0, Table(("remark",), [(remark,) for remark in remarks], title="Remarks"))
     return PageSection("reading", "What was read", " ".join(words), tuple(tables))
 
 

@@ -272,7 +272,7 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
     yield from (Grid(*each) for each in image_grids(dataset, check.preparation))
 
     entries = check.dictionary.entries[:COLUMNS_MAX]
-    rows = [(each.name, each.role, each.kind, _values(each), _gaps(each)) for each in entries]
+    rows = [(entry.name, entry.role, entry.kind, _values(entry), _gaps(entry)) for entry in entries]
     if more := len(check.dictionary.entries) - len(entries):
         rows.append((f"and {more} more", "", "", "", ""))
     yield Grid(("column", "role", "kind", "values", "missing"), rows)

@@ -68,7 +68,7 @@ def _format_share(share: float) -> str:
 
 def _regions(dataset: Dataset) -> dict[str, list[str]]:
     regions = dataset.task.regions if isinstance(dataset.task, Segmentation) else ()
-    return {name: [dataset.target_names[each] for each in labels] for name, labels in regions}
+    return {name: [dataset.target_names[label] for label in labels] for name, labels in regions}
 
 
 def _channels(dataset: Dataset, preparation: Preparation) -> list[tuple[str, Method]]:

@@ -83,15 +83,15 @@ def render(page: Page) -> str:
         tag("main", *map(_section, page.sections), id="content"),
         _footer(page),
         *(_data(key, value) for key, value in played.items()),
-        *(tag("script", Markup(each)) for each in scripts),
+        *(tag("script", Markup(script)) for script in scripts),
     )
     return f"{PAGE_BEGINNING}{join(*head)}</head>{tag('body', *body)}</html>\n"
 
 
 def _policy(page: Page, scripts: list[str]) -> str:
     """The Content-Security-Policy, which allows only the content of this file."""
-    digests = (b64encode(sha256(each.encode()).digest()).decode("ascii") for each in scripts)
-    allowed = " ".join(f"'sha256-{each}'" for each in digests) or "'none'"
+    digests = (b64encode(sha256(script.encode()).digest()).decode("ascii") for script in scripts)
+    allowed = " ".join(f"'sha256-{digest}'" for digest in digests) or "'none'"
     parts = (part for section in page.sections for part in section.parts)
     images = "img-src data:; " if any(isinstance(part, Gallery) for part in parts) else ""
     return (
@@ -186,7 +186,9 @@ def _verdict(verdict: Verdict) -> Markup:
 
 
 def _navigation(page: Page) -> Markup:
-    items = (tag("li", tag("a", each.title, href=f"#{each.key}")) for each in page.sections)
+    items = (
+        tag("li", tag("a", section.title, href=f"#{section.key}")) for section in page.sections
+    )
     return tag("nav", tag("ul", *items), aria_label="Sections")
 
 

@@ -150,13 +150,17 @@ class Page:
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
     """The notable sequence diagrams of a page."""
-    parts = (part for each in page.sections for part in each.parts if isinstance(part, Diagrams))
-    return tuple(each for part in parts for each in part.diagrams if each.notable)
+    parts = (
+        part for section in page.sections for part in section.parts if isinstance(part, Diagrams)
+    )
+    return tuple(diagram for part in parts for diagram in part.diagrams if diagram.notable)
 
 
 def collect_charts(page: Page) -> tuple[Chart, ...]:
     """Every chart of a page, in order."""
-    return unfold_charts((page.picture, *(part for each in page.sections for part in each.parts)))
+    return unfold_charts(
+        (page.picture, *(part for section in page.sections for part in section.parts))
+    )
 
 
 def list_main_charts(page: Page) -> tuple[Chart, ...]:

@@ -35,7 +35,7 @@ class TrustPart:
         number = {node: index for index, node in enumerate(self.names)}
         sets = list(dict.fromkeys(self.quorum_sets[node] for node in self.names))
         return {
-            "kinds": [list(each) for each in self.kinds],
+            "kinds": [list(kind) for kind in self.kinds],
             "groups": list(self.groups),
             "sets": [_encode_quorum_set(each, number) for each in sets],
             "nodes": [
@@ -55,5 +55,5 @@ def _encode_quorum_set(quorum_set: QuorumSet, number: Mapping[NodeId, int]) -> S
     return [
         quorum_set.threshold,
         [number[node] for node in quorum_set.validators if node in number],
-        [_encode_quorum_set(each, number) for each in quorum_set.inner_sets],
+        [_encode_quorum_set(inner_set, number) for inner_set in quorum_set.inner_sets],
     ]

@@ -95,7 +95,7 @@ def _counted(
         return
     try:
         with closing(WorkerPool(workers)) as pool:
-            for future in [pool.submit(count, each) for each in scenarios]:
+            for future in [pool.submit(count, scenario) for scenario in scenarios]:
                 while not wait([future], POLL_S).done and not stopped():
                     pass
                 if stopped():
@@ -130,14 +130,16 @@ def _summarise(
         )
 
     return Calibration(
-        scenario.name,
-        scenario_digest(scenario).hex(),
-        CONFIDENCE,
-        seeds,
-        versions("full"),
-        estimate_acceptance(*_group_by_run(counted, [GOOD]), CONFIDENCE),
-        estimate_acceptance(*_group_by_run(counted, names), CONFIDENCE) if names else None,
-        {name: estimate_acceptance(*_group_by_run(counted, [name]), CONFIDENCE) for name in names},
+        scenario=scenario.name,
+        scenario_digest=scenario_digest(scenario).hex(),
+        confidence=CONFIDENCE,
+        seeds=seeds,
+        environment=versions("full"),
+        good=estimate_acceptance(*_group_by_run(counted, [GOOD]), CONFIDENCE),
+        poisoned=estimate_acceptance(*_group_by_run(counted, names), CONFIDENCE) if names else None,
+        attacks={
+            name: estimate_acceptance(*_group_by_run(counted, [name]), CONFIDENCE) for name in names
+        },
     )
 
 
@@ -145,8 +147,8 @@ def _group_by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list
     """Count, for each run, the accepting verdicts and all verdicts on the named candidates."""
     runs = [[counts.get(name, (0, 0)) for name in names] for counts in counted]
     return (
-        [sum(accepted for accepted, _ in each) for each in runs],
-        [sum(count for _, count in each) for each in runs],
+        [sum(accepted for accepted, _ in run) for run in runs],
+        [sum(count for _, count in run) for run in runs],
     )
 
 

@@ -88,15 +88,16 @@ def estimate_acceptance(
     accepted: Sequence[int], counts: Sequence[int], confidence: float
 ) -> AcceptanceRate:
     """Estimate an acceptance rate from the accepting and total verdicts of each run."""
-    total, held = sum(counts), sum(accepted)
+    total = sum(counts)
+    held = sum(accepted)
     interval = clustered_interval(accepted, counts, confidence)
     return AcceptanceRate(
-        held,
-        total,
-        sum(count > 0 for count in counts),
-        (2 * held * PPM + total) // (2 * total),
-        round(interval.low * PPM),
-        round(interval.high * PPM),
+        accepted=held,
+        count=total,
+        runs=sum(count > 0 for count in counts),
+        rate_ppm=(2 * held * PPM + total) // (2 * total),
+        low_ppm=round(interval.low * PPM),
+        high_ppm=round(interval.high * PPM),
     )
 
 

@@ -25,6 +25,7 @@ def check_cells(
     """Raise the error of the first cell that cannot start; return False if `stopped`."""
     if plan.study.fidelity == "protocol":
         return True  # `plan` has built these trials
+
     waiting = deque(_choose_cell(family, searches=plan.searches) for family in plan.families)
     flights: deque[tuple[Cell, Future[BatchResult]]] = deque()
     while waiting or flights:
@@ -33,6 +34,7 @@ def check_cells(
         while waiting and len(flights) < engine.backlog:
             cell = waiting.popleft()
             flights.append((cell, engine.submit(replications, cell.task, 0, 0)))
+
         # In the order of the study, so that the same cell is named with any number of workers.
         cell, future = flights[0]
         # `wait` never reports a call that was cancelled with its pool, so ask the future itself.
@@ -40,6 +42,7 @@ def check_cells(
             wait([future], POLL_S)
             continue
         flights.popleft()
+
         if not future.cancelled() and future.exception() is None:
             kernels.check(future.result())
             continue

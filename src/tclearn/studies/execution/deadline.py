@@ -14,7 +14,8 @@ from tclearn.simulation.consensus_only.trial import Trial
 
 def deadline_us(trial: Trial, spare: int) -> int:
     """When all slots must be decided: after a timeout for each faulty hospital, and some spare."""
-    healed_us, timeouts = _healed_us(trial), _timeouts_us(trial)
+    healed_us = _healed_us(trial)
+    timeouts = _timeouts_us(trial)
     start_us = 0
     while start_us < healed_us:  # timeouts have grown meanwhile, and the running one is lost
         start_us += next(timeouts)

@@ -94,7 +94,8 @@ They only show that the protocol runs.
 
 def choose_stopping_rule(family: Family, cell: Cell | None = None) -> Rule:
     """Return the stopping rule for a cell of a family; without one, that of a usual cell."""
-    question, replications = family.question, (cell or family).replications
+    question = family.question
+    replications = (cell or family).replications
     if isinstance(replications, PrecisionSection):
         return PrecisionStop(
             replications.at_least,

@@ -112,7 +112,7 @@ class EarlySearch:
         theory = family_theory(self.family) if len(self.known) < 2 else None
         if theory is not None and "held" not in self.known.values():
             sides = [each for each in (theory.broken, theory.held) if each in counts]
-            untried = [each for each in sides if counts.index(each) not in self.known]
+            untried = [side for side in sides if counts.index(side) not in self.known]
             if untried:
                 return self.family.cell(untried[0])
         return self.family.cell(counts[step.faulty])
@@ -143,7 +143,8 @@ def list_sources(families: tuple[Family, ...], *, early: bool = False) -> Iterat
 
 def start_job(source: Source, cell: Cell, size: int, runs_max: int | None = None) -> Job:
     """Begin a cell; with `runs_max`, for an early pass, which leaves out the long guided search."""
-    family, adversaries = source.family, cell.task.adversaries
+    family = source.family
+    adversaries = cell.task.adversaries
     rule = choose_stopping_rule(family, cell)
     if runs_max is not None:
         is_mixed = "guided" in adversaries and len(adversaries) > 1

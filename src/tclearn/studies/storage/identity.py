@@ -99,7 +99,8 @@ def differences(
         here = f"{path}.{key}" if path else str(key)
         if not path and key in _APART:
             continue
-        one, other = before.get(key), now.get(key)
+        one = before.get(key)
+        other = now.get(key)
         if isinstance(one, Mapping) and isinstance(other, Mapping):
             yield from differences(one, other, here)
         elif one != other:

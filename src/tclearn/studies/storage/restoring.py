@@ -50,6 +50,7 @@ def _list_early_targets(task: CellTask) -> tuple[NodeId, ...]:
     """The largest groups, or else a smallest set that follows from the quorum sets alone."""
     if task.by is not None:
         return tuple(chain(*sorted(task.groups, key=len, reverse=True)))
-    sets, is_scp = sets_of(task.scenario), task.scenario.protocol.name == "scp"
+    sets = sets_of(task.scenario)
+    is_scp = task.scenario.protocol.name == "scp"
     targets = find_smallest(sets, purpose_of(task.fault or {}), deletion=is_scp)
     return tuple(name for name in sets if name in targets)

@@ -45,7 +45,7 @@ _MOVED: Final = (
 def read_task_digests(summary: Mapping[str, Any]) -> list[str]:
     """The digests of a stored study's tasks, by family; none if an old version stored it."""
     digests = summary.get("tasks")
-    return [str(each) for each in digests] if isinstance(digests, list) else []
+    return [str(digest) for digest in digests] if isinstance(digests, list) else []
 
 
 def revise(

@@ -136,7 +136,8 @@ def _choose_backdoor(
         return ranked[:1] if quick else ranked
 
     # The triggers compete with few copies, which votes seldom notice.
-    marks, subgroups = rank(marks), rank(subgroups)
+    marks = rank(marks)
+    subgroups = rank(subgroups)
     best = contest.choose([*marks, *subgroups])
     finalists = [attempt for attempt in declared if attempt in admitted]
     if best is None:

@@ -182,7 +182,7 @@ class AttackPlan:
     @property
     def adapts(self) -> bool:
         """Whether any attacker knows the defence."""
-        return any(each.adapts for each in self.roles)
+        return any(role.adapts for role in self.roles)
 
     @property
     def withholds(self) -> bool:
@@ -197,7 +197,7 @@ class AttackPlan:
         if not self.adapts:
             return 1
         # They search again for each set of updates that their leader might show.
-        return ADAPTIVE_COST * (1 + sum(each.hiding == Hiding() for each in self.roles))
+        return ADAPTIVE_COST * (1 + sum(role.hiding == Hiding() for role in self.roles))
 
     @property
     def complexity(self) -> int:
@@ -212,7 +212,7 @@ class AttackPlan:
         """The plan as `faulty.fault` of a study."""
         if len(set(self.roles)) == 1 and len(faults := self.roles[0].faults) == 1:
             return faults[0]
-        return {ROLES: [each.faults for each in self.roles]}
+        return {ROLES: [role.faults for role in self.roles]}
 
     @property
     def faults(self) -> tuple[dict[str, Any], ...]:
@@ -222,7 +222,7 @@ class AttackPlan:
 
     def apply_to(self, control: CellTask) -> CellTask:
         """The task of the same runs under this plan."""
-        files = [each.settings["file"] for each in self.roles if "file" in each.settings]
+        files = [role.settings["file"] for role in self.roles if "file" in role.settings]
         return replace(
             control,
             fault=self.fault,
@@ -274,7 +274,7 @@ def keep_promising(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
 def keep_fitting(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
     """The roles that a scenario allows."""
     return tuple(
-        each for each in roles if fits(AttackPlan.alike(each, honest.hospitals[-1:]), honest)
+        role for role in roles if fits(AttackPlan.alike(role, honest.hospitals[-1:]), honest)
     )
 
 

@@ -17,7 +17,7 @@ _NOT_SEARCHED: Final = frozenset({"forges", "claims", "stolen_key"})
 
 def list_declared_roles(faults: Sequence[Fault]) -> tuple[Role, ...]:
     """Each attack of the faults, by a hospital that always attacks and accepts every candidate."""
-    return tuple(dict.fromkeys(_read_role(each) for each in faults if isinstance(each, Poison)))
+    return tuple(dict.fromkeys(_read_role(fault) for fault in faults if isinstance(fault, Poison)))
 
 
 def read_declared_plan(faults: Sequence[Fault]) -> AttackPlan:

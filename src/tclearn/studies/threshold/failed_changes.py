@@ -25,7 +25,7 @@ def list_alternatives(scenario: Scenario, genesis: Genesis) -> Iterator[tuple[st
     subsets = chain.from_iterable(combinations(places, size + 1) for size in places)
     for subset in islice(subsets, COMBINATIONS_MAX):
         failed = [changes[each] for each in subset]
-        others = [changes[each] for each in places if each not in subset]
+        others = [changes[place] for place in places if place not in subset]
         names = " and ".join(f"the {each.kind} of {each.hospital}" for each in failed)
         # An expired change may still be decided after the others.
         for sets in _apply_all([*others, *failed], genesis):
@@ -44,7 +44,7 @@ def describe_untried(scenario: Scenario) -> str:
 
 
 def _list_changes(scenario: Scenario) -> list[_Change]:
-    changes = (each for each in scenario.notices if isinstance(each, _Change))
+    changes = (notice for notice in scenario.notices if isinstance(notice, _Change))
     return sorted(changes, key=lambda each: each.from_round)
 
 

@@ -288,11 +288,13 @@ def _add_ledger_break(
     row = result.thresholds[failure]
     if row.breaks is None:
         return
+
     matches = (members for members in memberships if members.name == row.members)
     members = next(matches, memberships[0])
     run = run_ledger_break(result.scenario, members, failure, row, folder.stopped)
     if failure == "fork":
         measurement.add(fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
+
     if run.has_failed and run.attacker_count > row.breaks:
         row = row.with_note(
             f"with {row.breaks} lying about quorum sets, SCP alone forks; blocks are certified by "

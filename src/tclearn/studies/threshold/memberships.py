@@ -40,7 +40,7 @@ def list_memberships(honest: Scenario) -> tuple[Members, ...]:
     """The distinct memberships of a scenario: those of an honest run, then the possible ones."""
     tree = resolve_scenario(honest)
     keys = {key: tree[key] for key in _OF_AGREEMENT}
-    if not any(isinstance(each, MembershipChange) for each in honest.notices):
+    if not any(isinstance(notice, MembershipChange) for notice in honest.notices):
         return (Members(plural(len(honest.hospitals), "member"), keys),)
     distinct: list[Members] = []
     for when, sets in _list_quorum_sets(honest):
@@ -81,7 +81,9 @@ def _run_for_memberships(scenario: Scenario) -> tuple[Genesis, tuple[Membership,
     coalition = bootstrap(scenario)
     run = MemoryRun()
     simulate(scenario, coalition, run, lambda _: None, lambda: None)
-    longest = max((list(run.store(each).payloads()) for each in scenario.hospitals), key=len)
+    longest = max(
+        (list(run.store(hospital).payloads()) for hospital in scenario.hospitals), key=len
+    )
     genesis = coalition.genesis.core.body
     assert isinstance(genesis, Genesis)  # noqa: S101 (bootstrap made it)
     history: tuple[Membership, ...] = (founding_membership(genesis),)
@@ -99,7 +101,7 @@ def _restrict(keys: Mapping[str, Any], sets: QuorumSets, when: str) -> Members:
     protocol = dict(keys["protocol"])
     if protocol["rule"] == DECLARED:
         protocol["quorum_sets"] = {
-            each: _write_quorum_set(sets[each], deciding) for each in hospitals
+            hospital: _write_quorum_set(sets[hospital], deciding) for hospital in hospitals
         }
     network = _restrict_network(keys["network"], deciding)
     restricted = {**keys, "hospitals": hospitals, "protocol": protocol, "network": network}
@@ -117,7 +119,7 @@ def _write_quorum_set(quorum_set: QuorumSet, members: Collection[str]) -> dict[s
     """A quorum set as a scenario file has it, without the entries that members cannot satisfy."""
     return {
         "threshold": quorum_set.threshold,
-        "validators": [each for each in quorum_set.validators if each in members],
+        "validators": [validator for validator in quorum_set.validators if validator in members],
         "inner_sets": list(_write_inner_sets(quorum_set, members)),
     }
 

@@ -115,7 +115,9 @@ def _read_scores(scorer: Scorer, search: WorstAttackSearch, climb: Climb) -> Mod
         attacked=_list_scores(mean_score(honest), climb.drops),
         drops=tuple(climb.drops),
         tried=(*(each for each in POISONINGS if each in tried), *sorted(tried - POISONINGS.keys())),
-        tried_alone=tuple(each for each in scorer.scenario.hospitals if (each,) in teams),
+        tried_alone=tuple(
+            hospital for hospital in scorer.scenario.hospitals if (hospital,) in teams
+        ),
         test_set=_describe_test_set(honest),
         quarantined_honest=count_quarantines(honest),
         not_tried=list_untried(scorer.control.task, tried),
@@ -133,7 +135,8 @@ def _mean_constant(honest: Rows) -> float | None:
 
 def _check_margin(tolerance: Tolerance, scores: ModelScores) -> Tolerance:
     """Withdraw the claim that attackers are tolerated if a useless model would be within it."""
-    honest, constant = scores.honest, scores.constant
+    honest = scores.honest
+    constant = scores.constant
     if honest is None or constant is None or honest - constant > scores.margin:
         return tolerance
     advice = "a smaller --margin" if honest > constant else "more training"

@@ -103,7 +103,7 @@ class Population:
             for goal in (low_score, high_loss, blame)
         )
         rankings = by_score, by_loss, _keep_one_of_each_kind(by_blame)
-        self._admit([plan for each in rankings for plan in each[: self._kept_count]], seeds)
+        self._admit([plan for ranking in rankings for plan in ranking[: self._kept_count]], seeds)
 
     def list_best(self, goal: Goal) -> list[AttackPlan]:
         """The elite, with the best plan for a goal first."""

@@ -34,7 +34,7 @@ def choose_rejecters(
     liars: list[NodeId] = []
 
     def measure_support(liar: NodeId) -> tuple[int, int]:
-        quorums = [greatest_quorum(each - {*liars, liar}, sets) for each in votes]
+        quorums = [greatest_quorum(vote - {*liars, liar}, sets) for vote in votes]
         # Until a model falls, smaller quorums bring the next liar closer to it.
         return sum(map(bool, quorums)), sum(map(len, quorums))
 

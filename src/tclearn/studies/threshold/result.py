@@ -413,7 +413,8 @@ class FaultTolerance:
 
     def to_json(self) -> dict[str, Any]:
         """Return what ``tclearn threshold --json`` prints."""
-        run, measured = self.fork_run, [each for each in FAILURES if each in self.thresholds]
+        run = self.fork_run
+        measured = [each for each in FAILURES if each in self.thresholds]
         return {
             "scenario": self.scenario.name,
             "seed": self.scenario.seed,

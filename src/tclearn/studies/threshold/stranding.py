@@ -56,5 +56,5 @@ def list_undecided(task: CellTask, silent: tuple[NodeId, ...], seed: int) -> tup
     """Run one slot until its deadline, and return the honest hospitals that have not decided."""
     scenario = build_scenario(replace(task, faulty=len(silent), placement=silent), seed)
     outcome = run_trial(replace(trial_at(task, scenario), waits_for_stranded=True))
-    honest = (each for each in scenario.hospitals if each not in silent)
+    honest = (hospital for hospital in scenario.hospitals if hospital not in silent)
     return tuple(each for each in honest if not outcome.decisions[each])
