@@ -55,7 +55,7 @@ WIDE_TOLERANCE_PPM = 999_999
 
 def audit(runs: Sequence[Path]) -> None:
     """Print, for each run, its distance and what remains open under any tolerance."""
-    from tclearn.analysis.replay import audit_by_replay
+    from tclearn.analysis.replay.audit import audit_by_replay
 
     for run in runs:
         report = audit_by_replay(run, "L5", tolerance_ppm=WIDE_TOLERANCE_PPM)

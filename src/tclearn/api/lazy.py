@@ -10,8 +10,8 @@ if TYPE_CHECKING:
     from pandas import DataFrame as DataFrame
 
     from tclearn.analysis.quorums.report import QuorumAnalysis as QuorumAnalysis
-    from tclearn.analysis.replay import Replay as Replay
     from tclearn.analysis.replay.comparison import Comparison as Comparison
+    from tclearn.analysis.replay.replay_run import Replay as Replay
     from tclearn.config.overrides.python_overrides import Settings as Settings
     from tclearn.ledger.audit import AuditReport as AuditReport
     from tclearn.osutil.engines.engine import Scheduler as Scheduler

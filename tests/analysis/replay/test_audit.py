@@ -18,7 +18,8 @@ from typing import Any
 
 import pytest
 
-from tclearn.analysis.replay import ReplayReport, audit_by_replay
+from tclearn.analysis.replay.audit import audit_by_replay
+from tclearn.analysis.replay.report import ReplayReport
 from tclearn.config.provenance import Provenance, environment, provenance
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import quorum_set_digest

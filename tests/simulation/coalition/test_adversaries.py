@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.analysis.replay import audit_by_replay
+from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.analysis.replay.timeline import Timeline
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.forensics import convict

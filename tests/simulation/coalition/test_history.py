@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.analysis.replay import audit_by_replay
+from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.loading.scenario import parse
 from tests.support.engine import crash, faults, run
 from tests.support.fl_only import check_equal

@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.analysis.replay import audit_by_replay, replay
+from tclearn.analysis.replay.audit import audit_by_replay
+from tclearn.analysis.replay.replay_run import replay
 from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import load, scenario_digest
 from tclearn.simulation.coalition.costs import PROFILES

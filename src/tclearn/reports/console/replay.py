@@ -7,7 +7,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.analysis.replay import Replay, ReplicaPair
+from tclearn.analysis.replay.replay_run import Replay, ReplicaPair
 from tclearn.analysis.replay.timeline import Timeline, TimelineEvent
 from tclearn.analysis.replay.traces import TraceComparison
 from tclearn.formatting.humanize import percent, plural, short_digest
