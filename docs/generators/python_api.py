@@ -16,7 +16,7 @@ RESULTS = {
     "StudyResults": "tclearn.studies.results",
     "FaultTolerance": "tclearn.studies.threshold.result",
     "AuditReport": "tclearn.ledger.audit",
-    "Replay": "tclearn.analysis.replay",
+    "Replay": "tclearn.analysis.replay.replay_run",
     "SharedCopy": "tclearn.simulation.runs.reading.sharing",
     "PackedRun": "tclearn.simulation.runs.reading.packing",
     "Comparison": "tclearn.analysis.replay.comparison",

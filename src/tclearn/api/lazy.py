@@ -30,7 +30,7 @@ _MODULES: Final = {
     "FaultTolerance": "tclearn.studies.threshold.result",
     "PackedRun": "tclearn.simulation.runs.reading.packing",
     "QuorumAnalysis": "tclearn.analysis.quorums.report",
-    "Replay": "tclearn.analysis.replay",
+    "Replay": "tclearn.analysis.replay.replay_run",
     "RunResult": "tclearn.simulation.runs.reading.results",
     "Scheduler": "tclearn.osutil.engines.engine",
     "Settings": "tclearn.config.overrides.python_overrides",
