@@ -190,6 +190,18 @@ HIDDEN: Mapping[str, tuple[Attack, str]] = {
             (epoch, collection, accepted(total=None)),
             "BAD_NORM h1 3",
         ),
+        (
+            "model_with_a_count_under_a_fixed_bound",
+            HIDING,
+            (epoch, collection, accepted(short_count=1)),
+            "BAD_NORM h1 3",
+        ),
+        (
+            "update_of_a_member_without_keys",
+            HIDING,
+            (_keys_of(*HIDING.nodes[:3]), collection),
+            "BAD_COLLECTION h1 2",
+        ),
         ("updates_twice", HIDING, (epoch, collection, collection), "BAD_COLLECTION h1 3"),
         ("updates_of_two", HIDING, (epoch, _of_two), "BAD_COLLECTION h1 2"),
         ("updates_of_another_model", HIDING, (epoch, _on_another_model), "BAD_BASE h1 2"),

@@ -83,19 +83,16 @@ _WRITERS = {"LedgerWriter"}
 """Classes that write, in modules that verify: tests.ledger.test_store breaks their checks."""
 _READERS = {"scalars", "codec", "block", "body", "genesis"}
 _LIKELY_KILLERS = {
-    "ledger/format/record:_checked_length": "record_of_no_bytes",
-    "ledger/format/codec:read": "malformed-076",
-    "ledger/chain:_check_prev_voters": "malformed-205",
-    "ledger/candidates:check_candidate": "malformed-207",
-    "ledger/epochs:check_epoch": "hidden_keys_without_a_pair",
-    "ledger/membership:_read_new_keys": "members_join_with_a_key_of_nobody",
+    "ledger/format/scalars:read": "malformed-166",
+    "ledger/format/codec:read": "malformed-080",
+    "ledger/membership:apply_membership_change": "members_join_twice",
+    "ledger/seal_verification:check_genesis": "degenerate_key",
     "ledger/seal_verification:check_seal": "corpus-field_edited",
-    "ledger/seal_verification:_check_certificate": "voter_unknown",
-    "ledger/audit/compare:check_witnesses": "corpus-policy_not_satisfied",
-    "ledger/audit/false_updates:_find_suspects": "left_out_with_a_false_proof",
-    "ledger/audit/replica:report": "corpus-truncated_inside_a_record",
-    "ledger/audit/run:audit_run": "checkpoints_sound",
-    "ledger/audit/target:replica_directories": "no_ledger",
+    "ledger/audit/agreement:_group_by_blocks": "exhibit_in_two_replicas",
+    "ledger/audit/coverage:describe_unfinished": "malformed-179",
+    "ledger/audit/evidence_files:notes": "summary_that_is_right",
+    "ledger/audit/replica:_check_notes": "replica_of_nobody",
+    "ledger/candidates:_check_model": "hidden_model_with_a_count_under_a_fixed_bound",
 }
 """By function, the case that is tried first. A missing or outdated entry only costs time."""
 

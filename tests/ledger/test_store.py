@@ -25,11 +25,14 @@ from tclearn.ledger.format.record import (
 )
 from tclearn.ledger.storage.blobs import BlobStore, named_digest
 from tclearn.ledger.storage.durability import replace_file
+from tclearn.ledger.storage.frames import skim_frames
 from tclearn.ledger.storage.segments import (
     LedgerWriter,
     ReadError,
     StoredRecord,
     TornTail,
+    checkpoint_path,
+    list_own_files,
     read_records,
     segment_path,
 )
@@ -298,3 +301,22 @@ def test_a_file_is_replaced_as_a_whole(tmp_path: Path) -> None:
     replace_file(path, b"new")
     assert path.read_bytes() == b"new"
     assert list(tmp_path.iterdir()) == [path]
+
+
+def test_the_folder_of_checkpoints_is_not_listed_as_a_file_of_the_ledger(tmp_path):
+    segment = segment_path(tmp_path, 0)
+    segment.touch()
+    checkpoint_path(tmp_path, 1).parent.mkdir()
+    assert list_own_files(tmp_path) == [segment]
+
+
+def test_skimming_refuses_a_damaged_last_record_and_a_missing_file(tmp_path):
+    segment = write(tmp_path, PAYLOADS)
+    count, last = skim_frames(segment)
+    assert (count, last.payload) == (len(PAYLOADS), PAYLOADS[-1])
+    segment.write_bytes(segment.read_bytes()[:-1] + b"y")
+    with pytest.raises(Violation, match="CRC"):
+        skim_frames(segment)
+    segment.unlink()
+    with pytest.raises(StoreError):
+        skim_frames(segment)

@@ -364,4 +364,232 @@ CHECKS = (
         "target] without model.height <= target",
         "tests/cli/test_audit_answers.py::test_rejected_and_withdrawn_updates_are_not_in_the_model",
     ),
+    Check(
+        "ledger/audit/causes:list_causes: [cause for cause in Cause if cause in found] without "
+        "cause in found",
+        "tests/ledger/audit/test_damage.py::"
+        "test_a_cut_is_blamed_on_the_anchor_only_if_no_own_checkpoint_shows_it",
+    ),
+    Check(
+        "ledger/audit/changes:_compare: [peer for peer in peers if peer.core_hash(height) == "
+        "replica.core_hash(height)] without peer.core_hash(height) == replica.core_hash(height)",
+        "tests/cli/test_audit_changes.py::test_in_a_fork_only_the_own_side_is_compared",
+    ),
+    Check(
+        "ledger/audit/changes:_find_verdict: (replace(seal, signature=b'') for seal in verdicts"
+        " if seal.node == node) without seal.node == node",
+        "tests/cli/test_audit_changes.py::"
+        "test_without_a_sound_copy_no_original_is_named[ledger/h1]",
+    ),
+    Check(
+        "ledger/audit/changes:_list_forgeries: yield Forgery(check.code, check.node, "
+        "_find_verdict(block, check.node), tuple(signed))",
+        "tests/cli/test_audit_changes.py::"
+        "test_without_a_sound_copy_no_original_is_named[ledger/h1]",
+    ),
+    Check(
+        "ledger/audit/changes:list_changes: [replica for replica in main.replicas if not "
+        "replica.findings] without not replica.findings",
+        "tests/cli/test_audit_changes.py::"
+        "test_without_a_sound_copy_no_original_is_named[ledger/h1]",
+    ),
+    Check(
+        "ledger/audit/changes:list_model_changes: yield ModelChange(finding, "
+        "places[name].height, substitute)",
+        "tests/cli/test_audit_changes.py::test_a_swapped_model_is_recognised",
+    ),
+    Check(
+        "ledger/audit/compare:check_anchored_evidence: yield _make_finding(None, None, source, "
+        "Violation(Code.EVIDENCE_MISSING, expected, 'none'))",
+        "tests/ledger/audit/test_summary.py::"
+        "test_a_replica_alone_is_not_asked_for_the_evidence_of_the_run",
+    ),
+    Check(
+        "ledger/audit/consent:_read_commitments: yield from ((author, _Commitment(*when, "
+        "data.root)) for author, data in stated)",
+        "tests/ledger/audit/test_consent.py::test_a_missing_list_is_asked_for",
+    ),
+    Check(
+        "ledger/audit/consent:_read_records_behind: raise StoreError(f'this needs "
+        "{HOSPITALS_FOLDER}/NAME/{RECORDS_FILE}')",
+        "tests/ledger/audit/test_consent.py::test_a_missing_list_is_asked_for",
+    ),
+    Check(
+        "ledger/audit/consent:_read_records_behind: raise StoreError(f'{RECORDS_FILE} is of "
+        "another round')",
+        "tests/ledger/audit/test_consent.py::test_a_list_counts_only_for_its_own_root_and_round",
+    ),
+    Check(
+        "ledger/audit/consent:check_consent: closed.setdefault(str(error), []).append(node)",
+        "tests/ledger/audit/test_consent.py::test_a_missing_list_is_asked_for",
+    ),
+    Check(
+        "ledger/audit/consent:check_consent: opened.append(listed)",
+        "tests/ledger/audit/test_consent.py::test_a_list_counts_only_for_its_own_root_and_round",
+    ),
+    Check(
+        "ledger/audit/consent:check_consent: result.not_ruled_out.append(f'{what}: {reason}.')",
+        "tests/ledger/audit/test_consent.py::test_a_missing_list_is_asked_for",
+    ),
+    Check(
+        "ledger/audit/continuations:_read_payloads: yield record.payload",
+        "tests/ledger/audit/test_witnesses.py::test_a_log_must_reach_the_checkpoint_of_a_kept_copy",
+    ),
+    Check(
+        "ledger/audit/continuations:renew_pins: {prefix.last.seal.nonce for directory, prefix "
+        "in prefixes.items() if prefix.root == pins[directory.name].root} without prefix.root "
+        "== pins[directory.name].root",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_report_without_content_allows_resuming_only_before_the_end",
+    ),
+    Check(
+        "ledger/audit/convictions:collect_convictions: [ruling.recorded for ruling in rulings "
+        "if chains.scope.convicts(ruling.chain_id, ruling.node)] without "
+        "chains.scope.convicts(ruling.chain_id, ruling.node)",
+        "tests/ledger/audit/test_convictions.py::"
+        "test_only_an_anchor_convicts_a_hospital_that_keeps_another_chain",
+    ),
+    Check(
+        "ledger/audit/convictions:collect_convictions: {fault.node for fault in proven if "
+        "fault.proof is EvidenceSource.RECORD} without fault.proof is EvidenceSource.RECORD",
+        "tests/ledger/audit/test_convictions.py::"
+        "test_an_evidence_file_does_not_hide_an_equivocation_in_the_seals",
+    ),
+    Check(
+        "ledger/audit/coverage:not_ruled_out: yield (_GIVEN_ONLY if scan.copies else _ALONE)",
+        "tests/ledger/test_attack_equivocation.py::"
+        "test_a_replica_that_is_compared_with_another_is_not_said_to_be_the_only_one",
+    ),
+    Check(
+        "ledger/audit/permissions:describe_denied: yield f'{DENIED} {files[0]}{others}. Ask the"
+        " owner for access, or for a shared copy.'",
+        "tests/ledger/audit/test_excuses.py::test_a_denied_summary_is_a_gap_and_no_finding",
+    ),
+    Check(
+        "ledger/audit/replica:keys: raise StoreError(f'{self.name} contains no genesis')",
+        "tests/ledger/audit/test_reference.py::"
+        "test_an_empty_replica_has_no_keys_and_the_lowest_rank",
+    ),
+    Check(
+        "ledger/audit/run:_compare_external: yield from check_anchored_evidence(culprits, "
+        "options.anchor, options.anchor_source)",
+        "tests/ledger/audit/test_summary.py::"
+        "test_a_replica_alone_is_not_asked_for_the_evidence_of_the_run",
+    ),
+    Check(
+        "ledger/audit/run:audit_run: [finding for finding in run_findings if finding not in "
+        "denied] without finding not in denied",
+        "tests/ledger/audit/test_excuses.py::test_a_denied_summary_is_a_gap_and_no_finding",
+    ),
+    Check(
+        "ledger/audit/run:audit_run: raise StoreError(f'{run} cannot be audited: its format is "
+        "{OTHER_DRAFT}')",
+        "tests/ledger/test_versions.py::"
+        "test_a_broken_ledger_is_judged_with_the_mark_of_the_release_alone",
+    ),
+    Check(
+        "ledger/audit/witnesses:_compare_roots: [witness for witness, head in noted.items() if "
+        "roots[head.size] and head.root not in roots[head.size]] without roots[head.size]",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
+    ),
+    Check(
+        "ledger/audit/witnesses:_compare_roots: log.add_rewrite('L2', Violation(Code.REWRITTEN,"
+        " expected, 'another root'), size - 1)",
+        "tests/ledger/audit/test_witnesses.py::test_a_rewrite_needs_the_word_of_more_than_half",
+    ),
+    Check(
+        "ledger/audit/witnesses:_compare_roots: yield f'{_join({witness.owner for witness in "
+        "dissenters})} noted cosigning another log of {log.owner} than this one. Either that "
+        "unsigned note or the log was changed.'",
+        "tests/ledger/audit/test_witnesses.py::test_a_rewrite_needs_the_word_of_more_than_half",
+    ),
+    Check(
+        "ledger/audit/witnesses:_report_withheld: {witness.owner: head.size for witness, head "
+        "in noted.items() if head.size > size} without head.size > size",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
+    ),
+    Check(
+        "ledger/audit/witnesses:compare_with_witnesses: yield from _compare_roots(logs, state, "
+        "noted)",
+        "tests/ledger/audit/test_witnesses.py::test_a_rewrite_needs_the_word_of_more_than_half",
+    ),
+    Check(
+        "ledger/audit/witnesses:compare_with_witnesses: yield from "
+        "_report_unread_journals(logs, state, without_journal, is_any_cosigned=is_any_cosigned)",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_silent_witnesses_raise_a_doubt_if_they_outnumber_the_cosigners",
+    ),
+    Check(
+        "ledger/candidates:check_candidate: _check_guided_step(state, candidate)",
+        "tests/ledger/test_collection.py::test_a_guided_step_needs_a_guide_in_the_genesis",
+    ),
+    Check(
+        "ledger/format/block:_read_core: check_draft(value)",
+        "tests/ledger/test_versions.py::"
+        "test_a_ledger_that_cannot_be_read_says_who_wrote_it_and_is_not_judged",
+    ),
+    Check(
+        "ledger/format/codec:check_reads_back: raise Violation(Code.BAD_SCHEMA, 'a value that "
+        "can be encoded', str(error)) from None",
+        "tests/ledger/test_statement.py::test_what_would_make_a_replica_unreadable_is_refused",
+    ),
+    Check(
+        "ledger/format/codec:check_reads_back: raise Violation(Code.BAD_SCHEMA, 'a value that "
+        "reads back as it is', 'another')",
+        "tests/ledger/test_statement.py::test_what_would_make_a_replica_unreadable_is_refused",
+    ),
+    Check(
+        "ledger/format/norm:derive_proof_params: layers.append(Layer(1, 1))",
+        "tests/ledger/test_poisoner_search.py::test_only_a_report_of_0_or_1_can_be_proven",
+    ),
+    Check(
+        "ledger/format/norm:derive_proof_params: margins.append(1)",
+        "tests/ledger/test_poisoner_search.py::test_only_a_report_of_0_or_1_can_be_proven",
+    ),
+    Check(
+        "ledger/format/norm:derive_proof_params: margins.append(rule.bound * norm_max + "
+        "rule.search.offset(rule.bound, rule.direction_norm))",
+        "tests/ledger/test_poisoner_search.py::test_only_a_report_of_0_or_1_can_be_proven",
+    ),
+    Check(
+        "ledger/format/scalars:_read_atoms: if type(value) is not list or len(value) > "
+        "ITEM_COUNT_MAX without type(value) is not list",
+        "tests/ledger/test_statement.py::"
+        "test_a_field_of_a_wrong_type_or_missing_or_unknown_is_refused",
+    ),
+    Check(
+        "ledger/format/scalars:_read_atoms: raise schema_violation(f'an array of at most "
+        "{ITEM_COUNT_MAX} numbers, texts and bytes', value)",
+        "tests/ledger/test_statement.py::"
+        "test_a_field_of_a_wrong_type_or_missing_or_unknown_is_refused",
+    ),
+    Check(
+        "ledger/models:check_known_model: [accepted.height for accepted in models if "
+        "accepted.height > notice.height] without accepted.height > notice.height",
+        "tests/ledger/test_recalls.py::test_the_evidence_is_about_a_model_that_is_withdrawn",
+    ),
+    Check(
+        "ledger/models:check_known_model: raise Violation(Code.UNKNOWN_MODEL, expected, "
+        "f'height {notice.recall.tested}')",
+        "tests/ledger/test_recalls.py::test_the_evidence_is_about_a_model_that_is_withdrawn",
+    ),
+    Check(
+        "ledger/storage/frames:skim_frames: check_payload(payload, crc)",
+        "tests/ledger/test_store.py::"
+        "test_skimming_refuses_a_damaged_last_record_and_a_missing_file",
+    ),
+    Check(
+        "ledger/storage/frames:skim_frames: raise StoreError(f'cannot read {path}: "
+        "{error.strerror}') from None",
+        "tests/ledger/test_store.py::"
+        "test_skimming_refuses_a_damaged_last_record_and_a_missing_file",
+    ),
+    Check(
+        "ledger/storage/segments:list_own_files: (path for path in own if path.name != "
+        "CHECKPOINTS_FOLDER) without path.name != CHECKPOINTS_FOLDER",
+        "tests/ledger/test_store.py::"
+        "test_the_folder_of_checkpoints_is_not_listed_as_a_file_of_the_ledger",
+    ),
 )

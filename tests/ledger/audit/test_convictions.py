@@ -59,8 +59,8 @@ def test_false_verdicts_are_kept_up_to_the_limit(scene, limit_findings):
     assert list_heights(audit(scene.run, Level.L2), "FALSE_VERDICT") == [1, 2]
 
 
-def test_equivocations_are_kept_up_to_the_limit(scene, limit_findings):
-    limit_findings(2)
+def put_opposite_verdicts(scene):
+    """In one replica h4 accepts every block, and in another it rejects them."""
     genesis, *others = scene.blocks
     for name, accept in (H1, True), (H2, False):
         blocks = [genesis]
@@ -69,6 +69,19 @@ def test_equivocations_are_kept_up_to_the_limit(scene, limit_findings):
             added = scene.forge.verdict(block.core, H4, verdicts[0].candidate, accept=accept)
             blocks.append(resealed(block, verdicts=(*verdicts, added)))
         scene.put(blocks, name)
+
+
+def test_an_evidence_file_does_not_hide_an_equivocation_in_the_seals(scene):
+    put_opposite_verdicts(scene)
+    keep_two_votes(scene.run, scene.forge, H4)
+    report = audit(scene.run, Level.L2)
+    assert [fault.node for fault in report.recorded] == [H4]
+    assert list_heights(report, "EQUIVOCATION") == [1, 2, 3]
+
+
+def test_equivocations_are_kept_up_to_the_limit(scene, limit_findings):
+    limit_findings(2)
+    put_opposite_verdicts(scene)
     assert list_heights(audit(scene.run, Level.L2), "EQUIVOCATION") == [1, 2]
 
 

@@ -98,3 +98,11 @@ def test_a_denied_replica_is_a_gap_and_is_not_called_empty(scene, names, more):
     assert report.findings == ()
     assert mentions(report.gaps, f"{DENIED} ledger/h2/{scene.segment.name}{more}")
     assert not mentions(report.gaps, "contains no block")
+
+
+def test_a_denied_summary_is_a_gap_and_no_finding(scene):
+    summarise(scene, scene.blocks)
+    with denied([scene.run / "run.json"]):
+        report = audit(scene.run)
+    assert report.findings == ()
+    assert mentions(report.gaps, f"{DENIED} run.json.")
