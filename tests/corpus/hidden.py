@@ -8,6 +8,7 @@ from copy import copy
 from dataclasses import replace
 from itertools import combinations
 
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block, RecordType
@@ -17,13 +18,14 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.data_blocks import DataStatement
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.guide import GuidedStep, GuideRule
 from tclearn.ledger.format.notice import Action, membership
 from tclearn.ledger.format.protection import EpochRule
 from tclearn.ledger.format.update_rules import SearchRule
 from tclearn.ledger.state import ChainState
 from tests.support.forge import Forge, grow, model_bytes, model_file, small_rule, start
 
-from .attacks import Attack, Scene, put_blob
+from .attacks import Attack, Scene, put_blob, state_before
 from .judge import LEVEL
 
 REKEY_EVERY = 2
@@ -110,11 +112,8 @@ def attack(forge: Forge, *steps: Step) -> Attack:
         (scene.run / LEVEL).write_text("L1")
         own = copy(forge)  # members may change as the chain grows
         blocks = [own.genesis()]
-        state = start(blocks[0])
         for step in steps:
-            if len(blocks) > 1:
-                state = grow(state, blocks[-1])
-            blocks.append(step(own, state))
+            blocks.append(step(own, state_before(blocks, len(blocks))))
         scene.put(blocks)
 
     return write
@@ -164,8 +163,19 @@ def _without_its_files(scene: Scene) -> None:
         put_blob(scene.run, node.encode())
 
 
+def _hiding_with(**changes: object) -> Forge:
+    """A coalition that hides its updates, with other fields in its genesis."""
+    forge = hiding()
+    forge.founded = replace(forge.founding, body=replace(forge.founding.body, **changes))
+    return forge
+
+
 HIDING, FIVE, OPEN = hiding(), hiding(5), Forge(norm=small_rule())
 _SEARCHING_IN_THE_OPEN = Forge(norm=replace(small_rule(), search=SearchRule(1, 1, 0)))
+_GUIDE = GuideRule(sha256(b"root set"), (1,), weight=1, loss_tolerance_ppm=0, step_tolerance_ppm=0)
+_GUIDED = _hiding_with(guide=_GUIDE)
+_GUIDED_WITHOUT_PROOFS = _hiding_with(guide=_GUIDE, epochs=None, norm=None)
+_SMALL_SLICES = dict.fromkeys(HIDING.nodes, QuorumSet(2, HIDING.nodes))
 _WITH_A_STRANGER = (*HIDING.nodes, NodeId("stranger"))
 HIDDEN: Mapping[str, tuple[Attack, str]] = {
     f"hidden_{name}": (attack(forge, *steps), finding)
@@ -221,6 +231,16 @@ HIDDEN: Mapping[str, tuple[Attack, str]] = {
         ("keys_without_a_pair", HIDING, (keys_with(pairs=bytes(32)),), "BAD_EPOCH h1 1"),
         ("keys_where_nothing_is", OPEN, (epoch,), "BAD_EPOCH h1 1"),
         ("search_where_nothing_is", _SEARCHING_IN_THE_OPEN, (), "BAD_GENESIS h1 0"),
+        ("without_proofs", _hiding_with(norm=None), (), "BAD_GENESIS h1 0"),
+        ("with_small_slices", _hiding_with(quorum_sets=_SMALL_SLICES), (), "BAD_GENESIS h1 0"),
+        ("guide_where_nothing_is_proven", _GUIDED_WITHOUT_PROOFS, (), "BAD_GENESIS h1 0"),
+        ("and_guided", _GUIDED, (epoch, collection, accepted(guide=GuidedStep(1, 1))), ""),
+        (
+            "and_guided_by_another_factor",
+            _GUIDED,
+            (epoch, collection, accepted(guide=GuidedStep(1, 2))),
+            "BAD_GUIDE h1 3",
+        ),
         ("where_nothing_is", OPEN, (collection,), "BAD_COLLECTION h1 1"),
         ("model_where_nothing_is", OPEN, (accepted(),), "BAD_COLLECTION h1 1"),
     )

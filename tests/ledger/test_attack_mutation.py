@@ -84,6 +84,21 @@ EQUIVALENT: Mapping[str, str] = {
     ),
     "ledger/audit/equivocation:_drop_seen: (vote for vote in block.seal.votes if id(vote)"
     " not in seen) without id(vote) not in seen": "as of the verdicts",
+    "ledger/audit/chains:_histories: [members for members in replica.keys.history if"
+    " members.since <= slot] without members.since <= slot": (
+        "spares judging twice: check_evidence takes only the members of that slot from a history"
+    ),
+    "ledger/audit/convictions:collect_convictions: [ruling for ruling in allowed if"
+    " isinstance(ruling, Exclusion) and ruling.node not in convicted]"
+    " without isinstance(ruling, Exclusion)": (
+        "every other ruling is a proven fault, whose hospital is among the convicted"
+    ),
+    "ledger/candidates:_check_collection: if state.epoch is None"
+    " or candidate.epoch != state.epoch.value without state.epoch is None": (
+        "before the first epoch keys are due, so check_updates has refused the collection"
+    ),
+    "ledger/candidates:_check_epoch: if rule is None or not state.needs_keys"
+    " without rule is None": "without a rule, keys are never due",
 }
 """Checks that no run directory can show to be missing, and why."""
 

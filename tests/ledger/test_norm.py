@@ -244,6 +244,17 @@ def test_an_audit_names_a_signed_file_that_is_no_proof(
     assert found_in(tmp_path, plain, proposed(of_file(NO_PROOFS[name]))) == "BAD_PROOF - 1"
 
 
+@pytest.mark.parametrize(
+    "change", [{"slot": 99}, {"parent": sha256(b"another")}, {"base": sha256(b"another")}]
+)
+def test_a_proof_of_the_signed_update_holds_only_in_its_own_place(change):
+    sound = sound_proof(coalition(), H2)
+    place = {"slot": sound.slot, "parent": sound.parent, "base": sound.base}
+    check_update_proof(small_rule(), sound.entry, content=sound.file, **place)
+    with pytest.raises(Violation, match="BAD_PROOF:"):
+        check_update_proof(small_rule(), sound.entry, content=sound.file, **(place | change))
+
+
 def test_a_proof_file_that_is_too_long_is_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
     sound = sound_proof(coalition(), H2)
     place = (sound.slot, sound.parent, sound.base, sound.file)

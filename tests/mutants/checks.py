@@ -5,8 +5,14 @@ what it does not compare. `tests.mutants.defences` runs each test against its mu
 """
 
 from dataclasses import dataclass
+from functools import cache
 
-from tests.corpus.mutants import mutants
+from tests.corpus.mutants import Mutant, mutants
+
+
+@cache
+def _mutants_by_name(file: str) -> dict[str, Mutant]:
+    return {each.name: each for each in mutants([file])}
 
 
 @dataclass(frozen=True)
@@ -25,7 +31,7 @@ class Check:
 
     def code(self) -> str:
         """The changed source."""
-        return {each.name: each for each in mutants([self.file])}[self.against].code()
+        return _mutants_by_name(self.file)[self.against].code()
 
 
 CHECKS = (
@@ -591,5 +597,252 @@ CHECKS = (
         "CHECKPOINTS_FOLDER) without path.name != CHECKPOINTS_FOLDER",
         "tests/ledger/test_store.py::"
         "test_the_folder_of_checkpoints_is_not_listed_as_a_file_of_the_ledger",
+    ),
+    Check(
+        "ledger/audit/causes:list_causes: found.add(Cause.MISCONDUCT)",
+        "tests/ledger/audit/test_convictions.py::"
+        "test_a_fork_that_convicts_its_signers_is_also_misconduct",
+    ),
+    Check(
+        "ledger/audit/changes:_list_forgeries: yield Forgery(check.code, check.node)",
+        "tests/ledger/audit/test_changes.py::test_a_forged_vote_is_listed_under_its_voter",
+    ),
+    Check(
+        "ledger/audit/changes:_list_forgeries: {finding.code for finding in replica.findings if"
+        " finding.height == height} without finding.height == height",
+        "tests/ledger/audit/test_changes.py::"
+        "test_no_forgery_is_listed_in_a_seal_that_the_audit_did_not_verify",
+    ),
+    Check(
+        "ledger/audit/changes:_list_peers: (other for other in sound if other.block_count > "
+        "height) without other.block_count > height",
+        "tests/ledger/audit/test_changes.py::"
+        "test_a_replica_that_ends_or_forks_earlier_does_not_dispute_the_original",
+    ),
+    Check(
+        "ledger/audit/changes:_list_peers: [other for other in longer if _count_shared(replica,"
+        " other) >= height] without _count_shared(replica, other) >= height",
+        "tests/ledger/audit/test_changes.py::"
+        "test_a_replica_that_ends_or_forks_earlier_does_not_dispute_the_original",
+    ),
+    Check(
+        "ledger/audit/changes:_locate: [finding for finding in replica.findings if "
+        "finding.offset is not None and finding.code != Code.REWRITTEN] without finding.code !="
+        " Code.REWRITTEN",
+        "tests/ledger/audit/test_changes.py::"
+        "test_a_checkpoint_that_does_not_fit_is_not_the_cause_of_a_change",
+    ),
+    Check(
+        "ledger/audit/changes:_locate: [finding for finding in replica.findings if "
+        "finding.offset is not None and finding.code != Code.REWRITTEN] without finding.offset "
+        "is not None",
+        "tests/ledger/audit/test_changes.py::"
+        "test_a_checkpoint_that_does_not_fit_is_not_the_cause_of_a_change",
+    ),
+    Check(
+        "ledger/audit/changes:list_changes: {change.height for change in changes if "
+        "change.height is not None} without change.height is not None",
+        "tests/ledger/audit/test_changes.py::test_a_change_outside_the_blocks_comes_last",
+    ),
+    Check(
+        "ledger/audit/changes:list_model_changes: {finding.file: finding for finding in "
+        "findings if finding.code in FILE_CODES} without finding.code in FILE_CODES",
+        "tests/ledger/audit/test_changes.py::"
+        "test_a_model_file_is_not_called_changed_if_its_block_misstates_it",
+    ),
+    Check(
+        "ledger/audit/cosigned:_check_line_ends: raise CheckpointError('line ends of LF', "
+        "WINDOWS_LINE_ENDS)",
+        "tests/ledger/audit/test_damage.py::"
+        "test_windows_line_ends_in_a_checkpoint_are_named_as_the_cause",
+    ),
+    Check(
+        "ledger/audit/cosigned:read_notes: _check_line_ends(content)",
+        "tests/ledger/audit/test_damage.py::"
+        "test_windows_line_ends_in_a_checkpoint_are_named_as_the_cause",
+    ),
+    Check(
+        "ledger/audit/equivocation:_intern: (known for known in self._interned.values() if "
+        "known == members) without known == members",
+        "tests/ledger/audit/test_convictions.py::"
+        "test_an_equivocation_is_judged_by_the_keys_of_its_own_branch",
+    ),
+    Check(
+        "ledger/audit/evidence_files:doubts: yield f'{files} in {EVIDENCE_FOLDER}/ could not be"
+        " read, or came after the first {EVIDENCE_FILES_MAX} files or {EVIDENCE_BYTES_MAX // 2 "
+        "** 20} MiB. Evidence in them was not checked.'",
+        "tests/ledger/audit/test_convictions.py::test_evidence_files_are_read_up_to_each_limit",
+    ),
+    Check(
+        "ledger/audit/finding:limits: (limit for limit in self.not_ruled_out if limit not in "
+        "self.incomplete_because) without limit not in self.incomplete_because",
+        "tests/ledger/audit/test_levels.py::"
+        "test_the_gaps_of_an_incomplete_audit_are_not_repeated_as_limits",
+    ),
+    Check(
+        "ledger/audit/onchain_evidence:hear: {node for node in core.body.culprits if "
+        "keys.convinces(node)} without keys.convinces(node)",
+        "tests/ledger/audit/test_convictions.py::"
+        "test_without_its_file_evidence_excludes_only_who_trusts_the_voters",
+    ),
+    Check(
+        "ledger/audit/onchain_evidence:named: (name for of_record in exhibits for name, is_ours"
+        " in of_record if is_ours) without is_ours",
+        "tests/ledger/audit/test_damage.py::"
+        "test_an_altered_file_is_found_although_only_a_kept_copy_names_it",
+    ),
+    Check(
+        "ledger/audit/power_failure:excuse_lost_writes: [replica for replica in damaged if "
+        "_is_whole_up_to(barrier, sizes, replica)] without _is_whole_up_to(barrier, sizes, "
+        "replica)",
+        "tests/ledger/audit/test_excuses.py::"
+        "test_a_record_may_be_damaged_from_the_first_byte_after_the_barrier",
+    ),
+    Check(
+        "ledger/audit/reading:_open_replicas: {pin.source for pin in renewed if pin.content is "
+        "None} without pin.content is None",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_report_with_content_is_not_outdated_by_resuming",
+    ),
+    Check(
+        "ledger/audit/replica:_link: self.postponed_ends.add(height)",
+        "tests/ledger/audit/test_summary.py::"
+        "test_a_replica_that_ends_before_a_postponed_end_says_nothing_of_it",
+    ),
+    Check(
+        "ledger/audit/replica:_withdraw_pin: [finding for finding in self.findings if finding "
+        "not in unfounded] without finding not in unfounded",
+        "tests/ledger/audit/test_damage.py::"
+        "test_a_checkpoint_counts_against_the_blocks_if_its_owner_signed_it",
+    ),
+    Check(
+        "ledger/audit/replica:add_rewrite: self._add(level, violation, height, None, self.file)",
+        "tests/ledger/audit/test_witnesses.py::test_a_rewrite_needs_the_word_of_more_than_half",
+    ),
+    Check(
+        "ledger/audit/replica:steps: self._add('L0', unread, None, None, self.file if denied is"
+        " None else self.named(denied))",
+        "tests/ledger/audit/test_excuses.py::"
+        "test_a_denied_replica_does_not_fail_the_witness_policy",
+    ),
+    Check(
+        "ledger/audit/replica:steps: self._settle(0)",
+        "tests/ledger/audit/test_excuses.py::"
+        "test_a_denied_segment_hides_no_false_signature_before_it",
+    ),
+    Check(
+        "ledger/audit/run:_compare_external: [replica for replica in replicas if not "
+        "is_only_denied(target.root, replica)] without not is_only_denied(target.root, replica)",
+        "tests/ledger/audit/test_excuses.py::"
+        "test_a_denied_replica_does_not_fail_the_witness_policy",
+    ),
+    Check(
+        "ledger/audit/summary:_count_rejected_rounds: (height in replica.postponed_ends for "
+        "replica in replicas if height < replica.block_count) without height < "
+        "replica.block_count",
+        "tests/ledger/audit/test_summary.py::"
+        "test_a_replica_that_ends_before_a_postponed_end_says_nothing_of_it",
+    ),
+    Check(
+        "ledger/audit/summary:compare_summary: findings.append(_report_difference('the chain "
+        "head of a replica', 'another', None, None))",
+        "tests/ledger/audit/test_summary.py::test_the_stated_head_of_the_run_is_that_of_a_replica",
+    ),
+    Check(
+        "ledger/audit/witnesses:_compare_roots: [witness for witness, head in noted.items() if "
+        "roots[head.size] and head.root not in roots[head.size]] without head.root not in "
+        "roots[head.size]",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
+    ),
+    Check(
+        "ledger/audit/witnesses:_report_unread_journals: yield f'The newest checkpoint of "
+        "{owner} is not cosigned by {_join({witness.owner for witness in unheard})}, whose "
+        "journals cannot be read here. They may have been slow or unwilling, or the log was "
+        "rewritten.'",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_silent_witnesses_raise_a_doubt_if_they_outnumber_the_cosigners",
+    ),
+    Check(
+        "ledger/audit/witnesses:compare_with_witnesses: [replica for replica in replicas if "
+        "replica not in journals] without replica not in journals",
+        "tests/ledger/audit/test_witnesses.py::test_the_journals_of_silent_witnesses_confirm_a_log",
+    ),
+    Check(
+        "ledger/audit/witnesses:compare_with_witnesses: logs_by_origin.setdefault(origin, "
+        "[]).append(replica)",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
+    ),
+    Check(
+        "ledger/audit/witnesses:compare_with_witnesses: yield from _report_withheld(logs, noted)",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
+    ),
+    Check(
+        "ledger/format/norm:check_direction: raise Violation(Code.BAD_DIRECTION, f'a proof by "
+        "{entry.author} for direction {expected_hex}', actual_hex)",
+        "tests/simulation/coalition/test_search.py::"
+        "test_hospitals_and_the_audit_find_a_false_direction",
+    ),
+    Check(
+        "ledger/format/norm:check_update_proof: raise Violation(Code.BAD_PROOF, expected, "
+        "str(error)) from None",
+        "tests/ledger/test_norm.py::test_a_proof_of_the_signed_update_holds_only_in_its_own_place",
+    ),
+    Check(
+        "ledger/format/norm:half_spaces: raise ProofError(f'expected no direction of "
+        "{len(direction)} bytes')",
+        "tests/ledger/test_poisoner_search.py::"
+        "test_a_direction_needs_a_search_and_a_value_for_each_weight",
+    ),
+    Check(
+        "ledger/format/scalars:_read_atoms: if type(value) is not list or len(value) > "
+        "ITEM_COUNT_MAX without len(value) > ITEM_COUNT_MAX",
+        "tests/ledger/test_scalars.py::test_an_array_of_atoms_is_read_up_to_its_limit",
+    ),
+    Check(
+        "ledger/format/scalars:_read_implied: raise schema_violation('nothing', value)",
+        "tests/ledger/test_norm.py::test_a_rule_that_cannot_be_proven_is_refused",
+    ),
+    Check(
+        "ledger/format/scalars:_read_no_atom: raise schema_violation('a number, a text or "
+        "bytes', value)",
+        "tests/ledger/test_scalars.py::test_only_numbers_texts_and_bytes_are_atoms",
+    ),
+    Check(
+        "ledger/reputation:_rejection_of: {node: shortfall for node, shortfall in "
+        "shortfalls.items() if shortfall} without shortfall",
+        "tests/ledger/test_reputation.py::"
+        "test_a_rejection_names_who_refused_this_model_and_by_how_much",
+    ),
+    Check(
+        "ledger/reputation:_rejection_of: {verdict.node: measure_shortfall(verdict.scores) for "
+        "verdict in block.seal.verdicts if not verdict.accept and verdict.candidate == "
+        "candidate} without not verdict.accept",
+        "tests/ledger/test_reputation.py::"
+        "test_a_rejection_names_who_refused_this_model_and_by_how_much",
+    ),
+    Check(
+        "ledger/reputation:_rejection_of: {verdict.node: measure_shortfall(verdict.scores) for "
+        "verdict in block.seal.verdicts if not verdict.accept and verdict.candidate == "
+        "candidate} without verdict.candidate == candidate",
+        "tests/ledger/test_reputation.py::"
+        "test_a_rejection_names_who_refused_this_model_and_by_how_much",
+    ),
+    Check(
+        "ledger/seal_verification:check_possessions: check_generated(key, node)",
+        "tests/crypto/test_identity.py::"
+        "test_anybody_can_sign_under_a_zero_key_so_its_proof_is_refused",
+    ),
+    Check(
+        "ledger/state:rekeyed: (n for n, key in self.members.nodes.items() if first.get(n, key)"
+        " != key) without first.get(n, key) != key",
+        "tests/ledger/test_membership.py::test_only_a_founder_with_another_key_counts_as_rekeyed",
+    ),
+    Check(
+        "ledger/state:witnesses: (node for node in seniority if node in self.members.nodes) "
+        "without node in self.members.nodes",
+        "tests/ledger/test_membership.py::test_a_member_that_has_left_is_no_witness",
     ),
 )

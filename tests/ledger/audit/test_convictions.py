@@ -5,12 +5,14 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Verdict
 from tclearn.ledger.audit import Level, evidence_files
 from tclearn.ledger.audit.causes import is_intact, list_causes, list_convicted
 from tclearn.ledger.codes import Cause
 from tclearn.ledger.format.notice import Action, RollBackNotice, membership
 from tclearn.ledger.format.step_limit import StepLimit
+from tests.corpus import seals
 from tests.corpus.attacks import (
     H1,
     H2,
@@ -19,6 +21,7 @@ from tests.corpus.attacks import (
     anchored,
     model_substituted,
     resealed,
+    rewritten,
     staged,
     whole,
 )
@@ -180,3 +183,31 @@ def test_rejected_evidence_excludes_nobody_when_its_file_is_lost(tmp_path):
     staged(tmp_path, forge, forge.blocks(), exhibit_of_a_rejected_notice)
     shutil.rmtree(tmp_path / "blobs")
     assert audit(tmp_path).excluded == ()
+
+
+def test_a_fork_that_convicts_its_signers_is_also_misconduct(scene):
+    scene.put(rewritten(scene, [H1, H2, H3]), "h2")
+    assert set(list_causes(audit(scene.run))) == {Cause.FORK, Cause.MISCONDUCT}
+
+
+def test_an_equivocation_is_judged_by_the_keys_of_its_own_branch(scene):
+    forge = Forge()
+    coalition = Coalition(forge)
+    coalition.notice(membership(Action.ROTATE, H4, "", forge.member(H4)))
+    block = forge.accepted(coalition.state, model_bytes(1))
+    verdicts = block.seal.verdicts
+    for name, accept in (H2, True), (H3, False):
+        added = forge.verdict(block.core, H4, verdicts[0].candidate, accept=accept)
+        scene.put([*coalition.blocks, resealed(block, verdicts=(*verdicts, added))], name)
+    assert list_heights(audit(scene.run, Level.L2), "EQUIVOCATION") == [2]
+
+
+@pytest.mark.parametrize(("threshold", "excluded"), [(3, [H4]), (4, [])])
+def test_without_its_file_evidence_excludes_only_who_trusts_the_voters(
+    tmp_path, threshold, excluded
+):
+    forge = Forge()
+    forge.quorum_sets[H4] = QuorumSet(threshold, forge.nodes)
+    scene = staged(tmp_path, forge, [forge.genesis()])
+    scene.put(seals.convicted(scene, H4))
+    assert [exclusion.node for exclusion in audit(scene.run).excluded] == excluded

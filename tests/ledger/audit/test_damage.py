@@ -13,7 +13,8 @@ from tclearn.ledger.codes import Cause
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.storage.blobs import BlobStore
-from tests.corpus import checkpoints, hidden
+from tclearn.ledger.storage.segments import CHECKPOINT_FILE
+from tests.corpus import checkpoints, hidden, seals
 from tests.corpus.attacks import (
     H1,
     H2,
@@ -22,10 +23,12 @@ from tests.corpus.attacks import (
     cosigned,
     flip,
     head,
+    put_blob,
     put_note,
     rewritten,
     staged,
     state_before,
+    whole,
 )
 from tests.support.audit_scenes import (
     audit,
@@ -157,3 +160,19 @@ def test_the_genesis_of_the_minority_is_the_one_that_differs(scene):
     for name in H2, H3:
         scene.put(scene.blocks, name)
     assert list_blamed(audit(scene.run)) == [("GENESIS_DIFFERS", H1)]
+
+
+def test_windows_line_ends_in_a_checkpoint_are_named_as_the_cause(scene):
+    sign_log(scene, scene.blocks)
+    note = scene.segment.with_name(CHECKPOINT_FILE)
+    note.write_bytes(note.read_bytes().replace(b"\n", b"\r\n"))
+    assert list_causes(audit(scene.run)) == [Cause.LINE_ENDS]
+
+
+def test_an_altered_file_is_found_although_only_a_kept_copy_names_it(tmp_path):
+    forge = Forge()
+    scene = staged(tmp_path, forge, [forge.genesis()])
+    blocks = seals.convicted(scene, H3)
+    copy = whole(tmp_path / "kept", forge, blocks, [H2]) / "ledger" / H2
+    put_blob(scene.run, b"altered", blocks[1].seal.exhibit)
+    assert list_blamed(audit(scene.run, copies=(copy,))) == [("BLOB_DIGEST", None)]

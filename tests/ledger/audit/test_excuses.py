@@ -6,11 +6,13 @@ from tclearn.ledger.audit.permissions import DENIED
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.storage.barrier import BARRIER_FILE, Barrier, encode_barrier
-from tclearn.ledger.storage.segments import checkpoint_path
-from tests.corpus.attacks import H2, H3, anchored, flip
+from tclearn.ledger.storage.segments import checkpoint_path, segment_path
+from tclearn.ledger.transparency.policy import default_policy
+from tests.corpus.attacks import H1, H2, H3, anchored, flip, whole
 from tests.corpus.runs import summarise
-from tests.support.audit_scenes import audit, mentions, sign_log, with_false_signature
+from tests.support.audit_scenes import audit, list_blamed, mentions, sign_log, with_false_signature
 from tests.support.auditors import denied
+from tests.support.forge import start
 
 pytestmark = pytest.mark.slow
 
@@ -106,3 +108,20 @@ def test_a_denied_summary_is_a_gap_and_no_finding(scene):
         report = audit(scene.run)
     assert report.findings == ()
     assert mentions(report.gaps, f"{DENIED} run.json.")
+
+
+def test_a_denied_segment_hides_no_false_signature_before_it(scene):
+    scene.put(scene.blocks, "h2")
+    scene.put(with_false_signature(scene.blocks, 2)[:3])
+    last = segment_path(scene.segment.parent, 1)
+    last.write_bytes(frame(encode_block(scene.blocks[3])))
+    with denied([last]):
+        report = audit(scene.run)
+    assert list_blamed(report) == [("BAD_VERDICT_SIGNATURE", H1), ("UNREADABLE", H1)]
+
+
+def test_a_denied_replica_does_not_fail_the_witness_policy(scene):
+    whole(scene.run, scene.forge, scene.blocks, [H1, H2], witnesses=[H1, H2, H3])
+    with denied(scene.segment.parent.iterdir()):
+        report = audit(scene.run, policy=default_policy(start(scene.blocks[0])))
+    assert (report.findings, report.exit_status) == ((), 3)

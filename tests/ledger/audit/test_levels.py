@@ -201,3 +201,9 @@ def test_a_false_proof_convicts_its_author_from_level_3_on(tmp_path):
     run = forge.write(tmp_path, [genesis, forge.seal(core, accepting=())])
     assert list_convicted(audit(run, Level.L2)) == []
     assert list_convicted(audit(run, Level.L3)) == [H1]
+
+
+def test_the_gaps_of_an_incomplete_audit_are_not_repeated_as_limits(scene):
+    report = audit(scene.run)
+    assert report.incomplete_because
+    assert sorted([*report.incomplete_because, *report.limits]) == sorted(report.not_ruled_out)

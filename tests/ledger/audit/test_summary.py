@@ -137,3 +137,9 @@ def test_a_rejected_end_counts_as_a_round_only_in_early_formats(tmp_path, number
     core = forge.core(state_before(blocks, 3), RecordType.REJECTED, end.core.body)
     scene = staged(tmp_path, forge, [*blocks, forge.seal(core, accepting=())])
     assert list_possible_rejections(scene) == [count]
+
+
+@pytest.mark.parametrize(("height", "blamed"), [(3, []), (2, [("SUMMARY_DIFFERS", None)])])
+def test_the_stated_head_of_the_run_is_that_of_a_replica(scene, height, blamed):
+    summarise(scene, scene.blocks, chain_head=core_hash(scene.blocks[height].core).hex())
+    assert list_blamed(audit(scene.run)) == blamed

@@ -178,3 +178,16 @@ def test_only_sound_replicas_are_told_apart_as_two_continuations(resumable, is_s
     report = audit(resumable.run)
     assert (("CONTINUATION_DIFFERS", H2) in list_blamed(report)) == is_sound
     assert list_convicted(report) == []
+
+
+def test_a_report_with_content_is_not_outdated_by_resuming(resumable):
+    resume = {H1: report_on(resumable, 4)}
+    resumable.put(sign_again(resumable))
+    assert SIGNED_AGAIN.format("report.json") not in audit(resumable.run, resume=resume).gaps
+
+
+def test_the_journals_of_silent_witnesses_confirm_a_log(scene):
+    whole(scene.run, scene.forge, scene.blocks, witnesses=[H1])
+    assert mentions(audit(scene.run).gaps, "h1 is not cosigned")
+    note_cosigning(scene, [H2, H3, H4], scene.blocks)
+    assert audit(scene.run).gaps == ()
