@@ -45,7 +45,7 @@ def read_bytes(path: Path, name: str, size_max: int) -> bytes:
     Raises:
         ScenarioError: It cannot be read, or is larger than ``size_max`` bytes.
     """
-    if path.is_dir():
+    if is_folder(path):
         raise ScenarioError(f"{name}: expected a file, found a directory")
     try:
         with open_regular(path) as file:
