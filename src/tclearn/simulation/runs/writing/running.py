@@ -274,7 +274,9 @@ def resume_from(
         resumed_at = (*(earlier.resumed_at or ()), barrier.height)
         resumed_in = earlier.resumed_in or ()
         here = dict(provenance().environment)
-        if here not in (earlier.environment, *resumed_in):
+        # The first environment may also name the kernels of the baselines.
+        is_first = here.items() <= (earlier.environment or {}).items()
+        if not is_first and here not in resumed_in:
             resumed_in = (*resumed_in, here)
         beginning = replace(earlier.beginning, resumed_at=resumed_at, resumed_in=resumed_in or None)
         directory.write_summary(beginning.as_json())
