@@ -11,7 +11,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.parsing.pinning import RESTORE, Input, InputKey, Pins, current_pins, file_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import ModuleModel
-from tclearn.config.user_code.plugin_checkpoints import find_anywhere
+from tclearn.config.user_code.plugin_checkpoints import find_input_checkpoints
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.storage.durability import open_regular
@@ -47,7 +47,7 @@ def pin_model_checkpoints(scenario: Scenario) -> Pins:
 
 def pin_checkpoints(code: Iterable[str], *arguments: object) -> Pins:
     """Pin the checkpoints that some Python files, or the arguments of a model, name."""
-    paths = [path for file in code for path in find_anywhere(Path(file), arguments)]
+    paths = [path for file in code for path in find_input_checkpoints(Path(file), arguments)]
     # The string of `HERE / "body.pt"` also leads there from this working directory, if that is the
     # code's folder. A worker has another one.
     absolute = {path.resolve() for path in paths if path.is_absolute()}
