@@ -8,7 +8,7 @@ import math
 import re
 from bisect import bisect_right
 from collections import Counter
-from itertools import pairwise
+from itertools import compress, pairwise
 
 import numpy as np
 from sklearn import metrics
@@ -348,10 +348,7 @@ def idle(played):
             continue
         others = [each for at, each in enumerate(keys["faults"]) if at != index]
         without = played.measure(keys | {"faults": others})
-        if fault.lies:
-            # The run does not wait for a liar, so a crash near its end may come too late.
-            missed = _count_crashes(others, without) - _count_crashes(keys["faults"], measures)
-            without = without | {"outages": without["outages"] - missed}
+        outage_count = without["outages"] + _count_added_outages(played, index, without["acted"])
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
         but = f"{about_faults}|{COSTS}" if fault.lies or fault.loses_messages else about_faults
         if fault.kind == "poison" and measures["poisoned_count"]:
@@ -360,21 +357,44 @@ def idle(played):
             more_honest = without["honest_models"] - measures["honest_models"]
             more_lost = without["lost_models"] - measures["lost_models"]
             yield "only its rounds are lost in addition", 0 <= more_lost <= more_honest, True
-        if fault.kind in ("split", "partition"):  # it is listed if it began, even without effect
-            but += "|^outages$"
-            allowed = (1,) if fault.kind == "split" else (0, 1)
-            yield "outages", measures["outages"] - without["outages"] in allowed, True
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
-        yield from compare(measures, without, but=but)
+        yield from compare(measures, without | {"outages": outage_count}, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
         yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)
 
 
-def _count_crashes(faults, measures):
-    pairs = zip(faults, measures["acted"], strict=True)
-    return sum(acted for fault, acted in pairs if fault["kind"] == "crash")
+def _count_added_outages(played, index, acted_without):
+    """How many more outages a run lists with the idle fault of this index than without it."""
+    others = list(played.faults)
+    fault = others.pop(index)
+    count = 0
+    if fault.kind in ("split", "partition") and _has_begun(played, fault):
+        count += 1  # it is listed, although it stopped no message
+    if fault.lies:  # the run does not wait for a liar, so a crash near its end may come too late
+        crashes = [other for other in compress(others, acted_without) if isinstance(other, Crash)]
+        count -= sum(not _has_begun(played, crash) for crash in crashes)
+    return count
+
+
+def _has_begun(played, outage):
+    """Whether the run reached the round or the time at which an outage begins."""
+    if isinstance(outage, Partition) and outage.from_round:
+        return outage.from_round <= 1 + sum(row.ends_round for row in played.outcome.rounds)
+    return outage.period.start_us <= _find_done_us(played)
+
+
+def _find_done_us(played):
+    """When the last awaited hospital appended the end, by the trace; else when the run stopped."""
+    down = {fault.hospital for fault in played.faults if fault.stops}
+    accounts = played.outcome.accounts.hospitals.items()
+    awaited = {name for name, account in accounts if not (account.byzantine or account.stranded)}
+    awaited -= down
+    ends = {line["at"]: line["time_us"] for line in played.lines("append") if line["type"] == "end"}
+    if awaited and awaited <= ends.keys():
+        return max(ends[name] for name in awaited)
+    return played.outcome.time_us
 
 
 def barriers(played):

@@ -10,7 +10,7 @@ from tclearn.osutil.library_call import library_call
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.studies.execution.replication import measure_trial
-from tests.support.campaign import CAMPAIGN, tries
+from tests.support.campaign import CAMPAIGN, RELEASE, tries
 from tests.support.faults import EXPERIMENTS, TESTED
 
 from .cases import Case
@@ -20,8 +20,8 @@ from .relations import RELATIONS, find_differences
 
 pytestmark = pytest.mark.slow
 
-FIRST_SEED = 10_000
-"""Each release takes new seeds: 10,000 is for 0.10.0."""
+FIRST_SEED = 1000 * RELEASE
+"""Each release takes new seeds."""
 BATCH_SIZE = 20
 FOUND = yaml.safe_load((Path(__file__).parents[1] / "cases/relations/found.yaml").read_text())
 
