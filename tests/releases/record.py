@@ -26,6 +26,7 @@ import tomllib
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import pandas as pd
 from packaging.version import Version
 
 from tclearn import __version__
@@ -47,6 +48,11 @@ def write_inputs(folder: Path, checkout: Path) -> None:
     draw = random.Random(1)
     rows = [[f"{draw.gauss(50, 10):.3f}" for _ in range(4)] + [str(n % 2)] for n in range(200)]
     (folder / "table.csv").write_text("a,b,c,d,label\n" + "".join(",".join(r) + "\n" for r in rows))
+
+    table = pd.read_csv(folder / "table.csv")
+    table["smokes"] = [draw.choice([1, 2]) for _ in rows]
+    labels = {"smokes": {1: "No", 2: "Yes"}}
+    table.to_stata(folder / "coded.dta", write_index=False, value_labels=labels)
 
 
 def public_imports(checkout: Path) -> list[str]:
