@@ -17,7 +17,7 @@ from tclearn.simulation.engine import nodes
 from tclearn.simulation.engine.directory import MemoryRun
 from tests.support.trials import faults
 
-from .storm import HEIGHT_MAX, SECOND, VIEW_MAX_US, OverError, Storm
+from .storm import SECOND, VIEW_MAX_US, OverError, Storm
 from .weather import found
 
 
@@ -74,7 +74,8 @@ class WholeStorm(Storm):
         if self._event_count % 8:
             return
         is_halted = self.clock.now_us > max(self.calm_us or 0, self.progress_us) + self.patience_us
-        if is_halted or all(ended or height > HEIGHT_MAX for height, _, ended in self.chains()):
+        height_max = self.weather.height_max
+        if is_halted or all(ended or height > height_max for height, _, ended in self.chains()):
             raise OverError
 
 

@@ -25,8 +25,6 @@ from .weather import LIMITS
 SECOND = 1_000_000
 VIEW_MAX_US = 4 * SECOND
 """The longest view of PBFT; short views let a storm have many."""
-HEIGHT_MAX = 60
-"""A storm's ledger that grows beyond this never ends."""
 
 
 def vary(value, number, rivals=()):
@@ -132,7 +130,7 @@ class Storm(ABC):
         if self._accused.intersection(self.correct):
             yield "false-accusation"
         if not all(ends):
-            yield "endless" if max(heights) > HEIGHT_MAX else "halt"
+            yield "endless" if max(heights) > self.weather.height_max else "halt"
 
     # The storm
 

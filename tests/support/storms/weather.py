@@ -102,6 +102,12 @@ class Weather:
         return 4 if "poison" in self.features else 1
 
     @property
+    def height_max(self):
+        """A ledger that grows beyond this never ends. Rejections and opposed joins add blocks."""
+        is_long = "rejections" in self.features or self.coalition == "opposed"
+        return 60 if is_long else 24
+
+    @property
     def is_example(self):
         return self.protocol.endswith(".py")
 
