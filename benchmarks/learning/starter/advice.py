@@ -16,8 +16,6 @@ from statistics import fmean
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from tclearn.simulation.runs.measurements.pooling import warn_of_pooling
-
 from .running import POINT_PPM, learn_starter, run_starter, write_starter
 from .tables import REAL_TABLES, draw_ages
 
@@ -36,7 +34,7 @@ def _follow_advice(starter: Path, seeds: range) -> Iterator[list[float]]:
     """Yield the three gaps of each run that warns; they are empty if it advises no settings."""
     for seed in seeds:
         run = run_starter(starter, seed)
-        for warning in warn_of_pooling(run.scenario, run.coalition, run.on_test):
+        for warning in run.warn_of_pooling():
             settings = tuple(read_settings(warning))
             defended = tuple(setting for setting in settings if setting != "selection=none")
             scores: dict[Sequence[str], int] = {(): run.on_test.coalition}

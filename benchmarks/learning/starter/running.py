@@ -1,7 +1,7 @@
 """Takes a table through `data check`, and lets its starter learn."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
@@ -18,6 +18,7 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.workers import NO_WORKERS
 from tclearn.simulation.runs.measurements.gains import measure_gain
+from tclearn.simulation.runs.measurements.pooling import warn_of_pooling
 from tclearn.simulation.runs.summary_parts.gain import Gain
 
 from .reference import Array
@@ -38,6 +39,11 @@ class StarterRun:
     outcome: Outcome
     on_test: HeldOutScores
     gain: Gain
+
+    def warn_of_pooling(self) -> Iterator[str]:
+        """Yield the warning "pooling does better", if `tclearn run` would print it."""
+        accepted_count = self.outcome.accepted_count
+        return warn_of_pooling(self.scenario, self.coalition, self.on_test, accepted_count)
 
 
 def write_starter(

@@ -12,7 +12,6 @@ import pandas as pd
 from tclearn.fl.data import Dataset
 from tclearn.loading.data import cohort_seed, divide_dataset, load_dataset
 from tclearn.simulation.coalition.sites import OWN_MODELS, list_sites
-from tclearn.simulation.runs.measurements.pooling import warn_of_pooling
 
 from .reference import Array, Reference, encode_features
 from .running import StarterRun, read_predictions
@@ -102,7 +101,7 @@ def judge_run(run: StarterRun, file: Path, *, compares_own_models: bool = False)
         reference_brier_skill=reference_brier_skill,
         mean_risk=mean_risk,
         observed_rate=observed_rate,
-        says_pooling_is_better=any(warn_of_pooling(scenario, run.coalition, run.on_test)),
+        says_pooling_is_better=any(run.warn_of_pooling()),
         says_gains=says_gains,
         is_false_gain=is_false_gain,
     )

@@ -14,7 +14,7 @@ from benchmarks.learning.starter.running import (
 )
 from benchmarks.learning.starter.tables import GeneratedTable, draw_ages
 from tclearn.simulation.coalition.sites import list_sites
-from tclearn.simulation.runs.measurements.pooling import estimate_lead_within_sites, warn_of_pooling
+from tclearn.simulation.runs.measurements.pooling import estimate_lead_within_sites
 
 pytestmark = pytest.mark.slow
 
@@ -32,7 +32,7 @@ def alike(tmp_path_factory):
 
 def warn(starter, *settings):
     run = run_starter(starter, 1, settings=settings)
-    (warning,) = warn_of_pooling(run.scenario, run.coalition, run.on_test)
+    (warning,) = run.warn_of_pooling()
     return run, warning
 
 
@@ -120,3 +120,16 @@ def test_a_run_without_a_known_remedy_advises_no_setting(unlike, setting, words)
 def test_an_earlier_release_keeps_the_warning_that_its_replay_compares(unlike):
     _, warning = warn(unlike, "data.semantics=9", "rounds=2")
     assert warning.split("; ")[1].startswith("try more rounds, or another training.learning_rate")
+
+
+def test_rejected_rounds_are_blamed_only_if_they_explain_the_gap(alike, unlike):
+    strict = "validation.epsilon_global=0 %", "validation.epsilon_local=0 %"
+    slow = "training.learning_rate=0.002", "rounds=20"
+    run, warning = warn(alike, *slow, *strict, "validation.score=accuracy")
+    assert f"in {run.outcome.accepted_count} of the 20 rounds" in warning
+    assert read_settings(warning) == []
+    assert closed_share(alike, run, slow) > 0.5
+
+    run, warning = warn(unlike, *strict)
+    assert run.outcome.rejected_count > 0
+    assert "training.steps=2" in read_settings(warning)

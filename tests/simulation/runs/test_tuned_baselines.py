@@ -144,6 +144,6 @@ def test_the_advice_on_pooling_names_rounds_and_selection(tmp_path, settings, na
     coalition = bootstrap(scenario)
     on_test = learn(scenario, coalition).on_test
     on_test = with_baseline_models(on_test, scenario, coalition, NO_WORKERS)
-    (warning,) = warn_of_pooling(scenario, coalition, on_test)
+    (warning,) = warn_of_pooling(scenario, coalition, on_test, accepted_count=1)
     assert "rounds" in warning
     assert ("selection" in warning) == names_selection

@@ -23,7 +23,7 @@ SHORTFALL_PPM: Final = 30_000
 
 
 def warn_of_pooling(
-    scenario: Scenario, coalition: Coalition, on_test: HeldOutScores
+    scenario: Scenario, coalition: Coalition, on_test: HeldOutScores, accepted_count: int
 ) -> Iterator[str]:
     """Yield a sentence if the pooled model is far ahead, and no fault could explain that."""
     plan = coalition.plan
@@ -49,7 +49,13 @@ def warn_of_pooling(
     if sites and plan.semantics.explains_pooling and _can_ignore_sites(plan.model.task, score):
         finding += f"; {_describe_sites(coalition, sites, pooled.rows, on_test.rows)}"
     doubt = "" if is_clear else "T is too small to rule out chance, but otherwise "
-    advice = advise(scenario, coalition, on_test.coalition, pooled.score_ppm)
+    advice = advise(
+        scenario,
+        coalition,
+        joint_ppm=on_test.coalition,
+        pooled_ppm=pooled.score_ppm,
+        accepted_count=accepted_count,
+    )
     yield f"{finding}; {doubt}{advice}"
 
 

@@ -1,7 +1,7 @@
 """Finds out why a coalition is below the pooled model, and which settings close the gap.
 
 A control trains as the hospitals do, but on all their training sets at once. If it closes the gap,
-dividing the rows is to blame; otherwise the training itself is. The benchmark
+dividing the rows or losing rounds is to blame; otherwise the training itself is. The benchmark
 `learning.starter.advice` measures what following the advice gains.
 """
 
@@ -26,7 +26,14 @@ _STEPS_MAX: Final = 10_000
 _UNDEFENDED: Final = "gives up that defence against poisoning"
 
 
-def advise(scenario: Scenario, coalition: Coalition, joint_ppm: int, pooled_ppm: int) -> str:
+def advise(
+    scenario: Scenario,
+    coalition: Coalition,
+    *,
+    joint_ppm: int,
+    pooled_ppm: int,
+    accepted_count: int,
+) -> str:
     """Name a cause of at least half of the gap between two scores on T, and its remedy."""
     steps = scenario.training.steps
     if steps is None or steps * scenario.rounds > _STEPS_MAX:
@@ -38,6 +45,14 @@ def advise(scenario: Scenario, coalition: Coalition, joint_ppm: int, pooled_ppm:
     control_ppm = _score_control(coalition, scenario.rounds)
     control = f"the same training on pooled rows reaches {percent(control_ppm)}"
     if control_ppm - joint_ppm >= half_gap_ppm:
+        if accepted_count < scenario.rounds:
+            # The control loses no round, so its lead need not come from pooling the rows.
+            shorter_ppm = _score_control(coalition, accepted_count)
+            if control_ppm - shorter_ppm > shorter_ppm - joint_ppm:
+                return (
+                    f"the likely cause is lost rounds, since {control}, but "
+                    f"{percent(shorter_ppm)} in {accepted_count} of the {scenario.rounds} rounds"
+                )
         return _advise_on_averaging(scenario, steps, control)
 
     rounds = _ROUNDS_FACTOR * scenario.rounds

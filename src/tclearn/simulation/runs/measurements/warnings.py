@@ -62,7 +62,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield from warn_of_bad_model(coalition, outcome.on_test)
         yield from warn_of_mean_risk(scenario, outcome.on_test.rows)
         if is_finished:
-            yield from warn_of_pooling(scenario, coalition, outcome.on_test)
+            yield from warn_of_pooling(scenario, coalition, outcome.on_test, outcome.accepted_count)
     if outcome.accepted_count:
         yield from warn_of_rejected_rounds(scenario, outcome)
     yield from _warn_of_quarantines(scenario, outcome)
