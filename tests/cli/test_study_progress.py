@@ -46,3 +46,21 @@ def test_a_long_study_counts_aloud_and_shows_provisional_tables(
         run_study(plan, tmp_path / "out", engine=Here(), progress=progress)
     assert told[0].startswith("pass 1 of 3")
     assert sum(line.startswith("provisional, with") for line in told) == table_count
+
+
+def test_the_share_of_equal_cells_is_that_of_their_replications(tmp_path, monkeypatch):
+    said = []
+    monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
+    monkeypatch.setattr(bar, "write_stderr", said.append)
+    plan = planned(
+        "study: halts\n"
+        "scenario: {hospitals: 4, rounds: 1, time_limit: 1 min}\n"
+        "faulty: {count: [0, 1], fault: {kind: silence}}\n"
+        "question: {kind: rate, of: halt}\n"
+        "replications: 5\n"
+        "batch: 1\n"
+    )
+    with bar.progress_bar() as shown:
+        run_study(plan, tmp_path / "out", engine=Here(), progress=StudyProgress(plan, shown))
+    shares = set(re.findall(r"([1-9]\d*) replications?, (\d+) %", "\n".join(said)))
+    assert shares == {(str(count), str(10 * count)) for count in range(1, 11)}

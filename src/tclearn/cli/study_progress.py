@@ -1,5 +1,6 @@
 """Progress of a study: a bar with the remaining time on a terminal, occasional lines elsewhere."""
 
+from collections import Counter
 from time import monotonic
 
 from tclearn.formatting.humanize import plural
@@ -11,7 +12,7 @@ from tclearn.studies.execution.job import Job
 from tclearn.studies.execution.passes import list_passes
 from tclearn.studies.execution.scheduler import Progress
 from tclearn.studies.execution.stopping import choose_stopping_rule, limit_rule
-from tclearn.studies.execution.work import BisectionSearch, SafetyThresholdSearch, Source
+from tclearn.studies.execution.work import BisectionSearch, FixedCell, SafetyThresholdSearch, Source
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.short_output import show_answer
 from tclearn.studies.presentation.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
@@ -50,6 +51,7 @@ class StudyProgress(Progress):
         self._runs_max = runs_max
         self._expected = {e.number: _count_expected(e, runs_max) for e in self._plan.families}
         self._done_of: dict[int, float] = {}
+        self._finished_sources: Counter[int] = Counter()
         self._results = 0
         self._replications = 0
 
@@ -86,11 +88,18 @@ class StudyProgress(Progress):
             self._say(name_cell(cell.axes), rate if counted else "done")
 
     def source(self, source: Source) -> None:
-        """Report a finished threshold search, or the finished cells of a family."""
+        """Report a finished threshold search, or a finished cell outside a search."""
         family = source.family
+        self._finished_sources[family.number] += 1
+        source_count = len(family.counts or (0,)) if isinstance(source, FixedCell) else 1
+        share = self._finished_sources[family.number] / source_count
+
+        # A source that has stopped early also counts with the replications that it saved.
         before = self._done_of.get(family.number, 0.0)
-        self._progress.update(self._task, advance=self._expected[family.number] - before)
-        self._done_of[family.number] = self._expected[family.number]
+        after = max(before, share * self._expected[family.number])
+        self._done_of[family.number] = after
+        self._progress.update(self._task, advance=after - before)
+
         if self._runs_max is None and isinstance(source, BisectionSearch | SafetyThresholdSearch):
             self._say(name_cell(family.axes), _describe_search(source))
 
