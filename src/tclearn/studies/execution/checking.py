@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future, wait
 
+from tclearn.analysis.exploration.system import HOSPITALS_MAX
 from tclearn.osutil.engines.engine import Engine
 from tclearn.osutil.workers import POLL_S
 
@@ -24,6 +25,7 @@ def check_cells(
 ) -> bool:
     """Raise the error of the first cell that cannot start; return False if `stopped`."""
     if plan.study.fidelity == "protocol":
+        _check_adversaries(plan)
         return True  # `plan` has built these trials
 
     waiting = deque(_choose_cell(family, searches=plan.searches) for family in plan.families)
@@ -54,6 +56,20 @@ def check_cells(
         error.add_note(f"in cell {cell.id}{axes}; no replication was run")
         raise error
     return True
+
+
+def _check_adversaries(plan: StudyPlan) -> None:
+    """Refuse a family that nothing attacks, because it would tolerate every number.
+
+    Planning lets it pass, so that the other cells of a stored study can still be shown.
+    """
+    for family in plan.families:
+        if family.question.adversaries and not family.task.adversaries:
+            place = plan.file.document.place(("question", "adversaries"))
+            raise StudyError(
+                f"{place}: question.adversaries: 'exploration' takes at most {HOSPITALS_MAX} "
+                f"hospitals, found {family.size}; add another adversary, such as 'split'"
+            )
 
 
 def _choose_cell(family: Family, *, searches: bool) -> Cell:
