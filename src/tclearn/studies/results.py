@@ -12,6 +12,7 @@ from warnings import warn
 from tclearn.config.schema.units import PPM
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
+from tclearn.formatting.shell import quote_word
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
@@ -268,7 +269,7 @@ def load_study(directory: str | Path) -> StudyResults:
         command = summary.get("repeat", "tclearn study NAME")
         raise ReportError(
             f"{path} is not finished ({summary.get('status')}); resume it with: "
-            f"{command} --out {path} --resume"
+            f"{command} --out {quote_word(str(path))} --resume"
         )
 
     for key, kind in _NEEDED.items():

@@ -8,6 +8,7 @@ from tclearn.simulation.runs.summary_parts.performance import name_metric
 from ..measures import SCORE, find_measure, is_failure
 from ..measures.notation import format_level
 from ..results_schema import CellResult, StudyFacts
+from ..statistics import runs_to_show
 from .captions import NAMED_MAX, name_cases, name_ties
 from .omissions import describe_failures
 from .placements import describe_placements, describe_stranding
@@ -25,6 +26,7 @@ def list_conditions(results: StudyFacts) -> tuple[str, ...]:
     sentences = (
         _state_uncounted_failures(results),
         describe_failures(results),
+        _state_unbounded_quantiles(results),
         _state_unjudged(results),
         _state_halted_judgements(results),
         _state_level(results),
@@ -55,6 +57,25 @@ def _state_uncounted_failures(results: StudyFacts) -> str:
     return (
         f"The stored rates leave out {plural(count, 'failed run')}, which an earlier release did "
         "not count; repeat the study."
+    )
+
+
+def _state_unbounded_quantiles(results: StudyFacts) -> str:
+    """The 99 % quantile of a few runs is merely their maximum, which is usually too low."""
+    needed = 0
+    for cell in results.cells:
+        question = results.question_of(cell)
+        estimate = cell.estimate
+        if question.kind != "quantile" or question.quantile is None or question.confidence is None:
+            continue
+        if estimate.value is not None and estimate.low is None and estimate.high is None:
+            # An interval needs a run beyond the quantile on its rarer side too.
+            common_share = max(question.quantile, 1 - question.quantile)
+            needed = max(needed, runs_to_show(common_share, (1 + question.confidence) / 2))
+    if not needed:
+        return ""
+    return (
+        f"Without an interval, which takes {needed} runs with a value, a quantile may be far off."
     )
 
 

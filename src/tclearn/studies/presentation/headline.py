@@ -106,12 +106,21 @@ def _label_extremes(results: StudyFacts) -> Iterator[KeyResult]:
     cells = [cell for cell in asked if cell.estimate.value is not None]
     cells.sort(key=lambda cell: cell.estimate.value or 0)
     label = capitalise(name_statistic(results))
-    for end, cell in zip(("lowest", "highest"), cells[:1] + cells[-1:], strict=False):
+    highest = "highest finite" if _has_infinite_estimate(results) else "highest"
+    for end, cell in zip(("lowest", highest), cells[:1] + cells[-1:], strict=False):
         tied = _find_ties(results, cell, asked)
         if len(tied) == len(cells):
             yield _label_ties(results, tied, label, f"in {plural(len(cells), 'cell')}")
             return
         yield _label_ties(results, tied, label, f"{end}, with {_name_cells(tied, asked)}")
+
+
+def _has_infinite_estimate(results: StudyFacts) -> bool:
+    """Whether a cell has no estimate because its runs failed, as if they took forever."""
+    return any(
+        cell.estimate.value is None and find_measure(cell.estimate.of).missing_is_failure
+        for cell in results.cells
+    )
 
 
 def _label_ties(results: StudyFacts, tied: list[CellResult], label: str, note: str) -> KeyResult:
@@ -404,9 +413,10 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
             f"Of the cells with the fewest failures, the {name_statistic(results)} is best "
             f"with {_name_cells(reliable, asked)}: {_format_ties(results, reliable)}.{rest}"
         )
+    opening = "Among finite estimates, it" if _has_infinite_estimate(results) else "It"
     return (
         f"{subject} is lowest with {_name_cells(lowest, asked)}: {low}. "
-        f"It is highest with {_name_cells(highest, asked)}: {high}.{rest}"
+        f"{opening} is highest with {_name_cells(highest, asked)}: {high}.{rest}"
     )
 
 

@@ -25,11 +25,15 @@ def word_verdict(results: StudyFacts) -> tuple[Literal["good", "bad", "unsure", 
         first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
         rest = f"; {skipped} more skipped for lack of cells" if skipped else ""
         return "good", "As expected", f"{count}{first}{rest}."
-    failed = [f'"{each.expects}"' for each in expected if not each.met]
-    if not results.refuted:
-        return "unsure", "Undecided", f"The runs do not settle {'; '.join(failed)}."
+
+    unmet = [outcome for outcome in expected if not outcome.met]
+    undecided = [f'"{outcome.expects}"' for outcome in unmet if outcome.undecided]
+    failed = [f'"{outcome.expects}"' for outcome in unmet if not outcome.undecided]
+    if not failed:
+        return "unsure", "Undecided", f"The runs do not settle {'; '.join(undecided)}."
+    rest = f"; {len(undecided)} undecided" if undecided else ""
     count = f"{len(failed)} of {plural(len(expected), 'expectation')} not met"
-    return "bad", "Not as expected", f"{count}: {'; '.join(failed)}."
+    return "bad", "Not as expected", f"{count}: {'; '.join(failed)}{rest}."
 
 
 def list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:

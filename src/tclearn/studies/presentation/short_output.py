@@ -23,6 +23,7 @@ from .pivot import ROWS_MAX
 from .short_table import choose_table, fit_estimates
 from .tables import (
     show_caption,
+    show_command,
     show_expectation,
     show_notes,
     show_provisional,
@@ -118,9 +119,9 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
             continue
         runs = plural(sum(cell.violations[of]["count"] for cell in cells), "run")
         replication = cells[0].violations[of]["first"][0]
-        words = ["tclearn", "study", str(directory), "--show", cells[0].id, str(replication)]
+        command = show_command(directory, cells[0].id, replication)
         where = " of the search" if results.thresholds else ""
-        yield bad(of), f" violated in {runs}{where}: {command_line(words)}"
+        yield bad(of), f" violated in {runs}{where}: {command}"
 
 
 def _state_limits(results: StudyFacts) -> Iterator[Text]:

@@ -178,6 +178,12 @@ def wrap_prose(text: str) -> list[str]:
     return [line.replace(glued, " %") for line in lines]
 
 
+def show_command(directory: Path, cell_id: str, replication: int) -> str:
+    """The command that prints the scenario of one replication."""
+    words = ["tclearn", "study", str(directory), "--show", cell_id, str(replication)]
+    return command_line([*words, "--allow-code"] if code_is_allowed() else words)
+
+
 def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     """Where safety was violated, and the command that shows the run."""
     violated = [
@@ -189,9 +195,9 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     if violated and results.thresholds:
         yield f"The search adds faulty {results.unit}s until a run fails. To see those runs:"
     for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
-        words = ["tclearn", "study", str(directory), "--show", cell.id, str(counts["first"][0])]
+        command = show_command(directory, cell.id, counts["first"][0])
         often = f"{counts['count']} of {plural(counts['replications'], 'run')}"
-        yield bad(of), f" violated in {often}: {command_line(words)}"
+        yield bad(of), f" violated in {often}: {command}"
     if len(violated) > VIOLATION_COUNT_MAX:
         yield dim(f"and in {len(violated) - VIOLATION_COUNT_MAX} more cells: the results name them")
 
@@ -268,7 +274,7 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
     )
     if control is not None:
         allow = ["--allow-code"] if code_is_allowed() else []
-        show = command_line(["tclearn", "study", str(directory), "--show", control.id, "0", *allow])
+        show = show_command(directory, control.id, 0)
         explore = command_line(
             ["tclearn", "explore", "cell.yaml", "--faulty", str(first.held), *allow]
         )
