@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.analysis.ending.tables import list_poisoners, read_tables
+from tclearn.consensus.statements import NO_CANDIDATE
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import percent, plural, seconds, short_digest
@@ -75,7 +76,7 @@ def log_output(replica: Path) -> Output:
     if proven := [row["proof"] for row in blocks if row["proof"]]:
         parts.append(f"{proven[0]} for every update in {plural(len(proven), 'block')}")
         parts.append(
-            "verified by each hospital with a verdict in the block: see tclearn ledger show"
+            "verified by each hospital with a verdict on the candidate: see tclearn ledger show"
         )
     return Output(parts, {"replica": unescape(replica.name), "blocks": blocks})
 
@@ -199,7 +200,9 @@ def _describe_proofs(entry: Entry) -> str:
 
 def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
     if proven := _describe_proofs(entry):
-        judges = list_hospitals(verdict.node for verdict in entry.block.seal.verdicts)
+        # A hospital that waited for the candidate in vain signs a verdict too.
+        verdicts = entry.block.seal.verdicts
+        judges = list_hospitals(seal.node for seal in verdicts if seal.candidate != NO_CANDIDATE)
         yield "proofs", f"{proven} for each update"
         yield "verified by", f"{judges} (by their verdicts)" if judges else "-"
 
