@@ -17,7 +17,7 @@ from .page.parts import Page, PageSection, Verdict
 from .page.trust_player import NODES_MAX, TrustPart
 
 _KINDS: Final = (
-    NodeKind("in a smallest splitting set", "rejected", "cross"),
+    NodeKind("in a smallest splitting set of the core", "rejected", "cross"),
     NodeKind("in a smallest blocking set", "undecided", "diamond"),
     NodeKind("in the core", "global", "circle"),
     NodeKind("in some quorum", "neutral", "square"),
@@ -93,7 +93,7 @@ def _verdict(report: QuorumAnalysis) -> Verdict:
     if not report.intersection:
         return Verdict("bad", "Two quorums are disjoint", "They can decide differently.")
 
-    # Intersection protects only if the shared nodes are honest.
+    # Intersection protects only if one of the shared nodes is honest.
     splitting = report.splitting_whole
     if splitting.members is not None and len(splitting.members) == 1:
         (node,) = splitting.members
