@@ -100,7 +100,7 @@ def test_hostile_names_stay_text_in_a_page_and_in_a_figure(tmp_path):
     diagram = replace(make_diagram("x", HOSTILE, recorder.finish()), command=HOSTILE)
     assert "\\x00\\ud800\\n]]>" in list_texts(draw_figure(diagram))
     section = PageSection("messages", "", "", (Diagrams((diagram,)),))
-    page = render(Page("", "", "", "", Verdict("bad", "", ""), (), (section,), ()))
+    page = render(Page(kicker="", title="", verdict=Verdict("bad", "", ""), sections=(section,)))
     (tmp_path / "x.html").write_bytes(page.encode(errors="backslashreplace"))
     viewport = {"width": 390, "height": 720}
     with chromium() as browser, opened(browser, tmp_path / "x.html", viewport=viewport) as window:

@@ -39,7 +39,6 @@ def comparison_page(comparison: Comparison) -> Page:
         story=describe_failures(comparison),
         description=f"{DESIGN_LEGEND} Scores, epsilon and costs are stated by the runs.",
         verdict=None,
-        facts=(),
         sections=(
             PageSection("runs", "All metrics", about, parts, is_stated=True, is_folded=True),
         ),

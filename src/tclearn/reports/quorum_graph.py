@@ -49,12 +49,9 @@ def render_quorum_page(report: QuorumAnalysis) -> str:
         Page(
             kicker="tclearn · quorums",
             title=Path(report.graph.source).name,
-            story="",
-            description="",
             verdict=_verdict(report),
             facts=facts,
             sections=(section,) if played is None else (played, section),
-            repeat=(),
         )
     )
 

@@ -436,10 +436,15 @@ def _evidence(held: int, count: int, rate: float) -> float:
     """The logarithm of the mixture of likelihood ratios against a rate."""
     lost = count - held
     mixture = _log_beta(held + _PRIOR, lost + _PRIOR) - _log_beta(_PRIOR, _PRIOR)
-    log_likelihood = (held * log(rate) if held and rate else -inf if held else 0.0) + (
-        lost * log(1 - rate) if lost and rate < 1 else -inf if lost else 0.0
-    )
+    log_likelihood = _log_power(rate, held) + _log_power(1 - rate, lost)
     return mixture - log_likelihood
+
+
+def _log_power(base: float, exponent: int) -> float:
+    """The logarithm of `base ** exponent`, also for a base of 0."""
+    if exponent == 0:
+        return 0.0
+    return exponent * log(base) if base > 0 else -inf
 
 
 def _log_beta(first: float, second: float) -> float:

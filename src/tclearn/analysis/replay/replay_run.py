@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.config.user_code.permission import code_is_allowed
+from tclearn.exit_status import choose_status
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import ACCEPT_ROUNDING, Finding
@@ -109,9 +110,8 @@ class Replay:
     @property
     def exit_status(self) -> int:
         """0 if all is equal, 1 if something differs, 3 if not all could be compared."""
-        if self.differences:
-            return 1
-        return 3 if self.unchecked or not self.replayed else 0
+        is_compared = self.replayed and not self.unchecked
+        return choose_status(has_failed=bool(self.differences), is_decided=is_compared).value
 
 
 def replay(

@@ -35,9 +35,7 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
         title=str(place.path),
         numbers=tuple(_list_numbers(report)),
         story=" ".join(list_answers(report)),
-        description="",
         verdict=judge_audit(report, state_verdict(report)),
-        facts=(),
         sections=(
             *map(_as_section, sorted(tables, key=lambda table: table.key == "open")),
             PageSection(
@@ -54,7 +52,6 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
                 command=place.repeat(),
             ),
         ),
-        repeat=(),
         picture=tabulate_copies(report),
         opens_with_verdict=True,
         has_scripts=False,

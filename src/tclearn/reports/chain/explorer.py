@@ -27,7 +27,7 @@ SIGNERS_MAX: Final = 3000
 
 def _list_heights(tree: ChainTree) -> list[int]:
     """The heights that the explorer lists, including all that have a sequence diagram."""
-    signers = max(len(block.block.seal.votes) for block in tree.branches[0].blocks)
+    signers = max(len(stored.block.seal.votes) for stored in tree.branches[0].blocks)
     most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
     drawn = (height for height, _, _ in tree.own_blocks(list(tree.drawn_slots or ())))
     return sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX), *drawn})

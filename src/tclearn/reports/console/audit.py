@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.config.schema.units import PPM
+from tclearn.exit_status import ExitStatus
 from tclearn.formatting.humanize import plural, short_digest
 from tclearn.formatting.parts import Facts, Output, Paragraph, Part, Table, bad, bold, unsure
 from tclearn.formatting.shell import command_line, quote_word
@@ -190,7 +191,8 @@ def _anchor_json(anchor: Anchor, path: Path) -> dict[str, Any]:
 def evidence_output(outcome: Conviction | Violation, assumption: str = "") -> Output:
     """Show what an evidence file proves, and on which assumption, or why it proves nothing."""
     if isinstance(outcome, Violation):
-        return Output([str(outcome), "", unsure("not proven")], _evidence_json(outcome), 1)
+        parts: list[Part] = [str(outcome), "", unsure("not proven")]
+        return Output(parts, _evidence_json(outcome), ExitStatus.FAILED)
     explanation = ". ".join(filter(None, (outcome.explanation, assumption)))
     lines = [
         f"{outcome.code} in slot {outcome.slot}",

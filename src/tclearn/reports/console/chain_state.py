@@ -118,8 +118,8 @@ def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
     return (
         name,
         str(len(blocks)),
-        str(sum(block.block.rows for block in blocks)),
-        str(sum(block.block.patients for block in blocks)),
+        str(sum(recorded.block.rows for recorded in blocks)),
+        str(sum(recorded.block.patients for recorded in blocks)),
         str(newest.height),
         "-" if quality is None else f"{quality} %",
         short_digest(newest.block.root.hex()),
@@ -128,8 +128,8 @@ def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
 
 def _list_blocks(blocks: Sequence[RecordedBlock]) -> list[dict[str, Any]]:
     return [
-        asdict(block.block) | {"root": block.block.root.hex(), "height": block.height}
-        for block in blocks
+        asdict(recorded.block) | {"root": recorded.block.root.hex(), "height": recorded.height}
+        for recorded in blocks
     ]
 
 

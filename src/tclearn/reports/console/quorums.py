@@ -139,8 +139,9 @@ def _who(hospitals: int, organisations: int | None) -> str:
 
 def _suggestion_json(suggestion: Suggestion) -> dict[str, object]:
     proposal = suggestion.proposal
+    is_decided = proposal is not None or suggestion.impossible is not None
     return {
-        "possible": True if proposal else None if suggestion.impossible is None else False,
+        "possible": proposal is not None if is_decided else None,
         "proof": suggestion.impossible,
         "proposal": None
         if proposal is None

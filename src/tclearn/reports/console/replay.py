@@ -10,6 +10,7 @@ from typing import Any, Final
 from tclearn.analysis.replay.replay_run import Replay, ReplicaPair
 from tclearn.analysis.replay.timeline import Timeline, TimelineEvent
 from tclearn.analysis.replay.traces import TraceComparison
+from tclearn.exit_status import ExitStatus
 from tclearn.formatting.humanize import percent, plural, short_digest
 from tclearn.formatting.parts import (
     Output,
@@ -32,7 +33,11 @@ from tclearn.simulation.engine.trace import TraceField
 SHOWN_COUNT_MAX = 20
 """The most differences that are printed; ``--json`` has all."""
 
-_VERDICTS = {0: good("same"), 1: bad("differs"), 3: unsure("incomplete")}
+_VERDICTS: Mapping[int, Span] = {
+    ExitStatus.OK: good("same"),
+    ExitStatus.FAILED: bad("differs"),
+    ExitStatus.UNDECIDED: unsure("incomplete"),
+}
 _AS_FAR = {
     True: "the replay stopped early (--until); later slots were not compared",
     False: "the recorded run did not finish; it was compared up to its end",
@@ -100,7 +105,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
 
 def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]:
     """Yield the table of a replay's replicas, its differences from the run, and its result."""
-    if replay.whole and replay.exit_status == 0 and not verbose:
+    if replay.whole and replay.exit_status == ExitStatus.OK and not verbose:
         yield "A new simulation gave the same blocks in every hospital's copy of the ledger."
     elif replay.replayed:
         altered = {finding.node for finding in replay.findings}

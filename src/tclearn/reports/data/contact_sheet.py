@@ -73,7 +73,6 @@ def render_contact_sheet(check: DataCheck) -> str:
     page = Page(
         kicker="Contact sheet",
         title=printable(dataset.name),
-        story="",
         description=printable(describe_dataset(dataset).removeprefix(f"{dataset.name}: ")),
         verdict=Verdict(
             "warning",
@@ -81,9 +80,7 @@ def render_contact_sheet(check: DataCheck) -> str:
             "It is for the owner of the data. Keep it as safe as the images themselves, and do "
             "not add it to a run or a report.",
         ),
-        facts=(),
         sections=(_describe_reading(check), *_show_sites(check)),
-        repeat=(),
     )
     return render(page)
 

@@ -217,7 +217,8 @@ def describe_dataset(dataset: Dataset) -> str:
     if dataset.image_shape:
         channels, *sides = dataset.image_shape
         columns = describe_sides(sides)
-        columns += f" with {channels} channels" * (channels > 1)
+        if channels > 1:
+            columns += f" with {channels} channels"
         if dataset.has_masks:
             columns += f", masks of {format_names(dataset.target_names)}"
     return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
@@ -317,5 +318,5 @@ def _gaps(entry: ColumnSummary) -> str:
     """Describe the number of missing values, and their markers."""
     if not entry.gap_words:
         return str(entry.values.gaps)
-    words = [f"{repr(word) if word else 'empty'}" for word in entry.gap_words]
+    words = [repr(word) if word else "empty" for word in entry.gap_words]
     return f"{entry.values.gaps} ({', '.join(words[:NAMES_MAX])})"

@@ -108,7 +108,7 @@ class PageSection:
     """Whether only its title shows until the reader opens it."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
     """The content of a report, from which `document.render` makes an HTML page."""
 
@@ -116,17 +116,17 @@ class Page:
     """The kind of report, shown above its title."""
     title: str
     """The main heading, which names the subject of the report."""
-    story: str
+    story: str = ""
     """A summary of up to three sentences."""
-    description: str
+    description: str = ""
     """The paragraph under the summary, such as the description of a study."""
     verdict: Verdict | None
     """The headline with the result; None for a page that judges nothing."""
-    facts: Labelled
+    facts: Labelled = ()
     """The key facts, as names and values."""
     sections: tuple[PageSection, ...]
     """The sections below the first screen, in order."""
-    repeat: Labelled
+    repeat: Labelled = ()
     """The commands, digests and versions that reproduce the results, each with its label."""
     picture: ChainTree | Chart | Choice | Table | None = None
     """The figure or table of the first screen."""

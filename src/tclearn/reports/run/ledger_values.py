@@ -171,4 +171,4 @@ def _update_rows(blocks: Sequence[Block]) -> Iterator[_Row]:
             fates = {entry.author: decision for entry in core.body.entries}
             fates |= dict.fromkeys(core.body.refused, "left-out")
             fates |= dict.fromkeys(core.body.outranked, "outranked")
-            yield from ({"slot": slot, "hospital": fate, "fate": fates[fate]} for fate in fates)
+            yield from ({"slot": slot, "hospital": name, "fate": fates[name]} for name in fates)

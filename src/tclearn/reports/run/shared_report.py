@@ -42,7 +42,6 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
         story=remark_on_choice(reference),
         description="A shared copy has no scenario, trace or tables. This page shows its ledger.",
         verdict=replace(verdict, label=f"Audit: {audit.judgement.value}"),
-        facts=(),
         sections=(
             *fork_sections(copy, tree, audit),
             ledger_section(copy, tree),
@@ -57,7 +56,7 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
 def _learning(replica: ReplicaBlocks) -> Iterator[PageSection]:
     scores = {
         core.height: core.body.global_score / MILLION
-        for core in (block.block.core for block in replica.blocks)
+        for core in (stored.block.core for stored in replica.blocks)
         if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate)
     }
     if scores:

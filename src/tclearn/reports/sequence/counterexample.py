@@ -63,11 +63,8 @@ def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
     return Page(
         kicker="tclearn · explore",
         title=scenario.name,
-        story="",
         description=f"{plural(len(scenario.hospitals), 'hospital')} agree on one slot by "
         f"{scenario.protocol.name}." + (f" Result: {result}." if violation is None else ""),
         verdict=verdict,
-        facts=(),
         sections=(PageSection("messages", "Messages and votes", about, (Diagrams((diagram,)),)),),
-        repeat=(),
     )

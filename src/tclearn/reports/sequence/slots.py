@@ -140,7 +140,7 @@ def _choose_notable(run: RunResult, tree: ChainTree | None) -> dict[int, str]:
 def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
     """Slots with the reason to look at them, the most important first."""
     blocks = tree.branches[0].blocks[1:]
-    cores = [block.block.core for block in blocks]
+    cores = [stored.block.core for stored in blocks]
 
     # What went wrong with the ledger or an invariant.
     for height in tree.split_heights:
@@ -157,25 +157,25 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
 
     # What the protocol has coped with.
-    for block in blocks:
-        if len({verdict.accept for verdict in block.block.seal.verdicts}) > 1:
-            yield block.block.core.slot, f"{block_look(block).words}, disputed"
-    rejected_first = sorted(blocks, key=lambda each: block_look(each).role != "rejected")
-    for each in rejected_first:
-        if each.block.core.type not in _ORDINARY:
-            yield each.block.core.slot, block_look(each).words
+    for stored in blocks:
+        if len({verdict.accept for verdict in stored.block.seal.verdicts}) > 1:
+            yield stored.block.core.slot, f"{block_look(stored).words}, disputed"
+    rejected_first = sorted(blocks, key=lambda stored: block_look(stored).role != "rejected")
+    for stored in rejected_first:
+        if stored.block.core.type not in _ORDINARY:
+            yield stored.block.core.slot, block_look(stored).words
     for outage in run.scenario.faults:
         if isinstance(outage, Crash):
             yield _find_slot(blocks, outage.at_us), f"around the crash of {outage.hospital}"
 
     # An ordinary slot, in case nothing else happened.
-    for each in blocks[:1]:
-        yield 1, block_look(each).words
+    for stored in blocks[:1]:
+        yield 1, block_look(stored).words
 
 
 def _find_slot(blocks: Sequence[StoredBlock], time_us: int) -> int:
     """The first slot whose block was proposed at `time_us` or later, or else the last slot."""
-    cores = (block.block.core for block in blocks)
+    cores = (stored.block.core for stored in blocks)
     return next((core.slot for core in cores if core.time_us >= time_us), len(blocks))
 
 

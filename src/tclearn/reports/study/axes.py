@@ -117,12 +117,12 @@ def draw_selectable(
             )
             charts.append((shown, replace(chart, key=_make_key(key, words, len(charts)))))
 
-    # The selector offers only the values that have a figure.
     if not charts:
         return
     if len(charts) == 1:
         yield charts[0][1]
     else:
+        # The selector offers only the values that have a figure.
         values_seen = (dict.fromkeys(words[i] for words, _ in charts) for i in range(len(several)))
         names = (name for name, _ in several)
         chosen = tuple((n, tuple(v)) for n, v in zip(names, values_seen, strict=True))

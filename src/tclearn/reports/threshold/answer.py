@@ -26,7 +26,8 @@ def state_answer(rows: Mapping[str, Tolerance], size: int, scores: ModelScores |
         return f"{state_ledger(rows, size)}; the model's threshold is unknown{state_harms(scores)}"
     verb = "tolerates" if model.certainty.is_settled else "may tolerate"
     of_model = f"the model's {name_metric(scores)} {verb} {word_tolerated(model)}"
-    if " to " in word_tolerated(model):
+    least, most = model.tolerated_here or (0, 0)
+    if least != most and model.certainty is not Certainty.LOWER_BOUND:
         of_model += " attackers"  # a bare range reads as that of the score
     return f"{state_ledger(rows, size)}; {of_model}{state_harms(scores)}"
 

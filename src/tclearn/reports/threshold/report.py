@@ -110,11 +110,9 @@ def tolerance_page(folder: Path) -> Page:
     return Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario + ("" if facts.extent == "complete" else " (provisional)"),
-        story="",
         numbers=tuple(_list_numbers(facts)),
         description=" ".join(f"Note: {note}." for note in facts.notes),
         verdict=replace(_verdict(facts), label=_label_measurement(facts)),
-        facts=(),
         sections=(
             PageSection("thresholds", "Thresholds", words, overview),
             *_show_votes(facts),

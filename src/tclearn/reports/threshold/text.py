@@ -173,9 +173,9 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     if "reject" in result.weakest and result.thresholds["reject"].breaks == 0:
         return "Try longer timeouts or a better network; 'tclearn run' says what comes too late."
 
-    # An unfinished search has not tried any defence.
     lines = list(_advise_against_delay(result.scores))
     if result.extent != "complete":
+        # The weakest point is not known yet, or the trial of its remedies may be missing.
         if not is_brief:
             lines.append("For the whole search and advice, let it finish without --quick.")
         return "\n".join(lines)

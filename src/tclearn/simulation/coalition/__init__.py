@@ -1,7 +1,7 @@
 """Hospitals that train a model and record it on a ledger: the payload of a full run.
 
 `bootstrap` makes a coalition from a scenario, `run` simulates it, and `outcome` is the result.
-`provisioning` gives each hospital its own part of the coalition.
+`provisioning` gives each hospital its own part of the coalition. Start with `run`.
 `fl_only` trains without messages or signatures, and `exact_learning` says whether that suffices.
 Each subpackage imports only later ones:
 

@@ -2,7 +2,7 @@
 
 `writing` runs a scenario and stores its results. `reading` opens a stored run, and never imports
 `writing`. Both use `summary`, which lists the `summary_parts` and their long `measurements`, and
-`stored`, which knows the other files.
+`stored`, which knows the other files. Start with `writing/running.py`.
 """
 
 from pathlib import Path

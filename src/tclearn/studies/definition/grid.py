@@ -169,7 +169,8 @@ class AxisCombination:
         except MisfitError as misfit:
             path, sentence = misfit.args
             is_unknown = section.of not in (None, *MEASURES, *FAILURES)
-            reads_axes = sentence.startswith("missing") or "against" in path or "worst_over" in path
+            is_missing = section.of is None or ("margin" in path and section.margin_ppm is None)
+            reads_axes = is_missing or "against" in path or "worst_over" in path
             may_follow = self._lacks("question", "fidelity") or (
                 reads_axes and self._lacks("sweep")
             )

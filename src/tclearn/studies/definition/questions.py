@@ -28,7 +28,6 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     section = _resolve_short_forms(section, file)
     section = _resolve_against(section, file)
 
-    # The metric must exist at the study's fidelity.
     fidelity = file.study.fidelity
     if section.of is None:
         measure_names = ", ".join(measures_of(fidelity))

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, TypeGuard
 
 from tclearn.formatting.humanize import plural
 
@@ -118,11 +118,8 @@ def threshold_result(
         agrees = False if _breaks_early(family, bounds, expected) else None
     elif expected is not None and not undecided:
         agrees = _agree(bounds, expected) or _missed_rare_failures(family, probes)
-    if (
-        agrees is False
-        and family.task.judged
-        and verdicts_hide_forks(family.task.scenario, family.question.of)
-    ):
+    task = family.task
+    if agrees is False and task.judged and verdicts_hide_forks(task.scenario, family.question.of):
         note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
 
     decided = not undecided
@@ -227,9 +224,14 @@ def _describe_failures(
     return "; ".join(words)
 
 
+def shows_limit(at_most: float | None, distinct: int | None) -> TypeGuard[float]:
+    """Whether the upper limit of a failure rate says more than the number of distinct runs."""
+    return at_most is not None and (at_most <= LIMIT_SHOWN_MAX or distinct is None)
+
+
 def limit_words(at_most: float | None, distinct: int | None) -> str:
     """State the upper limit of a failure rate or, if that says little, the distinct runs."""
-    if at_most is not None and (at_most <= LIMIT_SHOWN_MAX or distinct is None):
+    if shows_limit(at_most, distinct):
         return f"at most {at_most * 100:.2g} %"
     return plural(distinct or 0, "distinct run")
 

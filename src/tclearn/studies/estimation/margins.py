@@ -173,7 +173,7 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
         note=note,
         confidence=question.confidence,
         replications=sum(map(len, probes.values())),
-        probes=[_summarise_probe(family.cell(side), probes[side], control) for side in sides],
+        probes=[_summarise_probe(family.cell(count), probes[count], control) for count in sides],
         tried={},
     )
 

@@ -115,7 +115,9 @@ def _estimate(
     identical_seeds = len(values) if len(set(values)) == 1 else 0
     if quantity.is_rate:
         of_share = _bound_share(values, sides, confidence)
-        return Mean(value, of_share, of_share, origin, identical_seeds)
+        return Mean(
+            value, here=of_share, interval=of_share, origin=origin, identical_seeds=identical_seeds
+        )
 
     # Seeds that split one data set anew share patients, so they vary less than new data would.
     split = [each for each in sets if each["origin"] == "split"]
@@ -136,7 +138,13 @@ def _estimate(
 
     if origin == "generated":
         here = None
-    return Mean(value, _clip(here, quantity), _clip(interval, quantity), origin, identical_seeds)
+    return Mean(
+        value,
+        here=_clip(here, quantity),
+        interval=_clip(interval, quantity),
+        origin=origin,
+        identical_seeds=identical_seeds,
+    )
 
 
 def _bound_share(

@@ -60,7 +60,7 @@ class PropertyTallies:
     def expectations(self) -> Iterator[ExpectationResult]:
         """Yield the result of an expectation for each property that a protocol declares.
 
-        It may be reachable even then, so the expectation is undecided.
+        A `sometimes` property that a search has missed may still be reachable, so it is undecided.
         """
         for (protocol, kind, name), tally in self._tallies.items():
             is_wanted = kind == "sometimes"

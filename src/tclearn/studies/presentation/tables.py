@@ -21,7 +21,7 @@ from tclearn.formatting.parts import (
 from tclearn.formatting.shell import command_line, quote_word
 
 from ..definition.axes import format_label
-from ..estimation.brackets import limit_words
+from ..estimation.brackets import limit_words, shows_limit
 from ..measures import SAFETY, find_measure
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import ExpectationResult, StudyFacts, ThresholdResult
@@ -88,16 +88,15 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield from show_provisional(results)
 
     # The legend has only the terms that the thresholds use.
-    bounds = [
-        _describe_limit(threshold) for threshold in results.thresholds if not threshold.provisional
-    ]
-    if any(bound.startswith("at most") for bound in bounds):
+    settled = (threshold for threshold in results.thresholds if not threshold.provisional)
+    are_limits = [shows_limit(*evidence) for evidence in map(_read_evidence, settled) if evidence]
+    if any(are_limits):
         confidence = name_confidence(results)
         yield (
             f"at most: upper {confidence} confidence limit for the "
             "failure rate at the largest tolerated number"
         )
-    if any("distinct" in bound for bound in bounds):
+    if not all(are_limits):
         yield "distinct runs: they bound no failure rate; an attacker chooses its own schedule"
     if any(threshold.of == "termination" for threshold in results.thresholds):
         yield (
@@ -313,13 +312,13 @@ def worst_table(results: StudyFacts) -> Table | None:
     )
 
 
-def _describe_limit(threshold: ThresholdResult) -> str:
-    """The evidence at the largest tolerated number, where one failure decides."""
+def _read_evidence(threshold: ThresholdResult) -> tuple[float | None, int | None] | None:
+    """Where one failure decides: the failure rate's limit, and the distinct runs that held."""
     probe = threshold.held_probe
     if probe is None or "at_most" not in probe:
-        return ""
+        return None
     at_most = None if threshold.of in SAFETY else probe["at_most"]  # old results have one
-    return limit_words(at_most, probe.get("distinct"))
+    return at_most, probe.get("distinct")
 
 
 def _describe_drops(threshold: ThresholdResult) -> str:
@@ -345,7 +344,8 @@ def _format_theory(threshold: ThresholdResult) -> str:
 
 
 def _describe_agreement(threshold: ThresholdResult) -> Text:
-    bound = _describe_limit(threshold)
+    evidence = _read_evidence(threshold)
+    bound = limit_words(*evidence) if evidence else ""
     if not threshold.decided and threshold.agrees is None:
         result = unsure(threshold.note)
     elif threshold.agrees is None and threshold.provisional and threshold.theory_interval:

@@ -78,14 +78,14 @@ class Contest:
         return [
             attempt
             for attempt in fitting
-            if self._keep_testing(attempt, self._choosing_seeds)
-            and self._keep_testing(attempt, self._seeds)
+            if self._list_testing_seeds(attempt, self._choosing_seeds)
+            and self._list_testing_seeds(attempt, self._seeds)
         ]
 
     def read_control(self, attempt: Attempt) -> float:
         """The errors on an admitted attempt's victims without attackers, in the choosing seeds."""
-        seeds = self._keep_testing(attempt, self._choosing_seeds)
-        return fmean(self._count(self._controls[attempt.victims][seed]) for seed in seeds)
+        seeds = self._list_testing_seeds(attempt, self._choosing_seeds)
+        return fmean(self._read_rate(self._controls[attempt.victims][seed]) for seed in seeds)
 
     def has_room(self, attempt: Attempt) -> bool:
         """Whether the honest model serves enough victims for a serious rise to be possible."""
@@ -117,11 +117,11 @@ class Contest:
     def measure(self, attempt: Attempt) -> tuple[AimedHarm, Scenario]:
         """The harm of an admitted attempt on new seeds, and the run in which it was largest."""
         plan = attempt.plan
-        seeds = self._keep_testing(attempt, self._seeds)
+        seeds = self._list_testing_seeds(attempt, self._seeds)
         controls = [self._controls[attempt.victims][seed] for seed in seeds]
         errors = self._attack(attempt, seeds)
-        honest = [self._count(rate) for rate in controls]
-        attacked = [self._count(rate) for rate in errors]
+        honest = [self._read_rate(rate) for rate in controls]
+        attacked = [self._read_rate(rate) for rate in errors]
         rises = [round((new - old) * PPM) for old, new in zip(honest, attacked, strict=True)]
         low, high = to_fractions(mean_interval(rises, CONFIDENCE))
 
@@ -151,10 +151,12 @@ class Contest:
 
     def _list_rises(self, attempt: Attempt, seeds: range) -> dict[int, float]:
         """The rise in the errors on an attempt's victims, in each seed that can test it."""
-        testing_seeds = self._keep_testing(attempt, seeds)
+        testing_seeds = self._list_testing_seeds(attempt, seeds)
         controls = self._controls[attempt.victims]
         errors = zip(testing_seeds, self._attack(attempt, testing_seeds), strict=True)
-        return {seed: self._count(rate) - self._count(controls[seed]) for seed, rate in errors}
+        return {
+            seed: self._read_rate(rate) - self._read_rate(controls[seed]) for seed, rate in errors
+        }
 
     def _needs_cut_off(self, victims: str) -> bool:
         """Whether the model is judged by its ranking, or seldom finds a class at one half."""
@@ -164,10 +166,10 @@ class Contest:
         misses = [run.misses[victims].plain for run in runs if victims in run.misses]
         return bool(misses) and fmean(misses) > _MISSED_MAX
 
-    def _count(self, rate: ErrorRate) -> float:
+    def _read_rate(self, rate: ErrorRate) -> float:
         return rate.at_cut_off if self._at_cut_off else rate.plain
 
-    def _keep_testing(self, attempt: Attempt, seeds: range) -> list[int]:
+    def _list_testing_seeds(self, attempt: Attempt, seeds: range) -> list[int]:
         """The seeds whose data have an attempt's victims, and the features of its trigger."""
         return [seed for seed in seeds if seed in self._controls[attempt.victims]]
 

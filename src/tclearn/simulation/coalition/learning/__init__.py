@@ -5,5 +5,5 @@ rebuilds the candidate in `combination`, and judges it in `validation`.
 Faults act through `attacks`.
 
 Before the run, `setup` derives the plan that all of them follow. `plan.py` defines it, and the
-other modules beside it hold what several parts share.
+other modules beside it hold what several parts share. Start with `plan.py`.
 """
