@@ -6,6 +6,7 @@ Source: draft-mazieres-dinrg-scp-05, section 3.4; stellar-core ``SCPDriver::getN
 ``NominationProtocol::updateRoundLeaders``, ``normalizeQSet``.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import IntEnum
 from functools import lru_cache
@@ -131,3 +132,42 @@ def compute_leader_weights(
 
 elect_leaders = lru_cache(_ELECTIONS_MAX)(LeaderWeights.leaders)
 """`LeaderWeights.leaders`, cached."""
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderSchedule:
+    """A node's first rounds of nomination, in multiples of the first round's timeout."""
+
+    starts: Mapping[NodeId, int]
+    """The time from which it follows each leader."""
+    end: int
+    """The time at which these rounds are over."""
+
+
+def schedule_leaders(
+    electorate: LeaderWeights, slot: int, previous: Digest, round_count: int
+) -> LeaderSchedule:
+    """Foresee the leaders of a node that confirms no value in its first rounds."""
+    starts: dict[NodeId, int] = {}
+    now = 0
+    for number in range(1, round_count + 1):
+        leaders = elect_leaders(electorate, slot, previous, number)
+        # As in `Nomination`, round r lasts r timeouts, and is skipped if it adds no leader.
+        if new_leaders := leaders.difference(starts):
+            starts |= dict.fromkeys(new_leaders, now)
+            now += number
+    return LeaderSchedule(starts, now)
+
+
+def find_voting_time(schedules: Mapping[NodeId, LeaderSchedule]) -> int | None:
+    """The time by which nodes that hear only each other all vote; None if one finds no leader."""
+    # Only a node that has drawn itself brings in a value, which its followers then repeat.
+    nominations = {node: own.starts[node] for node, own in schedules.items() if node in own.starts}
+    latest = 0
+    for schedule in schedules.values():
+        leaders = schedule.starts.keys() & nominations.keys()
+        if not leaders:
+            return None
+        first_vote = min(max(schedule.starts[leader], nominations[leader]) for leader in leaders)
+        latest = max(latest, first_vote)
+    return latest

@@ -13,7 +13,11 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.leaders import leader_of, may_lead
 from tclearn.consensus.protocols.pbft.timeouts import DOUBLINGS_MAX
-from tclearn.consensus.protocols.scp.leaders import compute_leader_weights, elect_leaders
+from tclearn.consensus.protocols.scp.leaders import (
+    compute_leader_weights,
+    find_voting_time,
+    schedule_leaders,
+)
 from tclearn.consensus.protocols.scp.nomination import LAST_RESORT_ROUND
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
@@ -113,30 +117,14 @@ def _find_wait(
 
 
 def _find_nomination_wait(state: ChainState, speakers: Set[NodeId], coalition: Coalition) -> _Wait:
-    draws = {node: _draw_leaders(node, state, coalition) for node in speakers}
-    # Only a hospital that has drawn itself brings in a value, which its followers then repeat.
-    nominations = {node: starts[node] for node, (starts, _) in draws.items() if node in starts}
-    grace = min(end for _, end in draws.values())
-    length = 0
-    for starts, _ in draws.values():
-        leaders = starts.keys() & nominations.keys()
-        if not leaders:
-            return _Wait(sum(range(LAST_RESORT_ROUND)), grace, has_leader=False)
-        length = max(length, min(max(starts[leader], nominations[leader]) for leader in leaders))
+    schedules = {}
+    for node in speakers:
+        electorate = compute_leader_weights(node, coalition.trust, state.excluded)
+        schedules[node] = schedule_leaders(
+            electorate, state.height + 1, state.model.tensors, LAST_RESORT_ROUND - 1
+        )
+    grace = min(schedule.end for schedule in schedules.values())
+    length = find_voting_time(schedules)
+    if length is None:
+        return _Wait(sum(range(LAST_RESORT_ROUND)), grace, has_leader=False)
     return _Wait(length, grace)
-
-
-def _draw_leaders(
-    node: NodeId, state: ChainState, coalition: Coalition
-) -> tuple[dict[NodeId, int], int]:
-    """When a node of SCP begins to follow each leader, and when it turns to the last resort."""
-    electorate = compute_leader_weights(node, coalition.trust, state.excluded)
-    starts: dict[NodeId, int] = {}
-    now = 0
-    for number in range(1, LAST_RESORT_ROUND):
-        leaders = elect_leaders(electorate, state.height + 1, state.model.tensors, number)
-        # As in `Nomination`, round r lasts r timeouts, and is skipped if it adds no leader.
-        if new_leaders := leaders.difference(starts):
-            starts |= dict.fromkeys(new_leaders, now)
-            now += number
-    return starts, now

@@ -1,14 +1,27 @@
-"""The time that the timeouts of a trial must leave for a slow network.
+"""The time that the timeouts of a trial must leave for a slow or split network.
 
 A full run also allows for training and for the size of a model, which a trial does not have.
 """
 
 from typing import Final
 
+from tclearn.config.faults import Partition, hospital_of
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.schema.sections import ProtocolSection
 from tclearn.config.schema.timeouts import may_grow
+from tclearn.consensus.leaders import leader_of
+from tclearn.consensus.protocols.scp.leaders import (
+    LeaderWeights,
+    find_voting_time,
+    schedule_leaders,
+)
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
 
+from ..adversaries.expansion import usable_quorum_sets
+from ..adversaries.splitting import splits
 from ..engine.network import resolve_links
 from ..engine.network.bounds import (
     BALLOT_MESSAGES,
@@ -17,6 +30,7 @@ from ..engine.network.bounds import (
     bound_network,
 )
 from ..engine.timeouts import lengthen_timeouts
+from .wire import CHAIN_ID
 
 _DEFAULTS: Final = ProtocolSection()
 _MESSAGES_IN_A_ROW: Final = {
@@ -24,17 +38,55 @@ _MESSAGES_IN_A_ROW: Final = {
     "vote_timeout_us": STATEMENT_COUNT,
     "round_timeout_us": BALLOT_MESSAGES,
 }
+_NOMINATION_ROUNDS_MAX: Final = 32
+"""The most rounds of SCP's nomination that a side of a split may need to find a leader."""
 
 
-def fit_to_latency(scenario: Scenario) -> ProtocolSection:
-    """The protocol of a scenario, with longer default timeouts if a candidate could be late."""
+def fit_to_network(scenario: Scenario) -> ProtocolSection:
+    """The protocol of an expanded scenario, with longer default timeouts for a late candidate."""
     protocol = scenario.protocol
     links = resolve_links(scenario.network, scenario.hospitals, scenario.seed)
     network = bound_network(links, scenario.hospitals)
-    if network.latency_us(STATEMENT_COUNT) <= _DEFAULTS.vote_timeout_us:
-        return protocol  # the candidate is in time, and the protocol's own timeout grows by itself
-    needs_us = {name: network.latency_us(count) for name, count in _MESSAGES_IN_A_ROW.items()}
-    return lengthen_timeouts(scenario, protocol, needs_us)
+    agreement_us = network.latency_us(STATEMENT_COUNT)
+    # On a faster network the candidate is in time, and the protocol's own timeout grows by itself.
+    if agreement_us > _DEFAULTS.vote_timeout_us:
+        needs_us = {name: network.latency_us(count) for name, count in _MESSAGES_IN_A_ROW.items()}
+        protocol = lengthen_timeouts(scenario, protocol, needs_us)
+
+    # All seeds of a trial draw the same leaders. If the first ones lay beyond a split, both sides
+    # would decide the empty block in every run, and a coalition that can fork would look safe.
+    if wait_us := _find_split_wait(scenario) * protocol.round_timeout_us:
+        return lengthen_timeouts(scenario, protocol, {"vote_timeout_us": wait_us + agreement_us})
+    return protocol
+
+
+def _find_split_wait(scenario: Scenario) -> int:
+    """The round timeouts until SCP nominates the first candidate on its side of a split."""
+    if scenario.protocol.name != "scp" or not scenario.data.behaviour.plans_around_outages:
+        return 0
+    quorum = _find_proposing_quorum(scenario)
+    if not quorum:
+        return 0
+    trust = CompiledQuorumSets(declared_quorum_sets(scenario.protocol, scenario.hospitals))
+    schedules = {
+        node: schedule_leaders(LeaderWeights.of(node, trust), 1, CHAIN_ID, _NOMINATION_ROUNDS_MAX)
+        for node in quorum
+    }
+    return find_voting_time(schedules) or 0
+
+
+def _find_proposing_quorum(scenario: Scenario) -> frozenset[NodeId]:
+    """The quorum on the first proposer's side, if both sides of a partition can decide."""
+    for fault in scenario.faults:
+        if not isinstance(fault, Partition) or fault.start_us or len(fault.groups) != 2:
+            continue
+        sets = usable_quorum_sets(scenario)
+        first, second = (frozenset(sets).intersection(map(hospital_of, g)) for g in fault.groups)
+        liars = first & second
+        if all(splits(side - liars, liars, sets, deletion=True) for side in (first, second)):
+            proposer = leader_of(1, scenario.hospitals)
+            return greatest_quorum(first if proposer in first else second, sets)
+    return frozenset()
 
 
 def fit_time_limit(scenario: Scenario, protocol: ProtocolSection) -> int:

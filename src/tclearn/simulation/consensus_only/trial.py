@@ -24,7 +24,7 @@ from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
 from tclearn.loading.scenario import check_code
 
 from ..adversaries import FaultTimeline, expand_faults
-from .timeouts import fit_time_limit, fit_to_latency
+from .timeouts import fit_time_limit, fit_to_network
 
 PROTOCOLS: Final[tuple[BuiltIn, ...]] = get_args(BuiltIn)
 """Every protocol that is built in."""
@@ -154,7 +154,7 @@ def build_trial(scenario: Scenario, *, has_early_network: bool = False) -> Trial
     check_code(scenario)
     declared_faults = scenario.faults
     scenario = expand_faults(scenario)
-    section = scenario.protocol if has_early_network else fit_to_latency(scenario)
+    section = scenario.protocol if has_early_network else fit_to_network(scenario)
     quorum_sets = declared_quorum_sets(section, scenario.hospitals)
     if has_early_network:
         quorum_sets = {name: quorum_sets[name] for name in _in_order(scenario.hospitals)}
