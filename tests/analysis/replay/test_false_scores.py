@@ -1,9 +1,12 @@
 """Colluders whose scores fit their false verdicts pass every level of the audit below L4."""
 
+from dataclasses import replace
+
 import pytest
 
 import tclearn
 from tclearn.ledger.codes import Code
+from tclearn.simulation.runs.reading import inputs
 
 pytestmark = pytest.mark.slow
 
@@ -42,3 +45,13 @@ def test_only_a_recomputation_exposes_false_scores(tmp_path, lie):
     hidden = run(tmp_path, lie, "true")
     assert find_codes(hidden, "L3") == set()
     assert find_codes(hidden, "L4") == {Code.VERDICT_DIFFERS}
+
+
+@pytest.mark.parametrize("lie", LIES)
+def test_no_other_machine_excuses_a_verdict_that_contradicts_itself(tmp_path, monkeypatch, lie):
+    folder = run(tmp_path, lie, "false")
+    at_home = tclearn.audit(folder, level="L4")
+    here = inputs.provenance()
+    elsewhere = replace(here, environment={**here.environment, "torch": "0.1"})
+    monkeypatch.setattr(inputs, "provenance", lambda: elsewhere)
+    assert tclearn.audit(folder, level="L4").findings == at_home.findings

@@ -22,6 +22,7 @@ from tclearn.fl.validation.validate import Check, Reason, Validation
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import BlobError, Violation
+from tclearn.ledger.evidence.verdicts import find_contradiction
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
@@ -125,7 +126,10 @@ class _Replica:
         if recorded == expected:
             work.comparisons.add_equal(kind, node)
             return
-        gap = Gap.LARGE if model is None else self._grade(node, before, model, recorded)
+        if find_contradiction(seal, step.block.core) is not None:
+            gap = Gap.PUBLIC  # no machine computes a verdict that contradicts its own scores
+        else:
+            gap = Gap.LARGE if model is None else self._grade(node, before, model, recorded)
         violation = Violation(Code.VERDICT_DIFFERS, f"{node}: {expected}", str(recorded))
         finding = finding_at("L4", violation, work.run, step, self._name)
         work.add_difference(kind, node, finding, answers=signers.answers(node, Verdict), gap=gap)
