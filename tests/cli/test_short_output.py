@@ -148,6 +148,13 @@ def test_a_block_accounts_for_every_member():
     assert line.endswith("8 of 12 accept; 3 reject: below 70.0 % to 80.0 % on L; 1 not heard")
 
 
+def test_a_narrow_rejection_shows_the_digits_that_decided_it():
+    block = (1, RecordType.REJECTED, "a", (), 626_553, None, 0, {"global-score": 4}, 4, 0)
+    row = RoundRow(*block, member_count=4, needed_scores={"global-score": (626_961, 626_961)})
+    line = strip_styles(round_line(row, load("quickstart")).text)
+    assert line.endswith("4 of 4 reject: 62.6553 % is below 62.6961 % on G")
+
+
 def test_the_whole_design_names_its_parts():
     title, features, *_ = opening_lines(load("whole-design"))
     assert strip_styles(title.text).endswith("SCP (each chooses whom it trusts)")

@@ -1,12 +1,13 @@
 """The lines of a run in progress: what it simulates, and each block."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.formatting.humanize import abbreviate_names, percent, plural, seconds, shorten_names
 from tclearn.formatting.parts import Paragraph, Span, bad, bold, dim, good
+from tclearn.ledger.format.verdict_scores import format_score
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 from tclearn.simulation.runs.summary_parts.norm_proofs import proven_words
 from tclearn.simulation.runs.summary_parts.performance import name_metric
@@ -121,8 +122,16 @@ def _group_members(row: "RoundRow") -> Iterator[tuple[int, str]]:
         if reason not in _SETS:
             yield count, f"reject: {reason}"
         elif needed := row.needed_scores.get(reason):
-            scores = " to ".join(dict.fromkeys(map(percent, needed)))
-            yield count, f"reject: below {scores} on {_SETS[reason]}"
+            score = row.global_score if reason == "global-score" else None
+            yield count, f"reject: {_describe_shortfall(score, needed)} on {_SETS[reason]}"
         else:
             yield count, f"reject: said to be poor on {_SETS[reason]}"
     yield row.member_count - row.accept_count - sum(row.reject_reasons.values()), "not heard"
+
+
+def _describe_shortfall(score: int | None, needed: Sequence[int]) -> str:
+    """Name the range of missed thresholds, with all digits if the score would look equal."""
+    least = min(needed)
+    if score is not None and score < least and percent(score) == percent(least):
+        return f"{format_score(score)} is below {format_score(least)}"
+    return f"below {' to '.join(dict.fromkeys(map(percent, needed)))}"
