@@ -40,6 +40,7 @@ RUNS = {
     ],
     "colluder": [f"faults=[{{kind: collude, hospitals: [2]}}, {{{POISON}, factor: 50}}]"],
     "rejecter": ["faults=[{kind: bias, hospital: 4, verdict: reject}]"],
+    "rejecters": ["faults=[{kind: bias, hospital: [1, 2, 4], verdict: reject, until_round: 1}]"],
     "accepter": ["faults=[{kind: bias, hospital: 1, verdict: accept}]"],
     "unheard": [
         "protocol.name=pbft",
@@ -255,3 +256,10 @@ def test_a_block_is_shown_although_a_table_is_a_pipe(get_run, tmp_path):
     (run / "metrics" / "updates.csv").unlink()
     os.mkfifo(run / "metrics" / "updates.csv")
     assert tclearn("ledger", "show", run, "2").returncode == 0
+
+
+def test_a_diagram_names_all_who_are_convicted_in_its_slot(get_run):
+    diagrams = collect_diagrams(run_page(get_run("rejecters")))
+    (summary,) = (diagram.summary for diagram in diagrams if diagram.slot == 1)
+    assert "The audit convicts hospital-1, hospital-2 and hospital-4" in summary
+    assert summary.count("could have forged") == 1

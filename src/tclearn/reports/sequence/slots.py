@@ -102,17 +102,24 @@ def _make_slot_diagram(
 ) -> Diagram:
     blocks = [] if tree is None else [stored for _, _, stored in tree.own_blocks([slot])]
     reason = reason or next((block_look(block).words for block in blocks), "no block")
-    culprits: dict[str, list[str]] = {}
-    for fault in () if tree is None else tree.faults:
-        if fault.conviction.slot == slot:
-            culprits.setdefault(fault.conviction.explanation.rstrip("."), []).append(fault.node)
-    proven = (f"The audit convicts {join_names(names)}: {why}." for why, names in culprits.items())
-    finding = " ".join(islice(proven, _ALIKE_MAX))
+    finding = "" if tree is None else _describe_convictions(tree, slot)
     return replace(
         make_diagram(f"slot-{slot}", f"Slot {slot}: {reason}", history, finding),
         slot=slot,
         blocks=dict(_name_blocks(history.values, blocks)),
     )
+
+
+def _describe_convictions(tree: ChainTree, slot: int) -> str:
+    """Name all who are convicted in a slot, with one reason; the slot's block lists every one."""
+    faults = [fault for fault in tree.faults if fault.conviction.slot == slot]
+    if not faults:
+        return ""
+    names = join_names(list(dict.fromkeys(fault.node for fault in faults)))
+    first, *others = dict.fromkeys(fault.conviction.explanation.rstrip(".") for fault in faults)
+    if others:
+        return f"The audit convicts {names}. For example, {first}."
+    return f"The audit convicts {names}: {first}."
 
 
 def _name_blocks(
