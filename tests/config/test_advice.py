@@ -62,8 +62,11 @@ def list_guesses():
 @pytest.mark.campaign
 def test_the_advice_on_a_guess_is_accepted():
     guesses = list(list_guesses())[:: stride(5, 1)]
-    messages = [message for guess in guesses for message in list_refusals(PLAIN + guess)]
-    options = [option for message in messages for option in list_options(message)]
+    options = []
+    for guess in guesses:
+        # A refusal lists the mistakes behind a hint too, and a user follows all its lines.
+        if by_line := list(filter(None, map(list_options, list_refusals(PLAIN + guess)))):
+            options += [list(chain(*chosen)) for chosen in product(*by_line)]
     assert len(options) > len(guesses) / 5
     assert [refusal for option in options for refusal in list_refusals(PLAIN, *option)] == []
 
