@@ -5,11 +5,13 @@ from typing import Any
 
 import pytest
 
+from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.simulation.consensus_only.trial import PROTOCOLS
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import load
 from tclearn.studies.portfolio.attacks import Portfolio
 from tests.mutants.catalogue import MUTANTS
+from tests.mutants.catalogue import mutant as make_mutant
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.hunting import explore, study
 from tests.support.campaign import CAMPAIGN, stride, tries
@@ -94,6 +96,24 @@ def test_the_guided_search_of_two_thirds_catches_what_takes_other_adversaries_ma
     with mutant.applied():
         row = Portfolio(task).row(task.adversaries.index("guided"))
     assert row["validity"] == "violated"
+
+
+ACCUSER = make_mutant(
+    "majority-accuses-itself",
+    "evidence names the signer",
+    (MajorityNode._receive, "Accuse(sender,", "Accuse(self._node,"),
+)
+
+
+@pytest.mark.parametrize(
+    ("mutant", "status"), [(ACCUSER, "violated"), (MUTANTS["majority-votes-again"], "undecided")]
+)
+def test_accountability_does_not_hold_where_a_search_may_convict_the_honest(mutant, status):
+    small = "sweep.hospitals=[4]", "sweep.protocol.name=[majority]"
+    task = plan(load("two-thirds", small)).families[0].cell(1).task
+    with mutant.applied():
+        row = Portfolio(task).row(task.adversaries.index("guided"))
+    assert (row["consistency"], row["accountability"]) == ("violated", status)
 
 
 def test_runs_that_repeat_each_other_count_once_and_bound_no_rate(tmp_path):

@@ -39,6 +39,11 @@ class Violation:
     """One sentence."""
 
 
+@dataclass(frozen=True, slots=True)
+class FalseAccusation(Violation):
+    """Evidence against an honest hospital, which violates a study's `accountability` too."""
+
+
 class ObservedState(Protocol):
     """The part of an instance's state that is checked."""
 
@@ -79,7 +84,7 @@ def find_violation(
     for instance in instances:
         if wronged := instance.accused & hospitals:
             reason = f"{instance.hospital} accuses {min(wronged)}, which is honest"
-            return Violation(Property.CONSISTENCY, reason)
+            return FalseAccusation(Property.CONSISTENCY, reason)
     return None
 
 

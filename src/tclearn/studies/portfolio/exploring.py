@@ -25,7 +25,7 @@ from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.analysis.exploration.twins.trace import trace
 from tclearn.config.rng import stream_seed
 from tclearn.config.user_code.plugin_refs import is_plugin
-from tclearn.simulation.consensus_only.properties import Property, Violation
+from tclearn.simulation.consensus_only.properties import FalseAccusation, Property, Violation
 from tclearn.simulation.engine.protocols import protocol_kind
 
 from ..execution.task import CellTask
@@ -50,6 +50,10 @@ def search_row(violation: Violation | None) -> dict[str, Any]:
     row |= dict.fromkeys(_UNCHECKED, "undecided")
     if violation is not None:
         row[violation.property.value] = "violated"
+    if isinstance(violation, FalseAccusation):
+        row["accountability"] = "violated"
+    elif row["consistency"] == "violated":
+        row["accountability"] = "undecided"  # the search stops before anybody can accuse
     return row
 
 
