@@ -44,3 +44,16 @@ def test_a_split_forks_whichever_leaders_the_names_draw(hospitals, protocol, lia
 )
 def test_other_splits_keep_their_timeout(hospitals, protocol, keys):
     assert build_split(hospitals, protocol, **keys).waits.verdict_us == TrialTimeouts().verdict_us
+
+
+@pytest.mark.parametrize("kind", ["crash", "silence"])
+def test_a_split_forks_the_first_slot_whose_leader_is_up(kind):
+    numbers = 557, 2428, 2931, 3035, 3519, 3702, 5812, 5815, 6791, 7035, 8382
+    keys = {
+        "hospitals": [f"x{number}" for number in numbers],
+        "protocol": {"name": "scp", "rule": "1/2"},
+        "faults": [{"kind": "split"}, {"kind": kind, "hospital": "x557"}],
+    }
+    scenario = Scenario.model_validate({"scenario": "split", "rounds": 2, **keys})
+    ((fork, blame),) = run(build_trial(scenario)).forks
+    assert (fork.slot, len(blame.culprits)) == (2, 2)

@@ -20,7 +20,7 @@ from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
-from ..adversaries.expansion import usable_quorum_sets
+from ..adversaries.expansion import find_unusable, usable_quorum_sets
 from ..adversaries.splitting import splits
 from ..engine.network import resolve_links
 from ..engine.network.bounds import (
@@ -30,7 +30,7 @@ from ..engine.network.bounds import (
     bound_network,
 )
 from ..engine.timeouts import lengthen_timeouts
-from .wire import CHAIN_ID
+from .wire import CHAIN_ID, derive_empty_value
 
 _DEFAULTS: Final = ProtocolSection()
 _MESSAGES_IN_A_ROW: Final = {
@@ -64,19 +64,28 @@ def _find_split_wait(scenario: Scenario) -> int:
     """The round timeouts until SCP nominates the first candidate on its side of a split."""
     if scenario.protocol.name != "scp" or not scenario.data.behaviour.plans_around_outages:
         return 0
-    quorum = _find_proposing_quorum(scenario)
+
+    # Both sides leave the slots of leaders that are down empty.
+    down = find_unusable(scenario)
+    slots = range(1, scenario.rounds + 1)
+    slot = next((slot for slot in slots if leader_of(slot, scenario.hospitals) not in down), 1)
+    previous = derive_empty_value(slot - 1) if slot > 1 else CHAIN_ID
+
+    quorum = _find_proposing_quorum(scenario, leader_of(slot, scenario.hospitals))
     if not quorum:
         return 0
     trust = CompiledQuorumSets(declared_quorum_sets(scenario.protocol, scenario.hospitals))
     schedules = {
-        node: schedule_leaders(LeaderWeights.of(node, trust), 1, CHAIN_ID, _NOMINATION_ROUNDS_MAX)
+        node: schedule_leaders(
+            LeaderWeights.of(node, trust), slot, previous, _NOMINATION_ROUNDS_MAX
+        )
         for node in quorum
     }
     return find_voting_time(schedules) or 0
 
 
-def _find_proposing_quorum(scenario: Scenario) -> frozenset[NodeId]:
-    """The quorum on the first proposer's side, if both sides of a partition can decide."""
+def _find_proposing_quorum(scenario: Scenario, proposer: NodeId) -> frozenset[NodeId]:
+    """The quorum on a proposer's side, if both sides of a partition can decide."""
     for fault in scenario.faults:
         if not isinstance(fault, Partition) or fault.start_us or len(fault.groups) != 2:
             continue
@@ -84,7 +93,6 @@ def _find_proposing_quorum(scenario: Scenario) -> frozenset[NodeId]:
         first, second = (frozenset(sets).intersection(map(hospital_of, g)) for g in fault.groups)
         liars = first & second
         if all(splits(side - liars, liars, sets, deletion=True) for side in (first, second)):
-            proposer = leader_of(1, scenario.hospitals)
             return greatest_quorum(first if proposer in first else second, sets)
     return frozenset()
 

@@ -19,6 +19,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..adversaries import FaultTimeline
 from .trial import Trial
+from .wire import derive_empty_value
 
 _LABEL = "tclearn/trial/v1"
 _KEPT_MAX = 1024
@@ -47,7 +48,7 @@ def derive_slot_values(slot: int, face: int = 0) -> SlotValues:
     """The values of a slot, or those of a second candidate that its leader proposes."""
     names = ("accepted", "rejected")
     accepted, rejected = (digest(_LABEL, [slot, face, name]) for name in names)
-    return SlotValues(accepted, rejected, digest(_LABEL, [slot, "absent"]))
+    return SlotValues(accepted, rejected, derive_empty_value(slot))
 
 
 @lru_cache(_KEPT_MAX)

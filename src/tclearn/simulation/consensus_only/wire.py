@@ -127,3 +127,8 @@ class Catalogue:
 def shared_catalogue(trust: CompiledQuorumSets, signature_bytes: int) -> Catalogue:
     """The catalogue that the replications of one coalition share."""
     return Catalogue(trust, signature_bytes)
+
+
+def derive_empty_value(slot: int) -> Digest:
+    """The value of a slot in which no candidate arrives."""
+    return digest_of("tclearn/trial/v1", [slot, "absent"])
