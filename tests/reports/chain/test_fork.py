@@ -12,12 +12,14 @@ from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
 from tclearn.reports.chain.fork import chart_fork, describe_quorums, read_fork
 from tclearn.reports.charts.chart import OverlapChart, OverlapSide
+from tclearn.reports.charts.palette import colour_of
 from tclearn.reports.comparison_report import comparison_page
 from tclearn.reports.console.run import counterexample, run_output
 from tclearn.reports.drawing import svg
 from tclearn.reports.run.failed_fork import _count_missing, find_failed_fork
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.shared_report import shared_page
+from tclearn.reports.sequence.picture import value_role
 from tests.support.places import ROOT
 from tests.support.reporting import HOSTILE
 
@@ -168,3 +170,10 @@ def test_the_picture_escapes_names_and_counts_those_that_do_not_fit():
     drawing = svg(OverlapChart("key", "title", "", (side, side), ()), 336)
     assert HOSTILE not in drawing
     assert drawing.count("19 more</text>") == 2
+
+
+def test_the_empty_block_is_drawn_second_and_in_the_colour_of_value_b(split_by):
+    fork = read_fork(split_by(3).path)
+    chart = chart_fork(fork, set())
+    assert chart_fork(replace(fork, blocks=fork.blocks[::-1]), set()) == chart
+    assert colour_of(value_role("B")) in svg(chart, 336)

@@ -218,14 +218,18 @@ def ignored_files(report: AuditReport) -> Iterator[str]:
 
 
 def _list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
-    """One sentence for each hospital and violated rule, with the command that shows it."""
+    """One sentence for each hospital and violated rule, grouped by the command that shows it."""
+    by_command: dict[str, list[str]] = {}
     for each in list_proven_faults(report.findings, report.recorded):
         heights = " to ".join(map(str, each.heights))
         where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
         charge = f"{each.node}: {each.code}, {where}"
         if each.proof is EvidenceSource.RECORD:
             charge = f"{each.node}: {each.code}, as the chain records at {where}"
-        yield from (charge, Span(place.check(each), code=True))
+        by_command.setdefault(place.check(each), []).append(charge)
+    for command, charges in by_command.items():
+        yield from charges
+        yield Span(command, code=True)
 
 
 def _list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[Text]:

@@ -106,6 +106,9 @@ def count_members(members: Set[str], liars: Set[str], honest: Set[str]) -> str:
 
 def chart_fork(fork: Fork, convicted: Set[str]) -> OverlapChart:
     """Draw the signers of both certificates."""
+    if fork.blocks[0].block.core.proposer is None:
+        # The slot's diagram meets the empty block last, and colours blocks in that order.
+        fork = Fork((fork.blocks[1], fork.blocks[0]))
     shared = frozenset.intersection(*fork.quorums)
     left, right = (
         OverlapSide(

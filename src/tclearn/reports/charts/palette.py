@@ -41,6 +41,9 @@ SERIES: Final[tuple[Role, ...]] = (
 )
 """Colours of data series; they carry no meaning."""
 
+VALUE_ROLES: Final[tuple[Role, ...]] = ("series-1", "series-4", "series-8", "series-6", "series-2")
+"""Colours of the competing values of a slot, from A on."""
+
 
 SYMBOLS: Final = {
     "circle": "M-1,0A1,1 0 0 0 1,0A1,1 0 0 0 -1,0Z",

@@ -17,7 +17,7 @@ from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
 
-from ..charts.palette import PALETTE
+from ..charts.palette import PALETTE, VALUE_ROLES
 from .diagram import Diagram
 from .layout import BOX_PX, LINE_PX, NARROW_GAP_PX, Box, place_steps
 
@@ -28,7 +28,6 @@ LABEL_MAX: Final = 18
 _BOX_SHARE: Final = 0.94
 """The part of a lane's width that a box takes."""
 _FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
-_VALUE_ROLES: Final[Sequence[Role]] = ("series-1", "series-4", "series-8", "series-6", "series-2")
 _ROLES: Final[dict[StepKind, Role]] = {
     StepKind.ACCEPT: "accepted",
     StepKind.REJECT: "rejected",
@@ -43,7 +42,7 @@ _DASHED: Final = frozenset({StepKind.TIMEOUT, StepKind.NOTE, StepKind.FOLD})
 
 def value_role(letter: str) -> Role:
     """The colour of the consensus value that a letter stands for."""
-    return _VALUE_ROLES[ascii_uppercase.find(letter) % len(_VALUE_ROLES)]
+    return VALUE_ROLES[ascii_uppercase.find(letter) % len(VALUE_ROLES)]
 
 
 def draw_lanes(diagram: Diagram) -> Markup:

@@ -105,4 +105,5 @@ def _tell_statistics_apart(results: StudyFacts) -> str:
         obvious = name_failure(part.question.of) if results.question.status == "violated" else None
         cases += [(cell.axes, "" if obvious in cell.axes.values() else name) for cell in part.cells]
     clauses = name_cases(cases, results.unit)
-    return f"The figure shows {', and '.join(clauses)}." if clauses else ""
+    verb = "shows" if all(name for _, name in cases) else "also shows"
+    return f"The figure {verb} {', and '.join(clauses)}." if clauses else ""

@@ -7,7 +7,7 @@ from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
 
 from ..chart import OverlapChart
-from ..palette import colour_of, series
+from ..palette import VALUE_ROLES, colour_of
 from .shapes import canvas, label, moved, number, shorten
 
 ROWS_MAX: Final = 12
@@ -22,16 +22,16 @@ def draw_overlap(chart: OverlapChart, width_px: int, background: str | None) -> 
     left, right = chart.sides
     column_px = (width_px - 2) / 3
     columns = (
-        [*_draw_column(left.own, series(0), column_px, left.lack)],
+        [*_draw_column(left.own, VALUE_ROLES[0], column_px, left.lack)],
         [*_draw_column(chart.shared, "rejected", column_px, "")],
-        [*_draw_column(right.own, series(2), column_px, right.lack)],
+        [*_draw_column(right.own, VALUE_ROLES[1], column_px, right.lack)],
     )
     row_count = max(map(len, columns))
     box_px = _HEADING_PX + 2 * _MARGIN_PX + row_count * _ROW_PX
 
     parts = []
     for index, side in enumerate(chart.sides):
-        role = series(2 * index)
+        role = VALUE_ROLES[index]
         box = _draw_box(2 * column_px, box_px, role, is_dashed=bool(side.lack))
         y = box_px - _HEADING_PX / 2 if index else _HEADING_PX / 2
         heading = label(column_px, y, side.heading, role, text_anchor="middle", font_weight="bold")
