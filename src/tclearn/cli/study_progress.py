@@ -8,6 +8,7 @@ from tclearn.formatting.parts import Part
 from tclearn.studies.definition.axes import name_cell
 from tclearn.studies.definition.family import Cell, Family
 from tclearn.studies.definition.plan import StudyPlan
+from tclearn.studies.estimation.brackets import select_tested
 from tclearn.studies.execution.job import Job
 from tclearn.studies.execution.passes import list_passes
 from tclearn.studies.execution.scheduler import Progress
@@ -52,6 +53,8 @@ class StudyProgress(Progress):
         self._expected = {e.number: _count_expected(e, runs_max) for e in self._plan.families}
         self._done_of: dict[int, float] = {}
         self._finished_sources: Counter[int] = Counter()
+        self._untested: dict[int, int] = {}
+        """By family, the first probed number of faulty hospitals of which no run counts."""
         self._results = 0
         self._replications = 0
 
@@ -69,7 +72,7 @@ class StudyProgress(Progress):
     def replications(self, cell: Cell, count: int) -> None:
         """Count replications that were computed or loaded."""
         self._replications += count
-        family = int(cell.id.partition("-")[0])
+        family = _read_family_number(cell)
         before = self._done_of.get(family, 0.0)
         after = min(before + count * _weigh(cell), self._expected[family])
         self._done_of[family] = after
@@ -86,6 +89,8 @@ class StudyProgress(Progress):
             rate = f"{job.successes} of {job.count} {cell.question.success}"
             counted = cell.question.kind in ("rate", "threshold")
             self._say(name_cell(cell.axes), rate if counted else "done")
+        elif not select_tested(job.rows(), cell.question):
+            self._untested.setdefault(_read_family_number(cell), cell.task.faulty)
 
     def source(self, source: Source) -> None:
         """Report a finished threshold search, or a finished cell outside a search."""
@@ -101,7 +106,8 @@ class StudyProgress(Progress):
         self._progress.update(self._task, advance=after - before)
 
         if self._runs_max is None and isinstance(source, BisectionSearch | SafetyThresholdSearch):
-            self._say(name_cell(family.axes), _describe_search(source))
+            untested = self._untested.get(family.number)
+            self._say(name_cell(family.axes), _describe_search(source, untested))
 
     def provisional(self, facts: StudyFacts) -> None:
         """Print the thresholds of an early pass, unless they are the result."""
@@ -128,7 +134,9 @@ class StudyProgress(Progress):
             self._progress.tell(f"{place} {where}: {what}" if where else f"{place} {what}")
 
 
-def _describe_search(search: BisectionSearch | SafetyThresholdSearch) -> str:
+def _describe_search(search: BisectionSearch | SafetyThresholdSearch, untested: int | None) -> str:
+    if untested is not None:
+        return f"not tested with {untested} faulty"
     counts = search.family.counts or ()
     if isinstance(search, BisectionSearch) and search.undecided:
         return "undecided within the replication limit"
@@ -143,6 +151,10 @@ def _describe_search(search: BisectionSearch | SafetyThresholdSearch) -> str:
     if not held:
         return f"{of} breaks with {min(broken)} faulty"
     return f"{of} {holds} with {max(held)} faulty, breaks with {min(broken)}"
+
+
+def _read_family_number(cell: Cell) -> int:
+    return int(cell.id.partition("-")[0])
 
 
 def _weigh(cell: Cell) -> float:

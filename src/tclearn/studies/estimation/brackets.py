@@ -7,7 +7,7 @@ from typing import Final, TypeGuard
 
 from tclearn.formatting.humanize import plural
 
-from ..definition.family import Family
+from ..definition.family import Family, Question
 from ..errors import StudyError
 from ..execution.stopping import count_successes, decision
 from ..faults.idle_faults import describe_idle
@@ -56,13 +56,23 @@ class ProbeCounts:
         return self.count - self.successes
 
 
+def select_tested(rows: Rows, question: Question) -> Rows:
+    """The replications of a cell that count towards a threshold."""
+    # A failure counts even if only some faults acted, and a success only if all did.
+    tested = [row for row in rows if IDLE not in row or not count_successes([row], question)]
+    # Other adversaries do not make up for a split that had its quorums, but was cut short.
+    lacks_split = question.adversaries and question.of == "agreement" and len(tested) < len(rows)
+    if lacks_split and count_successes(tested, question) == len(tested):
+        return []
+    return tested
+
+
 def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
     question = family.question
     of = family.question.of
     idle = describe_idle(rows)
-    # A failure counts even if only some faults acted, and a success only if all did.
-    rows = [row for row in rows if IDLE not in row or not count_successes([row], question)]
+    rows = select_tested(rows, question)
     if not rows:
         return ProbeCounts(successes=0, count=0, idle=idle)
 

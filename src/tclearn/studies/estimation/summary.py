@@ -9,7 +9,7 @@ from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell, Question
 from ..definition.plan import StudyPlan
-from ..faults.idle_faults import describe_idle
+from ..faults.idle_faults import describe_idle, find_idle_kinds
 from ..faults.sizes import count_seeds_for_sizes
 from ..measures import MEASURES, UNTIMELY
 from ..measures.rows import FAILED_BASELINES
@@ -60,6 +60,7 @@ def summarise_rows(
     thresholds: list[ThresholdResult] = []
     breaches: list[Breach] = []
     idle_remarks: list[str] = []
+    idle_kinds: set[str] = set()
     first_cells: dict[bytes, str] = {}
     same_as: dict[str, str] = {}
     failures: list[str] = []
@@ -100,6 +101,7 @@ def summarise_rows(
                 same_as[cell.id] = first_id
             if remark := describe_idle(rows):
                 idle_remarks.append(f"{remark} of cell {cell.id}")
+                idle_kinds |= find_idle_kinds(rows)
             full_run_counts.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
             failures += [str(row[FAILED_BASELINES]) for row in rows if FAILED_BASELINES in row]
             if plan.searches:
@@ -143,7 +145,7 @@ def summarise_rows(
     if plan.left_out:
         facts = facts.model_copy(update={"left_out": list(plan.left_out)})
     notes = [*plan.notes, *note_unchanging_axes(facts)]
-    notes += [*tallies.notes(), *_note_idle(idle_remarks, plan)]
+    notes += [*tallies.notes(), *_note_idle(idle_remarks, idle_kinds, plan)]
     notes += [*_describe_full_runs(full_run_counts), *_note_untrained(facts), *metrics.notes()]
     notes += _note_random_poisoners(facts, plan)
     if failures:
@@ -174,11 +176,13 @@ def _describe_full_runs(counts: Counter[str]) -> list[str]:
     ]
 
 
-def _note_idle(remarks: Sequence[str], plan: StudyPlan) -> Iterator[str]:
+def _note_idle(remarks: Sequence[str], kinds: set[str], plan: StudyPlan) -> Iterator[str]:
     """Yield one note on all faults that never acted, from a description for each cell."""
     if remarks:
         others = f", and in runs of {plural(len(remarks) - 1, 'more cell')}" if remarks[1:] else ""
         remedy = "try more rounds, or another faulty.placement"
+        if "split" in kinds:  # it takes no placement
+            remedy = "try more rounds, or a longer time_limit or protocol.vote_timeout"
         effect = "Not every fault was tested"
         if plan.kind == "rate":
             effect = "The rates include runs with idle faults, and may understate the harm"

@@ -39,5 +39,14 @@ def describe_idle(rows: _Rows) -> str:
     idle = [row[IDLE] for row in rows if IDLE in row]
     if not idle:
         return ""
-    kinds = ", ".join(sorted({kind for each in idle for kind in each}))
-    return f"a fault ({kinds}) never acted in {len(idle)} of {plural(len(rows), 'run')}"
+    kinds = find_idle_kinds(rows)
+    # A split acts from its first message on, even if its sides never get to differ.
+    clauses = ["the split had no chance to fork"] if "split" in kinds else []
+    if others := sorted(kinds - {"split"}):
+        clauses.append(f"a fault ({', '.join(others)}) never acted")
+    return f"{' or '.join(clauses)} in {len(idle)} of {plural(len(rows), 'run')}"
+
+
+def find_idle_kinds(rows: _Rows) -> set[str]:
+    """The kinds of faults that some of these runs have not tested."""
+    return {kind for row in rows for kind in row.get(IDLE, ())}

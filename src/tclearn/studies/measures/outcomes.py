@@ -16,6 +16,7 @@ from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.runs.measurements.performance_files import group_by_site
 
+from ..faults.empty_slots import account_for_time_limit
 from ..faults.idle_faults import count_idle_faults
 from . import (
     CURVE,
@@ -49,7 +50,8 @@ def measure_run(
         if fidelity in measure.fidelities and (compute := measure.learning or measure.full)
     }
     curve = [outcome.first_score, *(score for _, score in readings.scores)]
-    idle_counts = count_idle_faults(_account_for_faults(scenario, outcome))
+    accounts = *_account_for_faults(scenario, outcome), *account_for_time_limit(row, scenario)
+    idle_counts = count_idle_faults(accounts)
     return {**row, CURVE: curve, **idle_counts, **_measure_details(scenario, outcome, coalition)}
 
 
