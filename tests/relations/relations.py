@@ -467,10 +467,19 @@ def _may_fork(played):
 
 def learning(played):
     """studies.md: the fidelity `learning` has the measures of `full`."""
-    if unsupported_reason(played.scenario) is None:
-        # A run whose end is rejected for ever stops as soon as one hospital has the last block.
-        but = "height$" if played.outcome.reason == BLOCKED else "^$"
-        yield from compare(played.measures, played.measure(played.keys, "learning"), but=but)
+    if unsupported_reason(played.scenario) is not None:
+        return
+    full = dict(played.measures)
+    learnt = played.measure(played.keys, "learning")
+    if not learnt.get("untimely_setting"):
+        # study-files.md: time decides who signs an update in the slot of a quarantine.
+        for update in played.outcome.updates:
+            if update.is_postponed:
+                full[f"account.{update.instance}.made"] -= 1
+
+    # A run whose end is rejected for ever stops as soon as one hospital has the last block.
+    but = "height$" if played.outcome.reason == BLOCKED else "^$"
+    yield from compare(full, learnt, but=but)
 
 
 RELATIONS = {

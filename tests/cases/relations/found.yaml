@@ -179,3 +179,10 @@
     - "model: {kind: 'net.py:Normalised'}"
     - "training: {scheme: fedavg}"
     - "faults: [{kind: poison, hospital: 5, attack: within, accepts: true, from_round: 1, until_round: 5}]"
+- name: hospitals train in vain in the slot of a quarantine
+  relation: learning
+  seed: 11129
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "admission: {}"
+    - "faults: [{kind: poison, hospital: 1, attack: inner-product, factor: 3}]"
