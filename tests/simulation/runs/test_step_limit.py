@@ -49,7 +49,7 @@ def test_a_crash_and_a_loop_with_state_give_one_chain_if_resumed_or_in_workers(t
         check_reproduced(tmp_path / "cut")
 
 
-def test_a_rollback_with_arrivals_leaves_only_the_attackers_updates_unreproduced(tmp_path):
+def test_a_rollback_with_arrivals_blames_only_the_attacker(tmp_path):
     scenario = seven(
         *SMALL,
         "data.arrivals={rounds_per_year: 3, first: 40 %}",
@@ -61,8 +61,12 @@ def test_a_rollback_with_arrivals_leaves_only_the_attackers_updates_unreproduced
     assert "roll-back" in set(result.rounds.type)
     assert set(result.updates.query("poisoned").fate) == {"accepted"}
     findings = audit_by_replay(tmp_path / "run", "L5").findings
-    blamed = {(each.code, each.found.partition(":")[0]) for each in findings}
-    assert blamed == {("UPDATE_DIFFERS", "hospital-3")}
+    blamed = set()
+    for finding in findings:
+        statement = finding.expected if finding.code == "VERDICT_DIFFERS" else finding.found
+        blamed.add((finding.code, statement.partition(":")[0]))
+    # The attacker also accepts a model that fails on its own L.
+    assert blamed == {("UPDATE_DIFFERS", "hospital-3"), ("VERDICT_DIFFERS", "hospital-3")}
 
 
 @pytest.mark.parametrize(
