@@ -27,7 +27,7 @@ from tclearn.reports.console.run_answers import describe_attack, describe_ledger
 from tclearn.reports.run.key_numbers import list_ledger_numbers
 from tclearn.reports.run.poisoning import name_or_count
 from tclearn.reports.run_charts import _current_scores
-from tclearn.simulation.adversaries.expansion import expand_split
+from tclearn.simulation.adversaries.fault_model import down_hospitals
 from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Cause
 from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.consensus_only.run import run_trial
@@ -373,8 +373,8 @@ def _count_added_outages(played, index, acted_without):
     count = 0
     if fault.kind == "partition" and _has_begun(played, fault):
         count += 1  # it is listed, although it stopped no message
-    if fault.kind == "split":  # it has no partition if too few hospitals are up for two sides
-        count += sum(isinstance(part, Partition) for part in expand_split(fault, played.scenario))
+    if fault.kind == "split" and {*played.scenario.hospitals} - down_hospitals(others):
+        count += 1  # its partition is listed, unless no hospital is up to take a side
     if fault.lies:  # the run does not wait for a liar, so a crash near its end may come too late
         crashes = [other for other in compress(others, acted_without) if isinstance(other, Crash)]
         count -= sum(not _has_begun(played, crash) for crash in crashes)
