@@ -288,7 +288,7 @@ def noticed(mutant: Mutant, cases: list[tuple[Path, Any]]) -> str | None:
     return None
 
 
-def in_a_process(judge: Callable[[], str | None]) -> str | None:
+def in_a_process(judge: Callable[[], str | None], seconds_max: int = SECONDS_MAX) -> str | None:
     """Fork, so that a mutant leaves nothing behind."""
     import resource
 
@@ -296,7 +296,7 @@ def in_a_process(judge: Callable[[], str | None]) -> str | None:
     child = os.fork()
     if child == 0:
         os.close(reading)
-        resource.setrlimit(resource.RLIMIT_CPU, (SECONDS_MAX, SECONDS_MAX))
+        resource.setrlimit(resource.RLIMIT_CPU, (seconds_max, seconds_max))
         os.write(writing, (judge() or "").encode()[:4000])
         os._exit(0)
     os.close(writing)

@@ -31,6 +31,8 @@ def test_without_a_defence_its_test_fails() -> None:
     quick = os.environ | {"TCLEARN_CAMPAIGN": ""}  # a long version could pass the time limit
     done = subprocess.run(command, cwd=ROOT, env=quick, capture_output=True, text=True, check=True)
     found = dict(line.split(" ", 1) for line in done.stdout.splitlines())
-    survivors = [DEFENCES[int(number)].against for number, said in found.items() if said != FAILED]
+    survivors = [
+        (DEFENCES[int(number)].against, said) for number, said in found.items() if said != FAILED
+    ]
     assert len(found) == len(TAKEN)
     assert survivors == []
