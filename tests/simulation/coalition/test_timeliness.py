@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
@@ -109,3 +110,28 @@ def test_an_earlier_release_keeps_the_date_of_an_empty_block(tmp_path, semantics
     )
     _, empty, *_ = done.blocks("hospital-2")
     assert empty.core.time_us == seconds * 1_000_000
+
+
+HASTY = """
+from dataclasses import replace
+from tclearn.consensus.statements import Vote
+
+def lie(message, receiver, values):
+    return replace(message, value=values[-1]) if isinstance(message, Vote) else message
+"""
+"""Votes for the empty block, long before its deadline."""
+
+
+def test_a_leader_proposes_although_a_liar_has_put_the_chain_ahead_of_the_clock(tmp_path):
+    file = tmp_path / "hasty.py"
+    file.write_text(HASTY, "utf-8")
+    with code_allowed(True):
+        done = run(
+            tmp_path,
+            protocol={"name": "authority", "authority": "hospital-3"},
+            faults=[{"kind": str(file), "hospital": 3, "until_round": 1}],
+        )
+    _, empty, *_ = done.blocks("hospital-1")
+    (verdict,) = (line for line in done.lines("verdict", "hospital-1") if line["slot"] == 2)
+    assert verdict["time_us"] < empty.core.time_us
+    assert verdict["accept"]
