@@ -19,7 +19,16 @@ from .continuations import has_root, read_prefix
 from .options import AuditOptions
 from .owners import shares_checkpoint
 from .summary import read_summary
-from .target import AuditTarget
+from .target import AuditTarget, identify_run
+
+
+def find_replicas(run: Path) -> AuditTarget:
+    """The replicas of a run, as its audit finds them.
+
+    Raises:
+        StoreError: When ``run`` is not a run directory.
+    """
+    return match_twins(identify_run(run))
 
 
 def match_twins(target: AuditTarget, options: AuditOptions | None = None) -> AuditTarget:

@@ -21,9 +21,8 @@ from tclearn.ledger.audit.permissions import describe_denied
 from tclearn.ledger.audit.target import (
     BLOBS_FOLDER,
     LEDGER_FOLDER,
-    identify_run,
 )
-from tclearn.ledger.audit.twins import match_twins
+from tclearn.ledger.audit.twins import find_replicas
 from tclearn.ledger.codes import Code
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
@@ -139,7 +138,7 @@ def replay(
     from .repetition import can_simulate
 
     tally = ReplayReportBuilder()
-    folders = match_twins(identify_run(run)).folders
+    folders = find_replicas(run).folders
     group = main_group(run, tally)
     inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
     if group is None or inputs is None or not can_simulate(inputs, tally):

@@ -9,8 +9,7 @@ from tclearn.analysis.ending.tables import PoisonedBlocks, list_poisoners
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
-from tclearn.ledger.audit.target import identify_run
-from tclearn.ledger.audit.twins import match_twins
+from tclearn.ledger.audit.twins import find_replicas
 from tclearn.ledger.codes import Cause, Code
 from tclearn.ledger.evidence.verdicts import find_contradiction
 from tclearn.ledger.format.block import Core, RecordType
@@ -165,7 +164,7 @@ def find_branch_sources(run: Path, audit: AuditReport) -> dict[str, Path]:
     }
     usable = (name for name in heights if name not in damaged or name in proving)
     names = sorted(usable, key=lambda name: (name in damaged, -heights[name]))
-    folders = match_twins(identify_run(run)).folders
+    folders = find_replicas(run).folders
     return {name: folders.get(name, Path(name)) for name in names}  # a copy is named by its path
 
 

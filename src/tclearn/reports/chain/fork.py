@@ -9,8 +9,7 @@ from pathlib import Path
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, join_names, plural
 from tclearn.ledger.audit import AuditReport
-from tclearn.ledger.audit.target import identify_run
-from tclearn.ledger.audit.twins import match_twins
+from tclearn.ledger.audit.twins import find_replicas
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.folder_names import owner_of
 
@@ -43,7 +42,7 @@ def read_fork(run: Path, audit: AuditReport | None = None) -> Fork | None:
     lengths: dict[str, int | None]
     if audit is None:
         try:
-            sources = match_twins(identify_run(run)).folders
+            sources = find_replicas(run).folders
         except StoreError:  # no replica is left
             return None
         lengths = dict.fromkeys(sources)

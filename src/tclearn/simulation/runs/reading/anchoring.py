@@ -12,8 +12,7 @@ from typing import Final
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.audit.continuations import hash_resumable_content
 from tclearn.ledger.audit.cosigned import read_notes
-from tclearn.ledger.audit.target import identify_run
-from tclearn.ledger.audit.twins import match_twins
+from tclearn.ledger.audit.twins import find_replicas
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
 from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
 from tclearn.ledger.keyring import follow
@@ -82,7 +81,7 @@ def build_anchor(run: Path, accused: Iterable[str] = ()) -> Anchor:
     if not replicas:
         raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
     # The audit has shown that all replicas have one genesis.
-    chain_id = _state_at(match_twins(identify_run(run)).folders[replicas[0].replica], 0).head
+    chain_id = _state_at(find_replicas(run).folders[replicas[0].replica], 0).head
     return Anchor(chain_id, replicas, tuple(sorted(accused)))
 
 
@@ -102,7 +101,7 @@ def _anchor_replicas(
     run: Path, read_end: Callable[[Path, int], _End], newest: Callable[[Path], Note | None]
 ) -> Iterator[AnchoredReplica]:
     """The newest checkpoint of each replica that has one."""
-    for name, directory in match_twins(identify_run(run)).folders.items():
+    for name, directory in find_replicas(run).folders.items():
         note = newest(directory)
         if note is not None:
             head = note.checkpoint

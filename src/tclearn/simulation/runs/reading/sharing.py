@@ -7,7 +7,7 @@ A file that a later version adds to runs is therefore private until it is listed
 
 import json
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,8 +20,8 @@ from tclearn.ledger.audit.duplicates import list_differing_duplicates
 from tclearn.ledger.audit.evidence_files import list_evidence_files
 from tclearn.ledger.audit.reference import Reference
 from tclearn.ledger.audit.summary import SUMMARY_FILE
-from tclearn.ledger.audit.target import BLOBS_FOLDER, identify_run
-from tclearn.ledger.audit.twins import match_twins
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.audit.twins import find_replicas
 from tclearn.ledger.errors import BlobError, StoreError, Violation
 from tclearn.ledger.evidence.files import EVIDENCE_SIZE_MAX, decode_evidence
 from tclearn.ledger.evidence.reading import read_genesis_file
@@ -107,15 +107,16 @@ def share_run(
             f"{run} is not shared: a receiver can guess the seed, and derive its {exposed}; "
             "run it again with --set secrets=random, or give --force if the data are public"
         )
+    replicas = _list_replicas(run)
     leak = None
     if result.scenario.combination is not None and (files_key or not result.scenario.seals_files):
-        leak = _find_leak(run)
+        leak = _find_leak(run, replicas)
     if leak == _STATE_LEAKS and not force:
         raise StoreError(
             f"{run} is not shared: its models hold the state of your rule, which may give away "
             "single updates; give --force if it does not, or if the data are public"
         )
-    files = [*_list_public_files(run)]
+    files = [*_list_public_files(run, replicas)]
     if consent:
         files += _list_record_lists(run, genesis)
     if files_key:
@@ -160,14 +161,14 @@ def _name_secrets(scenario: Scenario) -> str:
 
 def _list_replicas(run: Path) -> list[Path]:
     """Every folder that an audit of the run compares, so that the copy hides no second history."""
-    target = match_twins(identify_run(run))
+    target = find_replicas(run)
     return [*target.replicas, *list_differing_duplicates(target)]
 
 
-def _list_public_files(run: Path) -> Iterator[Path]:
+def _list_public_files(run: Path, replicas: Sequence[Path]) -> Iterator[Path]:
     """The files that are present; the audit of the copy reports those that are missing."""
     names: set[Digest] = set()
-    for replica in _list_replicas(run):
+    for replica in replicas:
         own = list_own_files(replica)
         yield from (path for path in own if is_segment(path) or path.name == CHECKPOINT_FILE)
         yield from list_checkpoint_files(replica)
@@ -192,10 +193,10 @@ def _read_blocks(replica: Path) -> Iterator[Block]:
                 yield decode_block(record.payload)[0]
 
 
-def _find_leak(run: Path) -> str | None:
+def _find_leak(run: Path, replicas: Sequence[Path]) -> str | None:
     """The warning if the notes of aggregation rules in a run's models can reveal single updates."""
     store = BlobStore(run / BLOBS_FOLDER)
-    bodies = (block.core.body for each in _list_replicas(run) for block in _read_blocks(each))
+    bodies = (block.core.body for each in replicas for block in _read_blocks(each))
     candidates = {body.model.file: body for body in bodies if isinstance(body, ModelCandidate)}
     leak = None
     for name, candidate in candidates.items():
