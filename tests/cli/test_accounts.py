@@ -103,6 +103,16 @@ def test_a_split_vote_is_called_so(tmp_path):
     assert "proposal_timeout" not in said
 
 
+def test_an_empty_block_after_the_last_round_costs_no_round(tmp_path):
+    # hospital-3 leads the third slot, which follows the two rounds.
+    faults = "faults: [{kind: silence, hospital: 3}]"
+    file = tmp_path / "late.yaml"
+    file.write_text(SMALL + faults, "utf-8")
+    said = unwrapped(called("run", file, "--out", tmp_path / "run", "--workers", "1")[1])
+    assert said.count("empty - ") == 1
+    assert said.count("training was already over") == 1
+
+
 def test_verdicts_that_stay_split_stall_the_run():
     outcome = full_outcome(case("rejecter-and-crash-never-end"))
     assert (outcome.ending, outcome.reason, outcome.rejected_count) == ("stalled", SPLIT, 3)

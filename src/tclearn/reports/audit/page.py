@@ -24,7 +24,7 @@ from .report import (
     list_details,
     replica_table,
 )
-from .verdict import describe_causes, state_verdict
+from .verdict import NOT_FOR_DAMAGE, state_causes, state_verdict
 
 
 def audit_page(report: AuditReport, place: ReportPaths) -> Page:
@@ -64,8 +64,7 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
 
 def judge_audit(report: AuditReport, words: str) -> Verdict:
     """Return the headline of an audit, in the colour of its result."""
-    causes = describe_causes(report)
-    meaning = f"The audit found that {causes}." if causes else MEANINGS[report.judgement]
+    meaning = state_causes(report) or MEANINGS[report.judgement]
     if report.judgement is Judgement.VALID:
         return Verdict("good", words, meaning)
     return Verdict("bad" if report.judgement is Judgement.INVALID else "unsure", words, meaning)
@@ -123,7 +122,7 @@ def _list_numbers(report: AuditReport) -> Iterator[KeyNumber]:
     convicted = set(report.convicted)
     if report.level >= Level.L2:
         role = "rejected" if convicted else None
-        note = "for signed misconduct, not for the damage" if convicted and report.damaged else ""
+        note = NOT_FOR_DAMAGE if convicted and report.damaged else ""
         yield KeyNumber("Hospitals convicted", str(len(convicted)), note, role)
 
     if report.model is None:

@@ -9,6 +9,8 @@ from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.causes import is_intact, is_only_misconduct, list_causes
 from tclearn.ledger.codes import Cause
 
+NOT_FOR_DAMAGE: Final = "for signed misconduct, not for the damage"
+"""The note on the convicted hospitals of a run that also has a damaged replica."""
 _NAMES_MAX: Final = 5
 
 _CLAUSES: Final[Mapping[Cause, str]] = {
@@ -27,19 +29,25 @@ _CLAUSES: Final[Mapping[Cause, str]] = {
 def state_verdict(report: AuditReport) -> str:
     """The result of an audit in words: why it is invalid, or within which tolerance it is valid."""
     verdict = report.judgement.value
-    if causes := describe_causes(report):
+    if causes := _describe_causes(report):
         return f"{verdict}: {causes}"
     if report.tolerance_ppm is None or report.judgement is not Judgement.VALID:
         return verdict
     return f"{verdict} within a tolerance of {format_fraction(report.tolerance_ppm)}"
 
 
-def describe_causes(report: AuditReport) -> str:
+def _describe_causes(report: AuditReport) -> str:
     """Why a run is invalid, in one clause for each cause; empty if it is not."""
     return "; ".join(
         _describe_misconduct(report) if cause is Cause.MISCONDUCT else _CLAUSES[cause]
         for cause in list_causes(report)
     )
+
+
+def state_causes(report: AuditReport) -> str:
+    """Why a run is invalid, as a sentence; empty if it is not."""
+    causes = _describe_causes(report)
+    return f"The audit found that {causes}." if causes else ""
 
 
 def head_audit(report: AuditReport) -> str:

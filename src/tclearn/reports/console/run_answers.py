@@ -1,7 +1,6 @@
 """The closing lines of a run: on its ledger, attack, model and privacy."""
 
 from collections.abc import Iterator
-from typing import Final
 
 from tclearn.analysis.ending.run_ending import LedgerStatus, RunEnding
 from tclearn.analysis.leakage.readers import find_readers
@@ -10,6 +9,7 @@ from tclearn.formatting.parts import Span, Text, bad, good, unsure
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary, tally_models
+from tclearn.simulation.runs.summary_parts.gain import BASELINE_NAMES
 from tclearn.simulation.runs.summary_text import SENSITIVE
 
 from ..run.ending_text import (
@@ -22,12 +22,6 @@ from ..run.ending_text import (
 from ..run.failed_fork import describe_failed_fork, describe_undivided, find_failed_fork
 from ..run.key_numbers import format_test_score, name_test_score
 from .fork import explain_fork
-
-_BASELINES: Final = {
-    "local": "local training",
-    "local_with_global": "local training on own patients and G",
-    "pooled": "pooled training",
-}
 
 
 def describe_ledger(run: RunResult, ending: RunEnding) -> Iterator[Text]:
@@ -95,9 +89,9 @@ def describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
         score += f" ({interval})"
 
     # The line on the gain compares with a hospital's own models.
-    keys = ["pooled"] if facts.gain else list(_BASELINES)
+    keys = ["pooled"] if facts.gain else list(BASELINE_NAMES)
     baselines = [
-        f"{_BASELINES[key]}: {format_test_score(scores[key], metric)}"
+        f"{BASELINE_NAMES[key]}: {format_test_score(scores[key], metric)}"
         for key in keys
         if key in scores
     ]

@@ -12,6 +12,7 @@ from tclearn.simulation.runs.summary_parts.backdoor import describe_control
 from tclearn.simulation.runs.summary_parts.gain import Gain, name_rival
 from tclearn.simulation.runs.summary_parts.performance import describe_interval, name_metric
 
+from ..audit.verdict import NOT_FOR_DAMAGE
 from ..chain.branches import ChainTree
 from ..page.parts import KeyNumber
 from .poisoning import name_or_count
@@ -74,9 +75,7 @@ def list_ledger_numbers(
         if ending is not None and ending.rounds is not None:
             yield _count_rounds(ending.rounds)
     if audit is not None and (names := audit.convicted):
-        reason = (
-            "for signed misconduct, not for the damage" if audit.damaged else "by signed evidence"
-        )
+        reason = NOT_FOR_DAMAGE if audit.damaged else "by signed evidence"
         note = f"{name_or_count(names, 'hospital')}, {reason}"
         yield KeyNumber("Hospitals convicted", str(len(names)), note, "rejected")
 

@@ -11,6 +11,12 @@ from .dependence import DependsOn
 from .part import Detail, Lines
 from .performance import name_metric
 
+BASELINE_NAMES: Final = {
+    "local": "local training",
+    "local_with_global": "local training on own patients and G",
+    "pooled": "pooled training",
+}
+"""The words for each baseline, by its key in a run's test scores."""
 _NAMES_MAX: Final = 8
 _HEADINGS: Final = {
     "constant": "constant",
@@ -122,9 +128,7 @@ def _find_rival(gain: Gain) -> str:
 
 def name_rival(gain: Gain) -> str:
     """Name the baseline of the mean gain."""
-    if _find_rival(gain) == "own":
-        return "local training"
-    return "local training on own patients and G"
+    return BASELINE_NAMES["local" if _find_rival(gain) == "own" else "local_with_global"]
 
 
 def describe_rival(gain: Gain) -> str:
