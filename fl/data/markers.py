@@ -25,6 +25,8 @@ _CONVENTIONS: Final = (Separators(".", ","), Separators(",", "."))
 _SEPARATORS: Final = re.compile(r"[,;|]")
 _LOOSE_SEPARATORS: Final = re.compile(r"\s+(?:and|or)\s+|\s+|(?<=\d)/")
 """These also stand inside one marker, as in `not done`."""
+_DATE_WITH_SLASHES: Final = re.compile(r"(\d\d?|\d{4})/\d\d?/(\d\d?|\d{4})", re.ASCII)
+_MONTH_MAX: Final = 12
 
 
 def check_markers(tables: Sequence[Table], spec: TableSpec) -> None:
@@ -67,10 +69,21 @@ def split_marker(text: str) -> list[str]:
         return [text]
     if _SEPARATORS.search(text):
         return [part.strip(" '\"") for part in _SEPARATORS.split(text) if part.strip()]
-    if possible_date_orders([text]):  # 1/1/1900 is a day, but 77/88/99 only has the form of one
+    if _may_be_date(text):
         return [text]
     parts = _LOOSE_SEPARATORS.split(text)
     return parts if _are_codes(parts) else [text]
+
+
+def _may_be_date(text: str) -> bool:
+    """Whether a text is a day, or stands for an unknown one, as 99/99/9999 and 00/00/0000 do."""
+    if possible_date_orders([text]):
+        return True
+    if not _DATE_WITH_SLASHES.fullmatch(text):
+        return False
+    # A list of codes, such as 77/88/99, has no month and repeats no code.
+    parts = [int(part) for part in text.split("/")]
+    return min(parts) <= _MONTH_MAX or len(set(parts)) < len(parts)
 
 
 def format_list(markers: Sequence[str]) -> str:

@@ -134,6 +134,14 @@ def test_three_codes_are_no_date(text):
         load(path, f"missing.values={text}")
 
 
+@pytest.mark.parametrize("text", ["00/00/0000", "99/99/9999", "0000/00/00", "12/31/99"])
+def test_a_placeholder_for_a_date_is_no_list_of_codes(text):
+    path = save_table(patients(x=[0, 99, 1.5]), "a.csv")
+    dataset = load(path, f"missing.values=['{text}']")
+    assert not np.isnan(dataset.measurements).any()
+    assert len(dataset.marker_remarks) == 1
+
+
 @pytest.mark.parametrize("file", ["a.csv", "a.parquet"])
 @pytest.mark.parametrize(
     ("marker", "is_matched"),
