@@ -342,6 +342,12 @@ def test_only_json_lines_in_a_csv_file_get_a_remark(run, tmp_path, flags):
     assert (done.returncode, is_json, "--verdicts" in done.stderr) == (0, not flags, not flags)
 
 
+def test_a_single_replica_says_that_it_lacks_the_file_of_a_model(run, tmp_path):
+    shutil.copytree(run / "ledger/hospital-2", tmp_path / "mail")
+    assert "is not here" in tclearn("ledger", "model-at", "mail", "1", cwd=tmp_path).stdout
+    assert "is not here" not in tclearn("ledger", "model-at", run, "1", cwd=tmp_path).stdout
+
+
 def test_a_block_shows_the_sha256_of_its_model_file(run):
     model = one_object(tclearn("ledger", "model-at", run, "1", "--json", cwd=run).stdout)
     digest = hashlib.sha256(Path(model["file"]).read_bytes()).hexdigest()

@@ -294,7 +294,9 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
         ),
         ("withdrawn", "never" if withdrawn is None else f"at height {withdrawn}"),
     ]
-    if path.is_file() and not store.locked:  # a shared copy need not hold the models
+    if not path.is_file():  # a single replica has no models, and a shared copy need not
+        facts.append(("note", "the file is not here; the whole run keeps the models"))
+    elif not store.locked:
         try:
             store.get(model_at.model.model.file)
         except BlobError as error:
