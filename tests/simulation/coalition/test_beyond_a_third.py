@@ -7,6 +7,7 @@ import pytest
 import tclearn
 from tclearn.cli.run_progress import showing_run
 from tclearn.reports.run.advice import advise
+from tclearn.reports.run.ending_text import list_attackers
 from tclearn.reports.run.excess import find_excess
 from tclearn.reports.run.failed_fork import describe_undivided
 from tclearn.simulation.runs.writing.running import run
@@ -123,6 +124,21 @@ def test_too_many_attackers_are_named_first_and_get_no_remedy(attack, kind, faul
     result = attack(kind, faulty_count, 5, **more)
     assert f"{faulty_count} of 5 hospitals" in advise(result)[0].why
     assert list_remedies(result) == set()
+
+
+def test_a_poisoner_that_every_quorum_needs_is_tolerated_and_gets_a_remedy(attack):
+    result = attack("poison", 1, 4, **FEDAVG, protocol={"name": "scp", "quorum": 4})
+    assert find_excess(result) is None
+    assert list_remedies(result) == {"selection={}"}
+
+
+@pytest.mark.parametrize("is_lying", [False, True])
+def test_the_owner_of_a_stolen_key_is_an_attacker_only_by_its_own_lies(attack, is_lying):
+    faults = [{"kind": "poison", "hospital": 4, "attack": "sign-flip", "stolen_key": True}]
+    if is_lying:
+        faults.append({"kind": "bias", "hospital": 4, "verdict": "reject"})
+    result = attack("poison", 1, 4, **FEDAVG, faults=faults)
+    assert list_attackers(result) == (["hospital-4"] if is_lying else [])
 
 
 def test_more_time_is_still_advised_if_the_attackers_obstruct_nothing(attack):

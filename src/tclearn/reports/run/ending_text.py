@@ -107,10 +107,10 @@ def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
 
 
 def list_attackers(run: RunResult) -> list[str]:
-    """The hospitals whose attacks have acted; the owner of a stolen key is no attacker."""
-    robbed = _find_robbed(run)
+    """The hospitals whose attacks have acted; a thief's poison makes no hospital an attacker."""
+    victims = {name for name in _find_robbed(run) if _only_poisons(run, name)}
     acting = dict.fromkeys(name for names in _group_attackers(run).values() for name in names)
-    return [name for name in acting if name not in robbed]
+    return [name for name in acting if name not in victims]
 
 
 def _find_robbed(run: RunResult) -> set[str]:

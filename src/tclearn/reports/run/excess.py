@@ -29,7 +29,7 @@ class Excess:
     member_count: int
     """The number of members, with the attackers."""
     is_in_every_quorum: bool
-    """Whether the others have no quorum; if they have, only the defences are overtaxed."""
+    """Whether every quorum needs a liar; if not, only the defences are overtaxed."""
     stopped: frozenset[NodeId]
     """The other members that have crashed or fallen silent for good."""
     can_halt: bool
@@ -50,7 +50,9 @@ def find_excess(run: RunResult) -> Excess | None:
     in_force = (fault for fault in attacks if fault.active(last_round))
     obstructors = collect_hospitals(filter(obstructs, in_force))
     can_halt = control_quorums(obstructors, faults, sets)
-    is_in_every_quorum = can_halt or meets_every_quorum(attackers, sets)
+    # A hospital that only poisons follows the protocol, so a quorum may need it.
+    liars = collect_hospitals(fault for fault in attacks if fault.lies)
+    is_in_every_quorum = can_halt or meets_every_quorum(liars, sets)
     if not is_in_every_quorum and len(attackers) <= count_faulty(None, len(sets)):
         return None
     return Excess(
