@@ -73,6 +73,8 @@ EQUIVALENT: Mapping[str, str] = {
     "context.members.nodes)] without seal.node in context.members.nodes": (
         "who stands in no quorum set counts in none"
     ),
+    "ledger/seal_verification:_check_justified: (node for node in nodes if node is not None"
+    " and node in sets) without node is not None": "None has no quorum set; this is for the types",
     "ledger/audit/equivocation:_find_contradictions: {(sealed.node, sealed.statement): "
     "sealed for sealed in sources if sealed.node in suspects and "
     "self._verify(signature_check(Code.BAD_SIGNATURE, sealed, context)) is None} without "
