@@ -113,25 +113,30 @@ def test_an_earlier_release_keeps_the_date_of_an_empty_block(tmp_path, semantics
 
 
 HASTY = """
-from dataclasses import replace
-from tclearn.consensus.statements import Vote
+from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict
 
 def lie(message, receiver, values):
-    return replace(message, value=values[-1]) if isinstance(message, Vote) else message
+    if isinstance(message, Verdict) and message.slot == 1:
+        return Verdict(1, NO_CANDIDATE, False, REASON_DEADLINE, ())
+    return message
 """
-"""Votes for the empty block, long before its deadline."""
+"""Claims at once that the deadline of the first slot has passed."""
 
 
-def test_a_leader_proposes_although_a_liar_has_put_the_chain_ahead_of_the_clock(tmp_path):
+@pytest.mark.parametrize("protocol", ["scp", "pbft", "majority"])
+def test_liars_cannot_put_the_chain_ahead_of_the_clock(tmp_path, protocol):
     file = tmp_path / "hasty.py"
     file.write_text(HASTY, "utf-8")
     with code_allowed(True):
         done = run(
             tmp_path,
-            protocol={"name": "authority", "authority": "hospital-3"},
-            faults=[{"kind": str(file), "hospital": 3, "until_round": 1}],
+            protocol={"name": protocol, "quorum": 4},
+            faults=[{"kind": str(file), "hospital": [3, 4]}],
         )
     _, empty, *_ = done.blocks("hospital-1")
-    (verdict,) = (line for line in done.lines("verdict", "hospital-1") if line["slot"] == 2)
-    assert verdict["time_us"] < empty.core.time_us
-    assert verdict["accept"]
+    assert empty.core.body is None
+    assert {line["time_us"] for line in done.lines("append") if line["height"] == 1} == {
+        empty.core.time_us
+    }
+    assert "accepted" in done.types
+    assert done.verdicts["termination"] == "held"
