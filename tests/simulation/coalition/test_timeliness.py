@@ -7,6 +7,7 @@ import pytest
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.accounts import Cause
 from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
 from tclearn.simulation.coalition.baselines import count_authors
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -123,20 +124,37 @@ def lie(message, receiver, values):
 """Claims at once that the deadline of the first slot has passed."""
 
 
-@pytest.mark.parametrize("protocol", ["scp", "pbft", "majority"])
-def test_liars_cannot_put_the_chain_ahead_of_the_clock(tmp_path, protocol):
-    file = tmp_path / "hasty.py"
+def run_with_hasty_liars(folder, protocol, *faults, **changes):
+    file = folder / "hasty.py"
     file.write_text(HASTY, "utf-8")
     with code_allowed(True):
-        done = run(
-            tmp_path,
+        return run(
+            folder,
             protocol={"name": protocol, "quorum": 4},
-            faults=[{"kind": str(file), "hospital": [3, 4]}],
+            faults=[{"kind": str(file), "hospital": [3, 4]}, *faults],
+            **changes,
         )
+
+
+@pytest.mark.parametrize("protocol", ["scp", "pbft", "majority"])
+def test_liars_cannot_put_the_chain_ahead_of_the_clock(tmp_path, protocol):
+    done = run_with_hasty_liars(tmp_path, protocol)
     _, empty, *_ = done.blocks("hospital-1")
+    recorded_us = {line["time_us"] for line in done.lines("append") if line["height"] == 1}
     assert empty.core.body is None
-    assert {line["time_us"] for line in done.lines("append") if line["height"] == 1} == {
-        empty.core.time_us
-    }
+    assert recorded_us == {empty.core.time_us}
     assert "accepted" in done.types
     assert done.verdicts["termination"] == "held"
+
+
+def test_a_crash_while_an_empty_block_awaits_its_deadline_is_not_its_cause(tmp_path):
+    crash = {"kind": "crash", "hospital": 1, "at": "3 s", "recover": "4 s"}
+    done = run_with_hasty_liars(tmp_path, "scp", crash)
+    assert done.outcome.rounds[0].loss.cause is Cause.UNKNOWN
+    assert done.verdicts["termination"] == "held"
+
+
+def test_an_empty_block_that_awaits_its_deadline_lacks_nothing(tmp_path):
+    done = run_with_hasty_liars(tmp_path, "scp", time_limit="4 s")
+    assert done.outcome.ending is Ending.TIME_LIMIT
+    assert "cannot be recorded" not in done.outcome.reason

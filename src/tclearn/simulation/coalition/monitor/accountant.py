@@ -157,6 +157,12 @@ class Accountant:
         """A leader found that nothing follows from its updates."""
         self._events(slot).is_abandoned = True
 
+    def emptied(self, slot: int, time_us: int) -> None:
+        """A hospital has the certificate of an empty block before the block's deadline."""
+        events = self._events(slot)
+        if events.emptied_us is None:
+            events.emptied_us = time_us
+
     def reached(self, instance: str, state: ChainState) -> None:
         """A hospital put a block on its replica."""
         self._heights[instance] = state.height
@@ -174,12 +180,15 @@ class Accountant:
         stuck = {
             NodeId(name) for name in self._without_quorum if self._heights[name] < before.height
         }
+        events = self._events(slot)
+        if block.core.body is None and events.emptied_us is not None:
+            span = replace(span, end_us=events.emptied_us)  # a later outage is not the cause
         decided = DecidedSlot(
             scenario=self._scenario,
             block=block,
             before=before,
             after=after,
-            events=self._events(slot),
+            events=events,
             absent=self._timeline.find_absent(span) | stuck,
             cut_off=self._timeline.find_cut_off(before.leader, span),
             has_byzantine_leader=before.leader in self.byzantine,

@@ -53,6 +53,9 @@ class Observer(Protocol):
     def abandoned(self, slot: int) -> None:
         """A leader could build no candidate from the updates that it received."""
 
+    def awaits_deadline(self, instance: str, slot: int) -> None:
+        """A hospital has a certified empty block, which it records only at the block's time."""
+
     def appended(self, instance: str, block: Block, before: ChainState, after: ChainState) -> None:
         """A hospital put a block on its replica."""
 
