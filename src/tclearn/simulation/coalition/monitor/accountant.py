@@ -157,11 +157,11 @@ class Accountant:
         """A leader found that nothing follows from its updates."""
         self._events(slot).is_abandoned = True
 
-    def emptied(self, slot: int, time_us: int) -> None:
+    def awaits_deadline(self, slot: int, time_us: int) -> None:
         """A hospital has the certificate of an empty block before the block's deadline."""
         events = self._events(slot)
-        if events.emptied_us is None:
-            events.emptied_us = time_us
+        if events.certified_early_us is None:
+            events.certified_early_us = time_us
 
     def reached(self, instance: str, state: ChainState) -> None:
         """A hospital put a block on its replica."""
@@ -181,8 +181,10 @@ class Accountant:
             NodeId(name) for name in self._without_quorum if self._heights[name] < before.height
         }
         events = self._events(slot)
-        if block.core.body is None and events.emptied_us is not None:
-            span = replace(span, end_us=events.emptied_us)  # a later outage is not the cause
+        if block.core.body is None and events.certified_early_us is not None:
+            span = replace(
+                span, end_us=events.certified_early_us
+            )  # a later outage is not the cause
         decided = DecidedSlot(
             scenario=self._scenario,
             block=block,

@@ -38,7 +38,7 @@ class SlotEvents:
     """Whether the leader found that nothing follows from its updates."""
     is_proposed: bool = False
     """Whether the leader signed a proposal."""
-    emptied_us: int | None = None
+    certified_early_us: int | None = None
     """The time at which the empty block was first certified, if that was before its deadline."""
 
 
