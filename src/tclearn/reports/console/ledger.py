@@ -294,8 +294,8 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
         ),
         ("withdrawn", "never" if withdrawn is None else f"at height {withdrawn}"),
     ]
-    if not path.is_file():  # a single replica has no models, and a shared copy need not
-        facts.append(("note", "the file is not here; the whole run keeps the models"))
+    if not path.is_file():
+        facts.append(("note", "the file is not here; a replica or a shared copy may lack models"))
     elif not store.locked:
         try:
             store.get(model_at.model.model.file)
