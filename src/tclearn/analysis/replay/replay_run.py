@@ -18,10 +18,7 @@ from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import ACCEPT_ROUNDING, Finding
 from tclearn.ledger.audit.permissions import describe_denied
-from tclearn.ledger.audit.target import (
-    BLOBS_FOLDER,
-    LEDGER_FOLDER,
-)
+from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.audit.twins import find_replicas
 from tclearn.ledger.codes import Code
 from tclearn.ledger.state import ChainState

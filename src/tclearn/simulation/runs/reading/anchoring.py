@@ -4,7 +4,7 @@ A run writes one when it ends. It is useful only outside the run, because an att
 rewrite the ledger can also rewrite a file next to it.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -51,7 +51,8 @@ def write_run_anchor(run: Path, facts: Summary) -> Path | None:
 
     with suppress(LedgerError, OSError):
         chain_id = Digest(bytes.fromhex(facts.chain_id or ""))
-        replicas = tuple(_anchor_replicas(run, read_end, _last_written))
+        folders = find_replicas(run).folders
+        replicas = tuple(_anchor_replicas(folders, read_end, _last_written))
         content = format_anchor(Anchor(chain_id, replicas, tuple(facts.accused or ())))
         for path in _candidate_paths(run):
             with suppress(FileExistsError):
@@ -77,11 +78,12 @@ def build_anchor(run: Path, accused: Iterable[str] = ()) -> Anchor:
     Raises:
         StoreError: When there is none, or it cannot be read.
     """
-    replicas = tuple(_anchor_replicas(run, _read_end, _newest))
+    folders = find_replicas(run).folders
+    replicas = tuple(_anchor_replicas(folders, _read_end, _newest))
     if not replicas:
         raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
     # The audit has shown that all replicas have one genesis.
-    chain_id = _state_at(find_replicas(run).folders[replicas[0].replica], 0).head
+    chain_id = _state_at(folders[replicas[0].replica], 0).head
     return Anchor(chain_id, replicas, tuple(sorted(accused)))
 
 
@@ -98,10 +100,12 @@ def _state_at(directory: Path, height: int) -> ChainState:
 
 
 def _anchor_replicas(
-    run: Path, read_end: Callable[[Path, int], _End], newest: Callable[[Path], Note | None]
+    folders: Mapping[str, Path],
+    read_end: Callable[[Path, int], _End],
+    newest: Callable[[Path], Note | None],
 ) -> Iterator[AnchoredReplica]:
     """The newest checkpoint of each replica that has one."""
-    for name, directory in find_replicas(run).folders.items():
+    for name, directory in folders.items():
         note = newest(directory)
         if note is not None:
             head = note.checkpoint
