@@ -158,3 +158,46 @@ def test_an_empty_block_that_awaits_its_deadline_lacks_nothing(tmp_path):
     done = run_with_hasty_liars(tmp_path, "scp", time_limit="4 s")
     assert done.outcome.ending is Ending.TIME_LIMIT
     assert "cannot be recorded" not in done.outcome.reason
+
+
+HASTY_AUTHORITY = """
+from dataclasses import replace
+from tclearn.consensus.statements import Vote
+
+def lie(message, receiver, values):
+    return replace(message, value=values[-1]) if isinstance(message, Vote) else message
+"""
+"""Has the others decide the empty block at once, while its own replica gets the proposed one."""
+
+
+def run_with_hasty_authority(folder, *faults):
+    file = folder / "hasty.py"
+    file.write_text(HASTY_AUTHORITY, "utf-8")
+    timeouts = {"proposal_timeout": "30 s", "vote_timeout": "30 s"}
+    with code_allowed(True):
+        return run(
+            folder,
+            protocol={"name": "authority", "authority": "hospital-3", **timeouts},
+            faults=[{"kind": str(file), "hospital": 3, "until_round": 1}, *faults],
+        )
+
+
+def find_empty_first_blocks(done):
+    """The numbers of the hospitals whose first slot has an empty block."""
+    chains = {number: list(done.blocks(f"hospital-{number}")) for number in (1, 2, 3, 4)}
+    return [number for number, blocks in chains.items() if blocks[1].core.body is None]
+
+
+def test_a_hospital_that_awaits_a_deadline_copies_no_rival_block(tmp_path):
+    done = run_with_hasty_authority(tmp_path)
+    assert find_empty_first_blocks(done) == [1, 2, 4]
+    assert done.verdicts["agreement"] == "held"
+
+
+def test_copying_a_rival_of_a_decided_block_violates_agreement(tmp_path):
+    # The crash makes all honest hospitals forget the block that they await.
+    crash = {"kind": "crash", "hospital": [1, 2, 4], "at": "1 s", "recover": "2 s"}
+    done = run_with_hasty_authority(tmp_path, crash)
+    assert find_empty_first_blocks(done) == []
+    assert done.verdicts["agreement"] == "violated"
+    assert "voted" in done.outcome.findings["validity"].reason

@@ -85,7 +85,7 @@ class LateBlocks(LateVoting[SentBlock]):
     def adopt(self, value: Digest | None = None) -> Effects | None:
         """Append a fetched block, of this value or of any; None if none can be certified."""
         for fetched, block in self._certify():
-            if value in (None, fetched.value):
+            if value in (None, fetched.value) and self._incarnation.may_copy(fetched.value):
                 effects = self._append(block, fetched.files)
                 self._incarnation.note("catch-up", height=block.core.height, by=fetched.peer)
                 return effects

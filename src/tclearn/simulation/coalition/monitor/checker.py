@@ -102,7 +102,7 @@ class InvariantChecker:
         self._blameless = {NodeId(hospital_of(name)) for name in honest} - poisonings.keys()
         """The honest hospitals that poison nothing; a corruption removes one for good."""
         self._externalized: dict[int, tuple[Digest, str]] = {}
-        """By slot, the first value that an honest instance decided, and that instance."""
+        """By slot, the first value that an honest instance decided or recorded, and who did so."""
         self._decisions = Decisions()
         first = self._start = chain.start(genesis, core_hash(genesis.core))
         self._chains: dict[str, ChainState] = dict.fromkeys(sorted(honest), first)
@@ -171,14 +171,7 @@ class InvariantChecker:
         if instance not in self._honest:
             return
         self._decisions.add(instance, slot, value, is_recorded=False)
-        expected, first = self._externalized.setdefault(slot, (value, instance))
-        if value != expected:
-            self._violate(
-                Invariant.AGREEMENT,
-                f"in slot {slot} {first} decided {short(expected)} and {instance} decided "
-                f"{short(value)}",
-                time_us,
-            )
+        self._check_value(slot, value, f"{instance} decided", time_us)
 
     def appended(self, instance: str, block: Block, time_us: int) -> None:
         """Check a block that a hospital appended to its replica."""
@@ -285,6 +278,15 @@ class InvariantChecker:
                 f"recorded {short(actual)} ({block.core.type.value})",
                 time_us,
             )
+        # A block that all honest hospitals copy from liars may still undo a decision.
+        self._check_value(height, actual, f"{instance} recorded", time_us)
+
+    def _check_value(self, slot: int, value: Digest, deed: str, time_us: int) -> None:
+        """Compare a value that was decided or recorded with the first one of its slot."""
+        expected, first_deed = self._externalized.setdefault(slot, (value, deed))
+        if value != expected:
+            reason = f"in slot {slot} {first_deed} {short(expected)} and {deed} {short(value)}"
+            self._violate(Invariant.AGREEMENT, reason, time_us)
 
     def _convict(self, evidence: Evidence, time_us: int) -> Conviction:
         """Check that evidence convicts only Byzantine hospitals.
@@ -398,13 +400,14 @@ class InvariantChecker:
         if body is not None and not isinstance(body, Genesis):
             accept = core.type is not RecordType.REJECTED
             judgement = (core.slot, candidate_digest(body), accept)
-        voted = (core.slot, core_hash(core)) in self._voted
-        if not voted or (judgement is not None and judgement not in self._judged):
-            reason = (
-                f"{instance} recorded at height {core.height} a block of type {core.type} that no "
-                "honest hospital's validation supports"
-            )
-            self._violate(Invariant.VALIDITY, reason, time_us)
+        if judgement is not None and judgement not in self._judged:
+            flaw = "that no honest hospital's validation supports"
+        elif (core.slot, core_hash(core)) not in self._voted:
+            flaw = "for which no honest hospital has voted"
+        else:
+            return
+        reason = f"{instance} recorded at height {core.height} a block of type {core.type} {flaw}"
+        self._violate(Invariant.VALIDITY, reason, time_us)
 
     def _check_containment(self, instance: str, block: Block, time_us: int) -> None:
         body = block.core.body
