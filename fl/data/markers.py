@@ -9,7 +9,7 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from ..readers.cells import as_text
-from ..readers.dates import is_time, looks_like_date, parse_date, parse_dates, possible_date_orders
+from ..readers.dates import is_time, parse_date, parse_dates, possible_date_orders
 from ..readers.missing_ranges import is_in_ranges
 from ..readers.missing_values import MissingValues, as_number, is_missing_marker
 from ..readers.numbers import parse_by_separators
@@ -25,6 +25,8 @@ _CONVENTIONS: Final = (Separators(".", ","), Separators(",", "."))
 _SEPARATORS: Final = re.compile(r"[,;|]")
 _LOOSE_SEPARATORS: Final = re.compile(r"\s+(?:and|or)\s+|\s+|(?<=\d)/")
 """These also stand inside one marker, as in `not done`."""
+_DATE_WITH_SLASHES: Final = re.compile(r"(\d\d?|\d{4})/\d\d?/(\d\d?|\d{4})", re.ASCII)
+"""Stricter than `looks_like_date`, for which the codes 99/-9/-99 are a date."""
 _MONTH_MAX: Final = 12
 
 
@@ -78,10 +80,10 @@ def _may_be_date(text: str) -> bool:
     """Whether a text is a day, or stands for an unknown one, as 99/99/9999 and 00/00/0000 do."""
     if possible_date_orders([text]):
         return True
-    if text.count("/") != 2 or not looks_like_date(text):
+    if not _DATE_WITH_SLASHES.fullmatch(text):
         return False
     # A list of codes, such as 77/88/99, has no month and repeats no code.
-    parts = [int(part) for part in re.findall(r"\d+", text)[:3]]
+    parts = [int(part) for part in text.split("/")]
     return min(parts) <= _MONTH_MAX or len(set(parts)) < len(parts)
 
 

@@ -134,6 +134,12 @@ def test_three_codes_are_no_date(text):
         load(path, f"missing.values={text}")
 
 
+def test_negative_codes_between_slashes_are_no_date():
+    path = save_table(patients(x=[-9, 99, 1.5]), "a.csv")
+    with pytest.raises(DataError, match=r"write \[99, -9, -99\]"):
+        load(path, "missing.values=99/-9/-99")
+
+
 @pytest.mark.parametrize("text", ["00/00/0000", "99/99/9999", "0000/00/00", "12/31/99"])
 def test_a_placeholder_for_a_date_is_no_list_of_codes(text):
     path = save_table(patients(x=[0, 99, 1.5]), "a.csv")
