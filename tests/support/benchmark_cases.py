@@ -73,7 +73,10 @@ CASES = (
     Case("performance.image_memory --images 8", "8 test images: # MB, # CPU s"),
     Case("checks.interval_coverage --studies 2", "| given | these | # | # | # | # |"),
     Case("privacy.inversion", "1 | 1.000 | # | # | # | # (# to #)"),
-    Case("performance.halted_runs --hospitals 4 --seeds 1", "scp, 4 hospitals: # halted"),
+    Case(
+        "performance.halted_runs --hospitals 5 --seeds 1",
+        "equivocate, scp, 5 hospitals: # halted, median #, at most #",
+    ),
     Case("performance.uplink --hospitals 4", "uplink: # s"),
     Case("performance.large_coalition --hospitals 5", "| run with 4 witnesses | # | # | # |"),
     Case(
