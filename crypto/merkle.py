@@ -1,8 +1,9 @@
 """Merkle trees over leaf hashes: roots, inclusion proofs and consistency proofs.
 
 Source: RFC 9162, section 2.1. Leaves and nodes are hashed with different first bytes, so that a
-node cannot pass as a leaf. The provers follow the recursive definitions and read all leaves; the
-verifiers are the algorithms of sections 2.1.3.2 and 2.1.4.2, with their variable names.
+node cannot pass as a leaf. `inclusion_proof` follows the recursive definition and reads all leaves;
+`merkle_log` makes consistency proofs. The verifiers are the algorithms of sections 2.1.3.2 and
+2.1.4.2, with their variable names.
 """
 
 import hashlib
@@ -91,30 +92,6 @@ def inclusion_proof(leaf_hashes: Sequence[Digest], index: int) -> tuple[Digest, 
     if index < k:
         return (*inclusion_proof(leaf_hashes[:k], index), merkle_root(leaf_hashes[k:]))
     return (*inclusion_proof(leaf_hashes[k:], index - k), merkle_root(leaf_hashes[:k]))
-
-
-def consistency_proof(leaf_hashes: Sequence[Digest], size1: int) -> tuple[Digest, ...]:
-    """Return the hashes that show that the first ``size1`` leaves are a prefix of these leaves.
-
-    PROOF of section 2.1.4.1; empty if the two trees are the same.
-
-    Raises:
-        MerkleError: The prefix is empty or longer than the whole.
-    """
-    _check_prefix(size1, len(leaf_hashes))
-    return _subproof(leaf_hashes, size1, root_known=True)
-
-
-def _subproof(leaf_hashes: Sequence[Digest], m: int, *, root_known: bool) -> tuple[Digest, ...]:
-    """SUBPROOF(m, D_n, b); ``root_known`` is b: the verifier has the root of the first m leaves."""
-    n = len(leaf_hashes)
-    if m == n:
-        return () if root_known else (merkle_root(leaf_hashes),)
-    k = _split(n)
-    left, right = leaf_hashes[:k], leaf_hashes[k:]
-    if m <= k:
-        return (*_subproof(left, m, root_known=root_known), merkle_root(right))
-    return (*_subproof(right, m - k, root_known=False), merkle_root(left))
 
 
 def verify_inclusion(

@@ -1,6 +1,6 @@
 """A Merkle log that keeps its inner nodes, for an owner that signs and proves as it grows.
 
-`crypto.merkle` hashes all leaves for each root and proof. This gives the same results in
+`crypto.merkle` hashes all leaves for each root and inclusion proof. This gives the same results in
 O(log size) hashes, and takes twice the memory of the leaves.
 """
 

@@ -16,8 +16,6 @@ from ..prg import stream_chunks
 
 P: Final = 2**32 - 5
 """The modulus."""
-TERMS_MAX: Final = 2**31
-"""The most terms of a sum of words, so that it fits in 64 bits."""
 
 Words: TypeAlias = NDArray[np.uint32]
 """Residues modulo p, each from 0 to p - 1."""
@@ -79,7 +77,7 @@ def nearest(words: Words) -> Ints:
 
 
 def add_words(terms: Iterable[Words]) -> Words:
-    """Return the sum of at least one and at most `TERMS_MAX` vectors of words of one length."""
+    """Return the sum of 1 to 2^31 vectors of words of one length; more could overflow 64 bits."""
     first, *others = terms
     total = first.astype(np.uint64)
     for term in others:

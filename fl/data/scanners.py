@@ -1,10 +1,8 @@
 """Synthetic images from four scanners, with an exactly known optimal classifier.
 
 Tissue is a Gaussian field of known spectrum. Half of the patients have a lesion of known shape at a
-place that is unknown. A scanner multiplies, shifts and adds noise. The likelihood ratio of "there
-is a lesion" is then a mean over all places, each a matched filter in coloured noise (Kay,
-"Fundamentals of statistical signal processing: detection theory", 1998): one Fourier transform
-gives them all. No model can be right more often.
+place that is unknown. A scanner multiplies, shifts and adds noise. The optimal classifier is
+therefore a matched filter, which `tests/support/lesions.py` computes.
 """
 
 from typing import Any, Final, NamedTuple
@@ -123,24 +121,6 @@ def low_dose(seed: int = _SEED) -> Dataset:
         site_names=tuple(SCANNERS),
         image_shape=(1, _LOW_DOSE_SIDE, _LOW_DOSE_SIDE),
     )
-
-
-def lesion_odds(images: Measurements, scanner: Scanner) -> npt.NDArray[np.float64]:
-    """Return how much likelier images float64[n, 784] are with a lesion than without: logarithms.
-
-    Above 0 a lesion is likelier, as half of the patients have one.
-    """
-    background = scanner.gain**2 * _spectrum() + scanner.noise**2
-    template = scanner.gain * np.fft.fft2(_lesion(0, 0))
-    energy = float((np.abs(template) ** 2 / background).sum()) / SIDE**2
-    unbiased = images.reshape(-1, SIDE, SIDE) - scanner.bias
-    matched = _filter(unbiased, np.conj(template) / background) - energy / 2
-    inside = slice(_MARGIN, SIDE - _MARGIN)
-    places = matched[:, inside, inside].reshape(len(unbiased), -1)
-    log_odds: npt.NDArray[np.float64] = np.logaddexp.reduce(places, axis=1) - np.log(
-        places.shape[1]
-    )
-    return log_odds
 
 
 def _spectrum() -> Measurements:

@@ -25,12 +25,11 @@ from tclearn.crypto.merkle import (
     LEAVES_MAX,
     inclusion_proof,
     leaf_hash,
-    merkle_root,
     verify_inclusion,
 )
 
 from ..errors import StoreError
-from ..format.checkpoint import NOTE_SIZE_MAX, Checkpoint, Note, format_note, parse_note
+from ..format.checkpoint import NOTE_SIZE_MAX, Note, format_note, parse_note
 from ..format.note_fields import (
     CheckpointError,
     format_base64,
@@ -116,18 +115,6 @@ def leaf_hashes(directory: Path, size: int | None = None) -> list[Digest]:
     if size is not None and len(leaves) != size:
         raise StoreError(f"expected {size} blocks in {directory}, found {len(leaves)}")
     return leaves
-
-
-def head(directory: Path, origin: str, size: int | None = None) -> Checkpoint:
-    """The checkpoint of a replica at a size; by default at its current size.
-
-    Raises:
-        ReadError: A file breaks the framing.
-        StoreError: A file cannot be read, or there are too few records.
-        CheckpointError: The origin is not valid in a note.
-    """
-    leaves = leaf_hashes(directory, size)
-    return Checkpoint(origin, len(leaves), merkle_root(leaves))
 
 
 def prove_inclusion(directory: Path, height: int, size: int | None = None) -> InclusionProof:

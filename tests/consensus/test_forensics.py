@@ -10,13 +10,7 @@ import pytest
 from tclearn.consensus.errors import CertificateError, QuorumSetError
 from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.messages import Agreement, Begin, Justified, Propose
-from tclearn.consensus.proofs.forensics import (
-    Signed,
-    contradiction,
-    convict,
-    fork_culprits,
-    least_overlap,
-)
+from tclearn.consensus.proofs.forensics import Signed, contradiction, convict, fork_culprits
 from tclearn.consensus.protocols.authority import AuthorityNode, authority_quorum_sets
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
@@ -50,6 +44,7 @@ from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.campaign import tries
+from tests.support.least_overlap import least_overlap
 from tests.support.parliament import Parliament, Seat
 
 pytestmark = pytest.mark.slow

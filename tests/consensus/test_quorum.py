@@ -16,7 +16,6 @@ from tclearn.consensus.quorums.sets import (
     check_sane,
     convinces,
     greatest_quorum,
-    is_quorum,
     is_quorum_slice,
     is_v_blocking,
     majority_of,
@@ -26,6 +25,7 @@ from tclearn.consensus.quorums.sets import (
 )
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.places import SHARED, is_absent
+from tests.support.quorum_references import is_quorum
 
 STELLAR = SHARED / "vectors" / "stellar-quorum"
 NODES = tuple(NodeId(f"n{number}") for number in range(6))

@@ -17,7 +17,6 @@ from tclearn.analysis.quorums.graph import ORGANISATION, TrustGraph
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     SetFamily,
-    all_quorums,
     analyse_groups,
     core,
     disjoint_quorums,
@@ -29,15 +28,14 @@ from tclearn.consensus.quorums.analysis import (
     minimum_splitting_set,
     restrict_fbas,
     satisfiable,
-    top_tier,
 )
-from tclearn.consensus.quorums.analysis.clusters import _clusters
 from tclearn.consensus.quorums.analysis.fbas import Level, bits
 from tclearn.consensus.quorums.analysis.splitting import splits
-from tclearn.consensus.quorums.sets import QuorumSet, is_quorum
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.fbas_random import dispensable_sets
 from tests.support.places import SHARED, is_absent
+from tests.support.quorum_references import all_quorums, find_clusters, is_quorum, top_tier
 
 pytestmark = pytest.mark.slow
 
@@ -373,7 +371,7 @@ def test_dispensable_sets_are_as_stated(expected: Expected) -> None:
 
 def symmetric_clusters(fbas: Fbas) -> tuple[QuorumSet, ...]:
     """The quorum set of each symmetric cluster."""
-    return tuple(to_quorum_set(fbas, level) for level in _clusters(fbas))
+    return tuple(to_quorum_set(fbas, level) for level in find_clusters(fbas))
 
 
 def to_quorum_set(fbas: Fbas, level: Level) -> QuorumSet:

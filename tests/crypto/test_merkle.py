@@ -13,7 +13,6 @@ from tclearn.crypto.merkle import (
     EMPTY_ROOT,
     LEAVES_MAX,
     MerkleTree,
-    consistency_proof,
     inclusion_proof,
     leaf_hash,
     merkle_root,
@@ -21,6 +20,7 @@ from tclearn.crypto.merkle import (
     verify_consistency,
     verify_inclusion,
 )
+from tests.support.merkle import consistency_proof
 from tests.support.places import SHARED, needs
 
 VECTORS = SHARED / "vectors" / "transparency-dev-merkle"

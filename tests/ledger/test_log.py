@@ -12,8 +12,6 @@ from hypothesis import strategies as st
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.signature import Algorithm, private_key
 from tclearn.crypto.merkle import (
-    EMPTY_ROOT,
-    consistency_proof,
     inclusion_proof,
     leaf_hash,
     merkle_root,
@@ -36,7 +34,6 @@ from tclearn.ledger.transparency.proofs import (
     LogProofError,
     LogProofFile,
     format_proof,
-    head,
     leaf_hashes,
     parse_proof,
     proof_file,
@@ -44,6 +41,7 @@ from tclearn.ledger.transparency.proofs import (
     verify_proof,
 )
 from tests.support.forge import Forge, start
+from tests.support.merkle import consistency_proof
 
 SIZE_MAX = 40
 PAYLOADS = [b"record %d" % number for number in range(SIZE_MAX)]
@@ -80,11 +78,9 @@ def test_a_leaf_is_the_hash_of_the_bytes_of_a_record(directory: Path) -> None:
     assert leaf_hashes(directory, 0) == []
 
 
-def test_the_head_is_the_root_at_every_size(directory: Path) -> None:
+def test_the_leaves_can_be_read_up_to_every_size(directory: Path) -> None:
     for size in range(SIZE_MAX + 1):
-        assert head(directory, ORIGIN, size) == Checkpoint(ORIGIN, size, merkle_root(LEAVES[:size]))
-    assert head(directory, ORIGIN) == head(directory, ORIGIN, SIZE_MAX)
-    assert head(directory, ORIGIN, 0).root == EMPTY_ROOT
+        assert leaf_hashes(directory, size) == LEAVES[:size]
 
 
 def test_every_record_is_included_at_every_size(directory: Path) -> None:
@@ -127,7 +123,7 @@ def test_an_unfinished_record_is_no_leaf_and_a_damaged_one_is_an_error(tmp_path:
     path = segment_path(tmp_path / "l", 0)
     whole = path.read_bytes()
     path.write_bytes(whole + frame(b"unfinished")[:-1])
-    assert head(tmp_path / "l", ORIGIN).root == merkle_root(LEAVES[:3])
+    assert leaf_hashes(tmp_path / "l") == LEAVES[:3]
     path.write_bytes(whole.replace(b"record 1", b"record 9"))
     with pytest.raises(ReadError, match="BAD_CRC"):
         leaf_hashes(tmp_path / "l")
@@ -140,7 +136,8 @@ def test_a_record_of_a_coalition_is_checked_against_a_checkpoint_alone(tmp_path:
     run = forge.write(tmp_path, blocks)
     state = start(blocks[0])
     origin = log_origin(state.chain_id, "h1")
-    checkpoint = head(run / "ledger" / "h1", origin)
+    leaves = leaf_hashes(run / "ledger" / "h1")
+    checkpoint = Checkpoint(origin, len(leaves), merkle_root(leaves))
     note = Note(
         checkpoint,
         tuple(

@@ -13,7 +13,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import DEPTH_MAX, Encoded, decode, encode
 from tclearn.crypto.errors import EncodingError, MerkleError
 from tclearn.crypto.identity_cache import cache_by_identity
-from tclearn.crypto.merkle import consistency_proof, merkle_root
+from tclearn.crypto.merkle import merkle_root
 from tclearn.crypto.merkle_log import MerkleLog
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import BlobError, Violation
@@ -24,6 +24,7 @@ from tclearn.ledger.storage import recent_blobs
 from tclearn.ledger.storage.recent_blobs import RecentBlobs, RecentFiles
 from tclearn.ledger.storage.stores import MemoryBlobs
 from tests.support.forge import Forge, start
+from tests.support.merkle import consistency_proof
 
 ENTRY = {"node": "h1", "signature": bytes(range(100)), "scores": [[1], [2]]}
 

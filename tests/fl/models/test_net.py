@@ -6,7 +6,7 @@ import torch
 from torch import nn
 
 from tclearn.fl.data import BySite, Preparation, split
-from tclearn.fl.data.scanners import SCANNERS, lesion_odds, scanners
+from tclearn.fl.data.scanners import SCANNERS, scanners
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import (
     ModelSpec,
@@ -27,6 +27,7 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.validate import evaluate
 from tests.support.learning import samples
+from tests.support.lesions import lesion_odds
 
 pytestmark = pytest.mark.slow
 
