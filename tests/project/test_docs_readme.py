@@ -47,7 +47,7 @@ FORMS = (
     (r"\b[0-9a-f]{64}\b", "<digest>"),
     (r"\b[0-9a-f]{16}\b", "<short digest>"),
     (r"\d+\.\d %", "<percent>"),
-    (r"\d+\.\d ± \d+\.\d", "<estimate>"),
+    (r"\d+\.\d (± \d+\.\d|\(\d+\.\d to \d+\.\d\))", "<estimate>"),
     (r"-?\d+\.\d points \(-?\d+\.\d to -?\d+\.\d\)", "<points>"),
     (r"[+-]\d+\.\d points \(95 % CI \S+ to \S+\)", "<gain>"),
     (r"\b\d+\.\d\d s\b", "<time>"),

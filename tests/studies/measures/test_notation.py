@@ -14,6 +14,7 @@ from tclearn.reports.page.document import render
 from tclearn.reports.study.report import study_page
 from tclearn.studies.estimation.means import estimate_mean
 from tclearn.studies.measures import MEASURES, SCORE, convert_units
+from tclearn.studies.measures.definition import TIME
 from tclearn.studies.measures.notation import format_compactly, format_estimate
 from tclearn.studies.running import run_study
 from tests.support.studies import SMALL, Here, planned
@@ -154,3 +155,20 @@ def test_a_score_at_the_end_of_its_range_shows_both_limits():
 def test_the_skewed_interval_of_identical_scores_shows_both_limits():
     estimate = {"value": 100_000, "low": 29_000, "high": 737_000}
     assert format_compactly(estimate, SCORE) == "10.0 (2.9 to 73.7)"
+
+
+@pytest.mark.parametrize(
+    ("quantity", "numbers", "entry"),
+    [
+        (SCORE, (538_000, 0, 1_000_000), "53.8 (0.0 to 100.0)"),
+        (SCORE, (975_000, 945_000, 995_000), "97.5 (94.5 to 99.5)"),
+        (SCORE, (50_000, 0, 110_000), "5.0 (0.0 to 11.0)"),
+        (SCORE, (976_000, 952_000, 1_000_000), "97.6 ± 2.4"),
+        (SCORE.difference, (-20_000, -70_000, 30_000), "-2.0 ± 5.0"),
+        (SCORE.difference, (-950_000, -1_000_000, -880_000), "-95.0 (-100.0 to -88.0)"),
+        (TIME, (4_000, 500, 9_000), "4.0 (0.5 to 9.0)"),
+    ],
+)
+def test_a_plus_minus_never_leaves_the_range_of_its_metric(quantity, numbers, entry):
+    estimate = dict(zip(("value", "low", "high"), numbers, strict=True))
+    assert format_compactly(estimate, quantity) == entry

@@ -67,7 +67,7 @@ def test_the_printed_range_covers_an_interval_that_ends_at_a_bound():
     def clip(cell):
         cell["estimate"] |= {"value": 990_000, "low": 950_000, "high": 1_000_000}
 
-    assert "mean    99.0 ± 4.0" in printed(facts({"rule": ["mean", "median"]}, clip))
+    assert "mean    99.0 (95.0 to 100.0)" in printed(facts({"rule": ["mean", "median"]}, clip))
 
 
 def test_one_seed_gives_no_interval():

@@ -12,8 +12,6 @@ _DIGITS_BELOW: Final = 1e9
 """The size from which a number is written with an exponent."""
 _SKEW_MAX: Final = 2
 """The largest ratio of the sides of an interval that is written with ±."""
-_CLIPPED_SKEW_MAX: Final = 10
-"""That ratio if the interval ends with its range, as at 100 %, which a reader expects."""
 _WIDE_POINTS: Final = 10
 """The width of an interval, in points, from which its rate is written without decimals."""
 
@@ -46,7 +44,8 @@ def format_interval(low: float | None, high: float | None, quantity: Quantity) -
 def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
     """Write an entry of a table whose title has the unit: `97.1 ± 1.2`, but a rate in full.
 
-    The ± gives the longer side. A skewed interval shows its limits: `0.0 (0.0 to 7.1)`.
+    The ± gives the longer side. If the interval is skewed, or the ± would leave the range of the
+    quantity, both limits are shown instead: `97.5 (92.9 to 100.0)`.
     """
     value = estimate["value"]
     low = estimate["low"]
@@ -58,8 +57,13 @@ def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
     if low is None or high is None:
         return text
     shorter, longer = sorted((value - low, high - value))
-    is_clipped = low == quantity.least or high == quantity.most
-    if longer <= (_CLIPPED_SKEW_MAX if is_clipped else _SKEW_MAX) * shorter:
+    # The range is compared with the numbers as they are printed.
+    centre, radius, least, most = (
+        round(number * quantity.factor, decimals)
+        for number in (value, longer, quantity.least, quantity.most)
+    )
+    room = round(min(centre - least, most - centre), decimals)
+    if radius <= room and longer <= _SKEW_MAX * shorter:
         return f"{text} ± {_write(longer, quantity, decimals)}"
     return "{} ({} to {})".format(*_write_numbers(estimate, quantity))
 

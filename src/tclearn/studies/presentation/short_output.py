@@ -17,7 +17,7 @@ from .description import describe
 from .fewest import fewest_table, has_failure_curves, show_fewest
 from .headline import describe_finding, is_table_enough
 from .omissions import describe_failures
-from .overview import difference_table, fits_terminal, has_overview
+from .overview import difference_table, fits_terminal, has_overview, split_columns
 from .pivot import ROWS_MAX
 from .short_table import choose_table, fit_estimates
 from .tables import (
@@ -63,7 +63,10 @@ def show_answer(results: StudyFacts) -> Iterator[Part]:
         yield from (*wrap_prose(finding), "")
     if results.thresholds or results.cells:
         table = choose_table(results)
-        yield from (*show_caption(table), table)
+        first, *further = split_columns(table) if has_overview(results) else [table]
+        yield from (*show_caption(table), first)
+        for block in further:
+            yield from ("", block)
         gaps = difference_table(results) if has_overview(results) else None
         if gaps and len(gaps.rows) <= ROWS_MAX // 3 and fits_terminal(gaps):
             yield from ("", *show_caption(replace(gaps, about="")), gaps)

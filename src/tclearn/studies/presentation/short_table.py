@@ -19,7 +19,7 @@ from .captions import (
 )
 from .fewest import write_bracket
 from .omissions import explain_omissions, mark_omissions
-from .overview import fits_terminal, has_overview, mean_table
+from .overview import fits_terminal, has_overview, mean_table, split_columns
 from .pivot import ROWS_MAX, Entry, pivot
 from .tables import cell_table, worst_table
 
@@ -29,9 +29,14 @@ _SHORT_NAMES: Final = {"judgement": "correctness"}
 
 
 def choose_table(results: StudyFacts) -> Table:
-    """The most detailed table that has at most `ROWS_MAX` rows."""
+    """The most detailed table that has at most `ROWS_MAX` rows, over all its blocks of columns."""
     if results.thresholds:
         return _thin(_fold_thresholds(results))
+    if has_overview(results):
+        means = mean_table(results, results.question.of or "")
+        # Each further block repeats the heading, below an empty line.
+        if sum(len(block.rows) + 2 for block in split_columns(means)) - 2 <= ROWS_MAX:
+            return means
     table = fit_estimates(results, ROWS_MAX)
     return table or _thin(_fold_estimates(results, list_varying_axes(results)))
 
