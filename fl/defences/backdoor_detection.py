@@ -12,7 +12,7 @@ from ..data import Samples
 from ..models.model import ModelSpec, Weights, as_tensors, scores
 
 SCAN_VALUE: Final = 5.0
-"""The value to which a scan sets a feature, in standard deviations from the mean."""
+"""The value to which a scan sets a feature; standard deviations, if features are scaled."""
 SCAN_TRIGGERS_MAX: Final = 256
 """The most triggers that a scan tries."""
 _CONTRAST_MIN: Final = 2.0

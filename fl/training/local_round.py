@@ -1,7 +1,7 @@
 """One hospital's data and settings in one round, as a training loop receives them."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 
 import numpy as np
@@ -10,6 +10,7 @@ from torch.nn.functional import cross_entropy
 from torch.utils.data import Dataset
 
 from ..data import Samples
+from ..errors import SpecError
 from ..models.logits import read_logits
 from ..models.model import ModelSpec
 from ..models.net import Net
@@ -58,6 +59,15 @@ class LocalRound:
     def dataset(self) -> Dataset[Batch]:
         """The training set on the CPU, for a `DataLoader`."""
         return self._rows
+
+    @property
+    def global_set(self) -> Batch:
+        """Copies of the inputs and targets of the shared validation set G, on the device."""
+        samples = self._training.global_set
+        if samples is None:
+            raise SpecError("this training has no shared validation set")
+        inputs, targets = replace(self._rows, samples=samples).take(torch.arange(len(samples)))
+        return inputs.to(self.device), targets.to(self.device)
 
     def batches(self) -> Iterator[Batch]:
         """Yield the shuffled batches of all epochs, or as many as the round has steps."""

@@ -1,11 +1,12 @@
 """Attacks on training data and updates. Poisoning alone does not make a hospital Byzantine."""
 # ruff: noqa: D102 (overrides are described in BaseFault)
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Annotated, ClassVar, Literal, TypeAlias
 
 from pydantic import AfterValidator, Field, Tag
 
+from ..constraints.checks import Problem
 from ..constraints.needs import Need
 from ..schema.fields import (
     FACTOR_MAX,
@@ -18,10 +19,11 @@ from ..schema.fields import (
     yaml_default,
 )
 from ..user_code.plugin_refs import reference_validator
-from .base import BaseFault
+from .base import BaseFault, FaultContext
 
 _Auto: TypeAlias = Annotated[Literal["auto"], Tag("(word)")]
 _Shift: TypeAlias = Annotated[float, Field(ge=-FACTOR_MAX, le=FACTOR_MAX), Tag("(number)")]
+_Trigger: TypeAlias = Annotated[Mapping[str, float], Field(min_length=1, max_length=1000)]
 
 
 class Poison(BaseFault):
@@ -108,8 +110,9 @@ class Backdoor(Poison):
     fraction_ppm: FractionPpm = Field(default=yaml_default("50 %"), alias="fraction")
     """The fraction of its patients of other classes that it copies."""
 
-    trigger: Annotated[Mapping[str, float], Field(min_length=1, max_length=1000)]
-    """The features of the trigger, with values in standard deviations from the mean."""
+    trigger: _Trigger
+    """The features of the trigger, with the values that the model receives: standard deviations
+    from the mean, or raw values if `data.prepare` neither scales nor normalises them."""
 
     called: Line
     """The class that the trigger should produce."""
@@ -316,11 +319,38 @@ class JustKept(Poison):
 class PluginAttack(Poison):
     """An attack from a user's file."""
 
+    requires = (*Poison.requires, ("trigger", "classes"))
+
     attack: Literal["own"]
     """Your own function attacks; `attack: mine.py` is the short form."""
 
     file: Annotated[str, AfterValidator(reference_validator)]
     """The Python file, with a function `poison_data`, `poison_update` or `collude`."""
+
+    trigger: _Trigger | None = None
+    """A trigger whose success is measured, written as for `backdoor`. Your code must plant it."""
+
+    called: Line | None = None
+    """The class that the trigger should produce."""
+
+    @property
+    def backdoor(self) -> Backdoor | None:
+        """The built-in attack with the same trigger and class; None if none is declared."""
+        if self.trigger is None or self.called is None:
+            return None
+        return Backdoor(
+            kind="poison",
+            hospital=self.hospital,
+            attack="backdoor",
+            trigger=self.trigger,
+            called=self.called,
+        )
+
+    def check(self, run: FaultContext) -> Iterator[Problem]:
+        if self.trigger is not None and self.called is None:
+            yield ("trigger",), "requires 'called', the class that the trigger should produce"
+        if self.trigger is None and self.called is not None:
+            yield ("called",), "requires 'trigger', the features that should produce this class"
 
 
 Attack: TypeAlias = Annotated[

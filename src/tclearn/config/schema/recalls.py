@@ -29,7 +29,8 @@ class ReportedBackdoor(Section):
     """A trigger reported from outside; hospitals test whether the model responds to it."""
 
     trigger: Annotated[Mapping[str, _Value], Field(min_length=1, max_length=1000)]
-    """The features of the trigger, with values in standard deviations from the mean."""
+    """The features of the trigger, with the values that the model receives: standard deviations
+    from the mean, or raw values if `data.prepare` neither scales nor normalises them."""
 
     called: Line
     """The class that the trigger is said to produce."""

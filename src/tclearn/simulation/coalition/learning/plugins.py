@@ -168,6 +168,8 @@ Check = Callable[[ModelSpec, Weights, bytes, Samples], bool]
 def load_check(name: str) -> Check:
     """A new instance of a user's check of candidates.
 
+    Until a model is accepted, its `before` is the candidate, and `before.is_candidate` is true.
+
     Raises:
         OwnCodeError: The file has none.
     """
@@ -176,6 +178,7 @@ def load_check(name: str) -> Check:
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights
         models = [lambda x, w=model: scores_in_float32(spec, w, x) for model in (weights, held)]
+        vars(models[1])["is_candidate"] = not before
         verdict = call_without_rng(function, crc32(before), *models, as_tensors(spec, patients))
         try:
             return bool(verdict)

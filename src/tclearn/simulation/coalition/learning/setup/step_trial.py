@@ -110,7 +110,7 @@ def _train_rounds(
     for done_count, number in enumerate(numbers):
         progress(done_count, len(numbers))
         samples = global_set.take(np.resize(rng.permutation(len(global_set)), row_count))
-        training = replace(plan.training, round_number=int(number))
+        training = plan.training.for_round(int(number), global_set)
         keys = np.array([number])
         trained = learn(plan.model, model[None], [samples], keys, training, [memory])[0]
         yield measure_step(plan.model, subtract_base(plan.model, trained, model))

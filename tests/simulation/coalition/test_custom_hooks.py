@@ -1,0 +1,114 @@
+"""What custom checks, attacks and training loops can know or declare, in whole runs."""
+
+import json
+
+import pytest
+import torch
+from safetensors.torch import load_file
+
+from tclearn.config.errors import DataMismatchError, ScenarioError
+from tclearn.fl.models.model import as_tensors
+from tclearn.ledger.format.block import RecordType
+from tclearn.loading.scenario import parse
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.runs.writing.running import run
+from tests.support.own_code import allowed, written
+from tests.support.program import called
+
+pytestmark = pytest.mark.slow
+
+BASE = {
+    "scenario": "hooks",
+    "hospitals": 4,
+    "rounds": 3,
+    "signature": "Ed25519",
+    "model": {"kind": "logistic"},
+    "training": {"scheme": "fedavg", "steps": 2, "baselines": "none"},
+}
+TRIGGER = {"trigger": {"mean radius": -9}, "called": "benign"}
+
+
+@pytest.fixture
+def scenario(tmp_path):
+    def make(code, **keys):
+        written(tmp_path, "mine.py", code)
+        return parse(json.dumps(BASE | keys), "hooks.yaml", tmp_path)
+
+    with allowed():
+        yield make
+
+
+def learned(scenario):
+    return learn(scenario, bootstrap(scenario))
+
+
+def poison(hospital, **keys):
+    return {"kind": "poison", "hospital": hospital, "attack": "mine.py", **keys}
+
+
+@pytest.mark.parametrize(
+    ("verdict", "accepted"), [("before.is_candidate", 1), ("not before.is_candidate", 0)]
+)
+def test_a_check_can_tell_that_no_model_has_been_accepted(scenario, verdict, accepted):
+    code = f"def check(model, before, patients): return {verdict}"
+    outcome = learned(scenario(code, validation={"checks": ["mine.py"]}))
+    assert sum(row.type is RecordType.ACCEPTED for row in outcome.rounds) == accepted
+
+
+COLLUDE = "def collude(own, honest): return honest.mean(0) / len(own)"
+
+
+def test_a_declared_trigger_is_measured_and_changes_neither_the_attack_nor_the_colluders(scenario):
+    plain = learned(scenario(COLLUDE, faults=[poison(2), poison(3)]))
+    declared = learned(scenario(COLLUDE, faults=[poison(2), poison(3, **TRIGGER)]))
+    assert declared.model == plain.model
+    assert plain.on_test.triggered is None
+    assert declared.on_test.triggered > 0
+
+
+def test_a_declared_trigger_gets_the_rate_of_the_built_in_backdoor(scenario):
+    harmless = "def poison_update(update, chance, public): return update"
+    declared = learned(scenario(harmless, faults=[poison(2, **TRIGGER)]))
+    idle = poison(2, **TRIGGER, attack="backdoor", fraction="0 %")
+    assert declared.on_test.triggers == learned(scenario("", faults=[idle])).on_test.triggers
+
+
+@pytest.mark.parametrize(("given", "missing"), [("trigger", "called"), ("called", "trigger")])
+def test_half_a_declaration_is_refused(scenario, given, missing):
+    with pytest.raises(ScenarioError, match=f"requires '{missing}'"):
+        scenario(COLLUDE, faults=[poison(2, **{given: TRIGGER[given]})])
+
+
+def test_a_declared_trigger_must_fit_the_data(scenario):
+    with pytest.raises(DataMismatchError, match="no feature 'age'"):
+        bootstrap(scenario(COLLUDE, faults=[poison(2, trigger={"age": 3}, called="benign")]))
+
+
+READS_G = """
+def train(model, round):
+    inputs, targets = round.global_set
+    round.state[f"inputs {round.number}"] = inputs.clone()
+    round.state[f"targets {round.number}"] = targets
+    round.loss(model(inputs), targets).backward()
+    for parameter in model.parameters():
+        parameter.data -= 0.1 * parameter.grad
+    inputs.zero_()  # it is a copy
+"""
+
+
+@pytest.mark.parametrize("scheme", ["fedavg", "sequential"])
+def test_a_loop_reads_the_g_of_each_round_and_an_audit_repeats_it(scenario, scheme, tmp_path):
+    data = {"source": "low-dose", "arrivals": {"rounds_per_year": 1, "first": "30 %"}}
+    growing = scenario(READS_G, rounds=6, data=data, training={"scheme": scheme, "loop": "mine.py"})
+    run(growing, tmp_path / "run")
+    assert called("audit", tmp_path / "run", "--level", "L5", "--allow-code")[0] == 0
+
+    seen = {}
+    for file in (tmp_path / "run").glob("hospitals/*/loop-state.safetensors"):
+        seen |= load_file(file)
+    coalition = bootstrap(growing)
+    inputs, targets = as_tensors(coalition.plan.model, coalition.first_cohort.global_set)
+    assert torch.equal(seen["inputs 1"], inputs)
+    assert torch.equal(seen["targets 1"], targets)
+    assert len(inputs) < len(seen["inputs 6"])
