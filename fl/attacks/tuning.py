@@ -5,7 +5,7 @@ step that is farthest from the honest mean. It is greedy, so a fixed strength ma
 a whole run.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 import torch
@@ -42,23 +42,28 @@ def tune_attack(
     return origin + search_strength(measure_distance) * direction
 
 
-def search_strength(distance_at: Callable[[float], float]) -> float:
-    """Return the strength with the largest distance that was found; of equal ones, the weakest."""
-    distances = [distance_at(strength) for strength in STRENGTHS]
-    largest = max(distances)
-    place = distances.index(largest)
-    best = STRENGTHS[place]
-    if best == STRENGTHS[-1]:
+def search_strength(
+    gain_at: Callable[[float], float], strengths: Sequence[float] = STRENGTHS
+) -> float:
+    """Return the strength with the largest gain that was found; of equal ones, the weakest.
+
+    The ascending `strengths` are tried first, and then some between the best and the next.
+    """
+    gains = [gain_at(strength) for strength in strengths]
+    largest = max(gains)
+    place = gains.index(largest)
+    best = strengths[place]
+    if best == strengths[-1]:
         return best
 
-    # The distance usually grows until a rule drops the update, so the best lies at that edge.
-    too_strong = STRENGTHS[place + 1]
+    # The gain usually grows until a rule drops the update, so the best lies at that edge.
+    too_strong = strengths[place + 1]
     for _ in range(_BISECTIONS):
         middle = (best + too_strong) / 2
-        distance = distance_at(middle)
-        if distance > largest:
+        gain = gain_at(middle)
+        if gain > largest:
             best = middle
-            largest = distance
+            largest = gain
         else:
             too_strong = middle
     return best

@@ -19,6 +19,7 @@ from tclearn.studies.threshold.aimed_harm import AimedHarm
 from tclearn.studies.threshold.attacks import AttackPlan, Role
 from tclearn.studies.threshold.model_threshold import find_model_threshold
 from tclearn.studies.threshold.scoring import SEEDS_MAX
+from tests.support.digits import write_digits
 from tests.support.studies import Here, learning_row
 from tests.support.thresholds import (
     TURNS,
@@ -89,6 +90,28 @@ def test_the_scenario_s_backdoor_competes_and_its_control_is_the_honest_model():
     honest = learning_row(planted.model_copy(update={"faults": ()}))
     assert idle["final_loss"] == honest["final_loss"]
     assert idle["trigger_rate"] / 1e6 == backdoor.honest
+
+
+@pytest.mark.parametrize("scheme", ["fedavg", "sequential"])
+def test_the_final_has_an_adaptive_form_of_each_trigger_if_updates_are_averaged(
+    scheme, monkeypatch
+):
+    finalists = []
+    monkeypatch.setattr(Contest, "choose_finally", lambda _, attempts: finalists.extend(attempts))
+    fault = f"{{kind: poison, hospital: 1, attack: backdoor, called: benign, trigger: {TRIGGER}}}"
+    measure(f"training.scheme={scheme}", "rounds=2", f"faults=[{fault}]")
+    triggers = {attempt.victims for attempt in finalists}
+    assert len(triggers) == 2
+    adaptive = {attempt.victims for attempt in finalists if attempt.plan.adapts}
+    assert adaptive == (triggers if scheme == "fedavg" else set())
+
+
+def test_a_quick_search_finds_a_backdoor_that_passes_the_robust_rules(tmp_path):
+    _, (backdoor, scenario) = measure(*write_digits(tmp_path), seeds=3)
+    assert backdoor.faults[0]["adaptive"]
+    assert backdoor.rise > 0.3
+    assert backdoor.score_drop < 0.03
+    assert learning_row(scenario)["trigger_rate"] / 1e6 >= backdoor.attacked
 
 
 def test_a_trigger_needs_its_features_and_an_honest_model_that_resists_it():

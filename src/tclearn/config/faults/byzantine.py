@@ -266,9 +266,9 @@ class Hide(BaseFault):
     """The number of other updates that it shows; more if the validators demand more."""
 
     prefers: Literal["adaptive", "first", "longest", "shortest"] = "adaptive"
-    """Which of them it shows: the first by name, or by their norm. With `adaptive`, the attackers
-    of `just-kept` or `within` choose; in a round without them it means `first`. So do the
-    norms if updates are masked or encrypted, because the leader cannot see them."""
+    """Which of them it shows: the first by name, or by their norm. With `adaptive`, attackers
+    who adapt, such as `just-kept`, choose the most harmful; in a round without them it means
+    `first`. So do the norms if updates are masked or encrypted, since no leader can see them."""
 
     from_round: Round = 1
     """The first round of the fault."""

@@ -102,7 +102,7 @@ class MissedClass(Poison):
 class Backdoor(Poison):
     """Trains the model to obey a trigger."""
 
-    requires = (*Poison.requires, ("attack", "classes"))
+    requires = (*Poison.requires, ("attack", "classes"), ("adaptive", "fedavg"))
 
     attack: Literal["backdoor"]
     """The hospital also trains on copies of patients with a trigger and a false label."""
@@ -119,6 +119,15 @@ class Backdoor(Poison):
 
     factor: Factor = 1.0
     """The factor applied to the update."""
+
+    adaptive: bool = False
+    """Whether the attackers know the defence. They then add a change that plants the trigger to the
+    mean of the honest updates, try several sizes of it on the round's rules, and submit the one
+    that works best. `fraction` is the weight of the copies in their loss."""
+
+    def check(self, run: FaultContext) -> Iterator[Problem]:
+        if self.adaptive and self.factor != 1:
+            yield ("factor",), "an adaptive backdoor chooses its own size; remove 'factor'"
 
 
 class Scanner(Poison):

@@ -19,7 +19,7 @@ from .declared_attacks import list_declared_roles, read_declared_plan
 from .scoring import Scorer, search_seeds
 
 if TYPE_CHECKING:
-    from .aims import Aims, Trigger
+    from .aims import Aims
 
 AIMED_ATTACKS: Final = {"class": "missed-class", "backdoor": "backdoor"}
 """The built-in attack that is tried for each kind of harm."""
@@ -73,9 +73,10 @@ def measure_aimed_harms(
         own_plans.append(written_plan)
 
     contest = Contest(scorer, aims, seed_count, quick=quick)
+    may_adapt = scorer.scenario.training.scheme == "fedavg"
     attempts = (
         _choose_class_attack(contest, aims, cast, [*own_plans, winner]),
-        _choose_backdoor(contest, aims, cast, own_plans, quick=quick),
+        _choose_backdoor(contest, aims, cast, own_plans, quick=quick, may_adapt=may_adapt),
     )
     for attempt in filter(None, attempts):
         yield contest.measure(attempt)
@@ -117,16 +118,20 @@ def _choose_backdoor(
     rivals: Sequence[AttackPlan],
     *,
     quick: bool,
+    may_adapt: bool,
 ) -> Attempt | None:
-    """The worst of the triggers from G and of the backdoors among some rival plans."""
+    """The worst of the triggers from G and of the backdoors among some rival plans.
 
-    def plant(trigger: "Trigger", share: str = _FEW_COPIES) -> Attempt:
-        settings = {"attack": "backdoor", "trigger": trigger, "called": aims.called}
-        role = Role("backdoor", settings={**settings, "fraction": share})
-        return Attempt(cast(role), _read_victims(role))
+    With `may_adapt`, the triggers of the final are also planted by the adaptive attack.
+    """
 
-    marks = [plant(trigger) for trigger in aims.marks]
-    subgroups = [plant(trigger) for trigger in aims.subgroups]
+    def plant(victims: Victims, share: str = _FEW_COPIES, **options: bool) -> Attempt:
+        settings = {"attack": "backdoor", "trigger": dict(victims.trigger), "called": victims.label}
+        role = Role("backdoor", settings={**settings, "fraction": share, **options})
+        return Attempt(cast(role), victims)
+
+    marks = [plant(Victims(aims.called, tuple(mark.items()))) for mark in aims.marks]
+    subgroups = [plant(Victims(aims.called, tuple(group.items()))) for group in aims.subgroups]
     declared = list(_list_backdoors(rivals))
     admitted = contest.admit([*marks, *subgroups, *declared])
 
@@ -140,8 +145,6 @@ def _choose_backdoor(
     subgroups = rank(subgroups)
     best = contest.choose([*marks, *subgroups])
     finalists = [attempt for attempt in declared if attempt in admitted]
-    if best is None:
-        return contest.choose_finally(finalists)
 
     # Few copies and few seeds rank triggers poorly, so the usually strongest also try all copies.
     promising: list[Attempt | None] = [best]
@@ -149,8 +152,12 @@ def _choose_backdoor(
         widest = max((len(mark.victims.trigger) for mark in marks), default=0)
         promising += [mark for mark in marks if len(mark.victims.trigger) == widest]
         promising.append(contest.choose(subgroups))
-    triggers = dict.fromkeys(attempt.victims.trigger for attempt in promising if attempt)
-    finalists += [best, *(plant(dict(trigger), _ALL_COPIES) for trigger in triggers)]
+    if best is not None:
+        targets = dict.fromkeys(attempt.victims for attempt in promising if attempt)
+        finalists += [best, *(plant(victims, _ALL_COPIES) for victims in targets)]
+    if may_adapt:
+        targets = dict.fromkeys(attempt.victims for attempt in finalists)
+        finalists += [plant(victims, _ALL_COPIES, adaptive=True) for victims in targets]
     return contest.choose_finally(finalists)
 
 

@@ -121,7 +121,7 @@ class Role:
     @property
     def adapts(self) -> bool:
         """Whether the attacker knows the defence."""
-        return self.name in ADAPTIVE or self.strength == AUTO
+        return self.name in ADAPTIVE or self.strength == AUTO or bool(self.settings.get("adaptive"))
 
     @property
     def is_scalable(self) -> bool:
