@@ -20,6 +20,7 @@ import torch
 
 from tclearn.config.user_code.plugins import Plugin, load_plugin
 from tclearn.crypto.tensors import HEADER_SIZE_MAX, RANK_MAX, TENSORS_MAX
+from tclearn.fl.aggregation.arguments import check_nothing
 from tclearn.fl.aggregation.chain import Rule, RuleInputs
 from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.models.model import ModelSpec, parameter_count, shapes
@@ -107,7 +108,7 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
                 inputs.report(weights.abs())
         return result
 
-    return Rule(run, mixes=not last, parameters=parameters)
+    return Rule(run, mixes=not last, parameters=dict.fromkeys(parameters, check_nothing))
 
 
 def check_round_is_third(function: Plugin) -> None:
