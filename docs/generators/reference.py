@@ -17,7 +17,7 @@ from tclearn.config.overrides.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
 from tclearn.studies.definition.schema import json_schema as study_schema
 
-from . import ROOT, combinations, measures, methods, python_api
+from . import ROOT, combinations, measures, methods, python_api, study_folder
 
 Schema = dict[str, Any]
 Keys = tuple[str, ...]
@@ -37,6 +37,7 @@ def generated() -> dict[Path, str]:
     """Return the content of every generated file."""
     scenario, study = scenario_schema(), study_schema()
     links: dict[str, str] = {}
+    study_files = FOLDER / "study-files.md"
     return {
         ROOT / "scenarios/schema/scenario.schema.json": _json(scenario),
         ROOT / "scenarios/schema/study.schema.json": _json(study),
@@ -46,6 +47,7 @@ def generated() -> dict[Path, str]:
         FOLDER / "measures.md": measures.page(),
         FOLDER / "methods.md": methods.page(),
         FOLDER / "combinations.md": combinations.page(),
+        study_files: study_folder.fill(study_files.read_text("utf-8")),
     }
 
 

@@ -19,6 +19,9 @@ _ROWS_MIN: Final[Mapping[object, tuple[int, int]]] = {
 }
 """The a and b of each rule that needs a·f + b rows."""
 
+UNWEIGHTED_RULES: Final = ("mean", "geometric-median", "centred-clipping")
+"""The built-in rules that do not report the weight of each update."""
+
 
 class RuleTolerance(NamedTuple):
     """What one rule of a chain tolerates if all updates arrive."""

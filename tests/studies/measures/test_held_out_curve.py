@@ -50,12 +50,12 @@ def test_the_scores_on_g_follow_the_model_in_force():
     assert row["mean_score"] == sum(later) // 4
 
 
-def test_a_long_run_is_scored_twenty_times():
+def test_a_long_run_is_scored_at_its_start_and_twenty_times():
     coalition = bootstrap(planned(STUDY).families[0].task.scenario)
     curve = HeldOutCurve(coalition, 600)
     for count in range(601):
         curve.observe(count, coalition.first_model.file)
-    assert list(curve.scores) == list(range(30, 601, 30))
+    assert list(curve.scores) == list(range(0, 601, 30))
 
 
 @pytest.mark.parametrize(
@@ -65,6 +65,6 @@ def test_a_long_run_is_scored_twenty_times():
 def test_a_score_needs_t_but_no_accepted_first_round(setting, is_scored):
     text = "{scenario: few, hospitals: 4, rounds: 2, model: logistic, training: {baselines: none}}"
     row = run_replication(
-        parse(text, "few", overrides=[setting]), "learning", scores_rounds=True
+        parse(text, "few", overrides=[setting]), "learning", scores_test_set=True
     ).row
     assert (row["test_best"] is not None) == is_scored

@@ -165,7 +165,7 @@ class FamilyBuilder:
             incentives=None if faulty is None else faulty.incentives,
             awaits_end=bool(asked & {"agreement", "termination"}),
             vote_failure=own.question.of if own.question.of in VOTE_FAILURES else None,
-            scores_rounds=question.of == "test_best",
+            scores_test_set=question.of == "test_best",
         )
 
         # The default placement depends on what the fault does, which only the task tells.

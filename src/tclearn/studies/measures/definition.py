@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from tclearn.config.schema.units import PPM
 
+from .needs import Need
+
 if TYPE_CHECKING:
     from .run_readings import RunReadings
     from .trial_readings import TrialReadings
@@ -68,6 +70,8 @@ class Measure:
     """Whole sentences that say what the heading leaves open."""
     missing: str = "there was nothing to measure"
     """Why a run may have no value, in words that follow "runs in which"."""
+    needs: tuple[Need, ...] = ()
+    """The settings without which no run that trains has a value."""
     missing_is_failure: bool = False
     """Whether a run without a value did worse than all that have one."""
     kind: Literal["status", "number"] = "number"

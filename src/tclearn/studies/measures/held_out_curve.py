@@ -16,10 +16,13 @@ class HeldOutCurve:
     def __init__(self, coalition: Coalition, round_count: int) -> None:
         self._plan = coalition.plan
         self._test_set = coalition.cohort.test_set
-        parts = range(1, SCORED_ROUNDS_MAX + 1)
+        parts = range(SCORED_ROUNDS_MAX + 1)
         self._rounds = {-(-round_count * part // SCORED_ROUNDS_MAX) for part in parts}
         self.scores: dict[int, int] = {}
-        """By round, the score of the model from which the next round began, in millionths."""
+        """By round, the score of the model from which the next round began, in millionths.
+
+        Round 0 has the initial model.
+        """
 
     def observe(self, round_count: int, file: bytes) -> None:
         """Score the model that is in force after so many rounds, if that round is due."""

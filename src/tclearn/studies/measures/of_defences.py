@@ -7,6 +7,7 @@ from .definition import (
     RATE,
     Measure,
 )
+from .needs import POISON, UPDATE_WEIGHTS
 
 if TYPE_CHECKING:
     from .run_readings import RunReadings
@@ -98,6 +99,7 @@ UPDATES: Final = {
         detail="A rule keeps an update out by a weight of 0. The median rarely does that. "
         "An update that was lost or late also counts as kept out.",
         missing="no update was poisoned",
+        needs=(POISON,),
         learning=_compute_detection,
     ),
     "poisoned_weight": Measure(
@@ -105,7 +107,8 @@ UPDATES: Final = {
         RATE,
         "lower",
         detail="Under the median and the trimmed mean, a weight counts the values that are kept.",
-        missing="no accepted model has weights from its rules",
+        missing="the aggregation of no accepted model reported weights",
+        needs=(UPDATE_WEIGHTS,),
         learning=_compute_poisoned_weight,
     ),
     "poisoned_over_bound": Measure(
@@ -120,6 +123,7 @@ UPDATES: Final = {
         "higher",
         detail="A filter by norm would catch them.",
         missing="no update was poisoned",
+        needs=(POISON,),
         full=lambda run: run.poisoned.share(run.poisoned.over_bound),
     ),
     "forged_updates": Measure(
@@ -189,6 +193,7 @@ VOTES: Final = {
         RATE,
         "lower",
         missing="no update was poisoned",
+        needs=(POISON,),
         learning=lambda run: _share(run.votes.adopted, run.votes.poisoned),
     ),
 }

@@ -13,7 +13,8 @@ from pydantic import TypeAdapter, ValidationError
 from tclearn.ledger.storage.durability import read_regular, replace_file
 from tclearn.osutil.files import cannot_write
 
-APPENDIX_FOLDER: Final = "appendix"
+from ..storage.store import APPENDIX_FOLDER
+
 _SIZE_MAX: Final = 2**20
 
 _Result = TypeVar("_Result")

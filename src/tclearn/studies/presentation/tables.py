@@ -25,7 +25,7 @@ from ..estimation.brackets import limit_words, shows_limit
 from ..measures import SAFETY, find_measure
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import ExpectationResult, StudyFacts, ThresholdResult
-from ..storage.store import CSV_FILE, LATEX_FILE, MARKDOWN_FILE
+from ..storage.store import EXPORTS
 from .captions import (
     capitalise,
     define_measure,
@@ -117,8 +117,10 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     cell_count = plural(len(results.cells), "cell")
     yield f"computed    {plural(replications, 'replication')} in {cell_count}"
     yield f"results     {quote_word(str(directory / 'results.json'))}"
-    if leads_with_overview and (directory / MARKDOWN_FILE).exists():  # old studies have none
-        yield f"tables      {quote_word(str(directory / MARKDOWN_FILE))}, {LATEX_FILE}, {CSV_FILE}"
+    exports = [name for name in EXPORTS if (directory / name).exists()]
+    if leads_with_overview and exports:  # old studies have none
+        first, *others = exports
+        yield f"tables      {', '.join([quote_word(str(directory / first)), *others])}"
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
