@@ -63,6 +63,8 @@ class Cohort:
     """The columns whose rare categories share one feature."""
     preprocessing: FittedPreprocessing | None = None
     """How the features were made, without any row."""
+    marker_remarks: tuple[str, ...] = ()
+    """The data set's remarks on missing values."""
 
     def describe_inputs(self) -> ModelInputs | None:
         """Return how a new patient gets these features; None for very many single pixels."""
@@ -143,5 +145,6 @@ def build_cohort(
         site_names=dataset.site_names,
         given_sets=tuple(name for name, mark in (("G", FOR_G), ("T", FOR_T)) if mark in reserved),
         pooled_columns=ready.pooled,
+        marker_remarks=dataset.marker_remarks,
         preprocessing=ready.without_rows(),
     )

@@ -153,7 +153,7 @@ class Dataset:
     remarks: tuple[str, ...] = ()
     """Remarks on input that was skipped in the files, one sentence each."""
     marker_remarks: tuple[str, ...] = field(default=(), kw_only=True)
-    """Those on markers of missing values. They quote no patient's cell, so a study stores them."""
+    """The remarks on missing values. They quote no patient's cell, so results can store them."""
     rules: Mapping[int, ColumnRule] = field(default_factory=dict)
     """How the features of a table were read, by the number of the column."""
     days: Measurements | None = None

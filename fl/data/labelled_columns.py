@@ -11,8 +11,8 @@ from ..readers.codebook import (
     Entry,
     ValueLabels,
     find_doubtful_codes,
+    find_outlying_codes,
     find_unknown_codes,
-    is_outlying,
 )
 from ..readers.codes import plain_code
 from ..readers.header import looks_like_number
@@ -75,10 +75,9 @@ def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]
             lost = format_names([*dict.fromkeys(coding.meanings.values())])
             remark = f"{name!r} is read by its numbers, also for {lost}"
             table = table.with_remark(f"{remark}, because {reason}")
-        if remarks_on_numbers and (emptied := sorted(coding.unknown & coding.used.keys())):
-            codes = format_names([f"{code} = {coding.used[code]}" for code in emptied])
-            remedy = "if that is a value, change its label in the file"
-            table = table.with_remark(f"{name!r} is missing where it is {codes}: {remedy}")
+        if remarks_on_numbers:
+            emptied = {code: coding.used[code] for code in coding.unknown & coding.used.keys()}
+            table = replace(table, emptied={**table.emptied, name: emptied})
         converted.append(replace(table, codebooks={**table.codebooks, name: codebook}))
 
     if remarks_on_numbers and (conflict := _find_other_label(codings) or _find_other_code(codings)):
@@ -99,9 +98,10 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         if name in spec.targets:
             unknown |= {code for code, label in stated.items() if label in gaps}
         unknown -= markers  # they stay in their cells, so that "" need not be declared too
-        # A starter declares these, which must not change how the other cells are read.
         others = {*used, *bare} - doubtful - unknown - markers
-        outlying = {code for code in doubtful if is_outlying(code, others)}
+        outlying = _find_outlying(stated, others, name, spec)
+        if spec.semantics.empties_outlying_codes:
+            unknown |= outlying - markers
         absent = unknown | markers | outlying
     else:
         absent = unknown = find_unknown_codes(used, keeps_meaning=False)
@@ -114,6 +114,14 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         bare=bare,
         numbers=[*filter(looks_like_number, bare)] if is_text(column) else bare,
     )
+
+
+def _find_outlying(labels: ValueLabels, others: set[str], name: str, spec: TableSpec) -> set[str]:
+    """Return the outlying codes of a column, unless one may be the outcome's second class."""
+    has_range = sum(as_number(text) is not None for text in others) > 1
+    if has_range or (name != spec.label and spec.semantics.empties_outlying_codes):
+        return find_outlying_codes(labels, others)
+    return set()
 
 
 def _keep_second_class(codings: list[_Coding], spec: TableSpec) -> list[_Coding]:

@@ -7,7 +7,14 @@ from typing import Final
 
 from ..errors import DataError
 from .answers import NO, YES
-from .codebook import Codebook, Entry, ValueLabels, find_doubtful_codes, find_unknown_codes
+from .codebook import (
+    Codebook,
+    Entry,
+    ValueLabels,
+    find_doubtful_codes,
+    find_outlying_codes,
+    find_unknown_codes,
+)
 from .codes import code_as_number, plain_code
 from .missing_ranges import is_in_ranges
 from .missing_values import as_number
@@ -60,6 +67,7 @@ class CodeReader:
         texts = [_spell(cell) for cell in cells]
         present = [text for text in dict.fromkeys(texts) if text and text not in self._gaps]
         unknown = find_empty_codes(labels, self._rule)
+        unknown |= find_outlying_codes(labels, {*present} - unknown)
         if any(text not in labels for text in present):
             # Another code for "Not tested" says nothing about the other numbers.
             aside = unknown | find_doubtful_codes(labels)

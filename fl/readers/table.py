@@ -63,6 +63,8 @@ class Table:
     """The value labels that the file states, by column."""
     codebooks: Mapping[str, Codebook] = field(default_factory=dict)
     """Those of all sites' files together, once the cells have been read by them."""
+    emptied: Mapping[str, ValueLabels] = field(default_factory=dict)
+    """By column, the codes whose cells were emptied because their labels mark missing values."""
     missing_ranges: Mapping[str, tuple[MissingRange, ...]] = field(default_factory=dict)
     """The numbers that the file declares as missing, by column; their cells are empty."""
     percentages: Mapping[str, Column] = field(default_factory=dict)
@@ -93,7 +95,9 @@ class Table:
             if row < len(part):
                 return part.at(row, name)
             row -= len(part)
-        return f"{self.path}, {self.place(row)}, column {name!r}"
+        codes = " or ".join(sorted(self.emptied.get(name, ())))
+        note = f" (in which {codes} counts as empty, because of its label)" if codes else ""
+        return f"{self.path}, {self.place(row)}, column {name!r}{note}"
 
     def cells(self, name: str) -> Column:
         """Return the cells of a column."""

@@ -14,7 +14,7 @@ from tclearn.fl.semantics import SEMANTICS
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse
 from tests.support.formats import save_table
-from tests.support.site_tables import CODED, SPEC, model_of, patients, read, start
+from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
@@ -42,16 +42,55 @@ def inputs(model, *cells):
     return model.tensor({"x": cells, "crp": [5] * len(cells)})[:, 0].tolist()
 
 
-@pytest.mark.parametrize("label", ["Not performed", "not tested", "Declined to answer"])
-@pytest.mark.parametrize(("code", "is_proposed"), [(0, False), (25, False), (99, True), (-1, True)])
-def test_a_doubtful_label_gives_a_remark_or_a_line_of_the_starter(label, code, is_proposed):
-    path = labelled({code: label}, [code, 20, 30])
-    dataset = load(path)
-    assert dataset.measurements[0, 0] == code
-    assert inputs(model_of(dataset), code, label) == [code, code]
-    assert [f"{{x: {code}}}" in remark for remark in dataset.marker_remarks] == [True]
-    assert start("a.sav")[1].data.missing.where == ({"x": (str(code),)} if is_proposed else {})
-    assert np.isnan(read(path, spec=replace(SPEC, semantics=SEMANTICS[10])).measurements[0, 0])
+LABELLED_CODES = [
+    # code, label, the other cells, and the values of `data.semantics` under which it is missing
+    (999, "Unknown", [20, 30], {9, 10, 11, 12}),
+    (0, "Not done", [20, 30], {9, 10, 11, 12}),
+    (999, "Not tested", [20, 30], {10, 12}),
+    (999, "Missing data", [20, 30], {10, 12}),
+    (-1, "Declined to answer", [20, 30], {10, 12}),
+    (9, "not tested", [0, 1], {10, 12}),
+    (999, "Not tested", [20], {10, 12}),
+    (0, "Not performed", [20, 30], {10}),
+    (0, "Not performed", [-30, -20], {10}),
+    (25, "Not tested", [20, 30], {10}),
+    (3, "Not performed", [1, 2], {10}),
+    (999, "Haemolysed", [20, 30], set()),
+]
+
+
+@pytest.mark.parametrize(("code", "label", "others", "missing_under"), LABELLED_CODES)
+def test_each_release_reads_a_labelled_code_by_its_own_rule(code, label, others, missing_under):
+    path = labelled({code: label}, [code, *others])
+    for number in (9, 10, 11, 12):
+        dataset = read(path, spec=replace(SPEC, semantics=SEMANTICS[number]))
+        expected = np.nan if number in missing_under else code
+        np.testing.assert_equal(dataset.measurements[:2, 0], [expected, others[0]])
+
+    np.testing.assert_equal(inputs(model_of(dataset), code, label), [expected] * 2)
+    started = read_data(start("a.sav")[1].data)
+    np.testing.assert_equal(started.measurements[0, 0], expected)
+    assert [label in remark for remark in started.marker_remarks] == [True] * bool(missing_under)
+
+
+def test_a_site_that_never_tested_has_only_missing_values():
+    paths = labelled({999: "Not tested"}, [999]), save_table(patients(x=[20, 30]), "b.csv")
+    np.testing.assert_equal(read(*paths).measurements[[0, -1], 0], [np.nan, 30])
+
+
+def test_a_run_stores_how_it_read_a_labelled_code():
+    labelled({999: "Not tested", 0: "Not performed"}, [999, 0, 20, 30])
+    data = {"source": "a.sav", "label": "outcome", "missing.values": [""]}
+    small = {"hospitals": 1, "rounds": 1, "model": "logistic", "training.baselines": "none"}
+    run = tclearn.run({"scenario": "x", **small, "validation": "none", "data": data}, "run")
+    missing, kept = run.facts.warnings[:2]
+    assert "999 = Not tested" in missing
+    assert "{x: 0}" in kept
+
+
+def test_an_outcome_with_two_codes_keeps_a_distant_one():
+    path = labelled({1: "Surgery", 9: "Not performed"}, [9, 1])
+    assert load(path, "label={column: x, positive: 1}").labels[:2].tolist() == [0, 1]
 
 
 @pytest.mark.parametrize("label", ["Not performed", "Not done"])
@@ -78,11 +117,11 @@ def test_a_zero_that_means_no_result_is_no_class(labels):
         load(labelled(dict(enumerate(labels)), [0, 1]), "label={column: x, positive: 1}")
 
 
-def test_a_starter_declares_no_code_that_another_site_measures():
+def test_a_code_that_one_site_labels_stays_a_measurement_at_another():
     labelled({99: "Not tested"}, [99, 20, 30])
-    assert "Not tested" in start("a.sav")[0]
     save_table(patients(1, x=[20, 30, 99]), "b.csv")
-    assert not start(["a.sav", "b.csv"])[1].data.missing.where
+    dataset = read_data(start(["a.sav", "b.csv"])[1].data)
+    np.testing.assert_equal(dataset.measurements[[0, ROWS + 2], 0], [np.nan, 99])
 
 
 @pytest.mark.parametrize("marker", ["no, not asked", "9,999", "-9,999"])
@@ -103,15 +142,23 @@ def test_the_values_of_an_outcome_are_compared_with_its_cells_too():
 
 
 def test_a_code_that_its_label_empties_is_named():
-    dataset = read(labelled({99: "Unknown"}, [99, 20, 30]))
+    dataset = load(labelled({99: "Unknown"}, [99, 20, 30]), "missing.values=['']")
     assert np.isnan(dataset.measurements[0, 0])
     assert any("99 = Unknown" in remark for remark in dataset.remarks)
+    with pytest.raises(DataError, match="99 counts as empty"):
+        load("a.sav")
 
 
 def test_a_new_file_keeps_a_doubtful_code_with_a_warning():
     model = model_of(read(save_table(patients(x=[0, 20, 30]), "a.csv")))
     with pytest.warns(UserWarning, match="Not performed"):
         assert model.tensor(labelled({0: "Not performed"}, [0, 20]))[0, 0] == 0
+
+
+@pytest.mark.parametrize("cells", [[999], [999, 20], [999, 20, 30]])
+def test_a_new_file_has_a_missing_value_at_an_outlying_code(cells):
+    model = model_of(read(save_table(patients(x=[0, 20, 30]), "a.csv")))
+    assert model.tensor(labelled({999: "Not tested"}, cells))[0, 0].isnan()
 
 
 @pytest.mark.parametrize("key", ["values", "where.x"])

@@ -58,7 +58,6 @@ from .column_meanings import (
 from .column_warnings import find_row_counters
 from .endpoint_names import names_event
 from .intervals import INTERVALS, has_starts_and_ends
-from .missing_markers import propose_labelled_markers
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .reading import with_doubts
 from .role_names import find_patient_columns, find_site_columns
@@ -263,7 +262,6 @@ def _with_markers(table: Table, declared: TableSpec, remarks: list[str]) -> Tabl
     A text that is an answer in one column, as `-` is beside `+`, is a marker only in the others.
     """
     check_markers(table.files, declared)
-    declared = propose_labelled_markers(table.files, declared, remarks)
     classes = {*declared.positive, *declared.negative, declared.positive_class} - {""}
     answers: set[str] = set()
     markers: list[tuple[str, str]] = []

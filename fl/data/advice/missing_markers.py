@@ -1,10 +1,9 @@
-"""Doubts declared values that match nothing, and proposes markers of missing ones from labels."""
+"""Warns about markers of missing values, and about labelled codes that may be such markers."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from ...readers.cells import read_names
-from ...readers.codebook import find_doubtful_codes, is_outlying
+from ...readers.codebook import find_doubtful_codes
 from ...readers.codes import match_name
 from ...readers.missing_values import is_missing_marker
 from ...readers.table import Table
@@ -15,7 +14,7 @@ from ..spec import TableSpec
 
 
 def warn_of_markers(tables: Sequence[Table], spec: TableSpec) -> Iterator[str]:
-    """Name the declared values that match no cell, and the codes that may lack a marker."""
+    """Name the declared values that match no cell, and say how labelled codes were read."""
     for key, entries in _list_unmatched(tables, spec):
         if entries:
             parts = [part for text in entries for part in split_marker(text)]
@@ -23,6 +22,13 @@ def warn_of_markers(tables: Sequence[Table], spec: TableSpec) -> Iterator[str]:
             if len(parts) > len(entries):
                 remark += f"; list several values one by one, as in {format_list(parts)}"
             yield remark
+
+    for name in dict.fromkeys(name for table in tables for name in table.emptied):
+        emptied = {pair for table in tables for pair in table.emptied.get(name, {}).items()}
+        if emptied:
+            listed = format_names([f"{code} = {label}" for code, label in sorted(emptied)])
+            remedy = "if that is a value, change its label in the file"
+            yield f"{name!r} is missing where it is {listed}: {remedy}"
 
     codes = dict.fromkeys(code for table in tables for code in _list_doubtful(table, spec))
     for name, code, label in codes:
@@ -44,28 +50,6 @@ def _list_unmatched(tables: Sequence[Table], spec: TableSpec) -> Iterator[tuple[
             columns = (table.cells(name) for table in tables for name in names)
             texts = {text for cells in columns for text in read_names(cells, frozenset()).texts}
             yield key, [value for value in own if not match_name(value, texts, any_case=True)]
-
-
-def propose_labelled_markers(
-    tables: Sequence[Table], spec: TableSpec, remarks: list[str]
-) -> TableSpec:
-    """Declare the codes such as 99 = "Not tested", if they lie apart from all sites' values."""
-    markers = dict(spec.missing_where)
-    for name, code, label in (found for table in tables for found in _list_doubtful(table, spec)):
-        is_taken = code in (*markers.get(name, ()), *spec.named_values(name), *spec.negative)
-        if is_taken or any(name not in table.names for table in tables):
-            continue
-        values: set[str] = set()
-        for table in tables:
-            texts = read_names(table.cells(name), spec.gaps(name)).texts
-            values |= {*texts} - find_doubtful_codes(table.labels.get(name, {}))
-        if is_outlying(code, values):
-            markers[name] = (*markers.get(name, ()), code)
-            remarks.append(
-                f"{name}: {code} is listed under data.missing.where, because its label is "
-                f"{quote_cell(label)}"
-            )
-    return replace(spec, missing_where=markers)
 
 
 def _list_doubtful(table: Table, spec: TableSpec) -> Iterator[tuple[str, str, str]]:

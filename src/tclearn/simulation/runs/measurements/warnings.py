@@ -56,6 +56,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
     """Yield a sentence for each sign that the run's model or settings are poor."""
     is_finished = outcome.ending is Ending.FINISHED
     has_result = is_finished or outcome.accepted_count > 0
+    yield from (f"data: {remark}" for remark in coalition.cohort.marker_remarks)
     if is_finished and not outcome.accepted_count and not scenario.faults:
         yield f"no model was accepted, although the scenario has no faults{_cause(outcome)}"
     elif has_result and outcome.stopped_by is None and outcome.on_test is not None:
