@@ -134,6 +134,43 @@ def test_a_change_acts_and_keeps_the_rest_of_the_base(base, way, key, value, pat
     assert find(resolve_scenario(WAYS[way](key, value)), path) == expected
 
 
+OTHER_KINDS = """
+scenario: x
+model: {kind: logistic, from_zero: true}
+network: {latency: {distribution: uniform, low: 1 ms, high: 9 ms}}
+"""
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    ("key", "value", "same_as"),
+    [
+        ("model.hidden", [8], "model={kind: mlp, hidden: [8]}"),
+        ("network.latency.distribution", "lognormal", "network={}"),
+        ("network.latency.mean", "40 ms", "network={}"),
+        (
+            "network.latency.distribution",
+            "gamma",
+            "network.latency={distribution: gamma, mean: 40 ms, deviation: 10 ms}",
+        ),
+    ],
+)
+def test_a_key_of_another_kind_starts_from_the_default_section(base, way, key, value, same_as):
+    base.write_text(OTHER_KINDS, "utf-8")
+    assert change(way, key, value) == resolve_scenario(load(base, [same_as]))
+
+
+@pytest.mark.parametrize("kind", ["model.kind=logistic", "model=logistic", "model.kind=cnn"])
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_key_does_not_overrule_the_kind_that_an_override_names(base, kind, order):
+    base.write_text(OTHER_KINDS, "utf-8")
+    settings = [kind, "model.hidden=[8]"][::order]
+    with pytest.raises(ScenarioError, match="hidden"):
+        load(base, settings)
+    with pytest.raises(ScenarioError, match="hidden"):
+        first_cell({}, *settings)
+
+
 def test_the_axis_overrules_the_command_line_and_that_the_study(base):
     keys = {"training": {"epochs": 3, "batch_size": 3, "prox": 3}}
     sweep = {"sweep": {"axis": {"label": {"training.prox": 5}}}}

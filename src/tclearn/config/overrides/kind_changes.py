@@ -1,4 +1,4 @@
-"""Finds the keys that a change of kind leaves over: `model.kind=cnn` has no `hidden`."""
+"""Finds the keys that a change of kind drops or needs: `model.kind=cnn` has no `hidden`."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -40,6 +40,35 @@ def find_stale_keys(
     """The keys of a mapping that its former kind had, and its present one does not."""
     old, new = list_keys_of_kind(before, path, grammar), list_keys_of_kind(after, path, grammar)
     return [key for key in after if key in old - new] if new else []
+
+
+def find_implied_kind(
+    section: Mapping[str, Tree], key: YamlPath, grammar: JsonSchema
+) -> dict[str, Tree]:
+    """Return the section's default kind if a key fits that kind, but not the present one.
+
+    For `model.hidden` on a logistic model, this is ``{"kind": "mlp"}``; usually it is empty.
+    """
+    path, name = key[:-1], key[-1]
+    default = default_at(path, grammar)
+    if not isinstance(default, dict):
+        return {}
+    present = list_keys_of_kind(section, path, grammar)
+    if not present or name not in list_keys_of_kind(default, path, grammar) - present:
+        return {}
+    return {kind: default[kind] for kind in KIND_KEYS if kind in default}
+
+
+def find_required_defaults(
+    section: Mapping[str, Tree], path: YamlPath, grammar: JsonSchema
+) -> dict[str, Tree]:
+    """Return the values of the default section that a section of this kind needs, and lacks."""
+    default = default_at(path, grammar)
+    if not isinstance(default, dict):
+        return {}
+    variants = _list_variants(section, path, grammar)
+    required = {key for variant in variants for key in variant.get("required", ())}
+    return {key: value for key, value in default.items() if key in required - section.keys()}
 
 
 def list_keys_of_kind(mapping: Mapping[str, Tree], path: YamlPath, grammar: JsonSchema) -> set[str]:

@@ -10,7 +10,13 @@ from tclearn.fl.readers.text import normalise_text
 from ..constraints.checks import Path as YamlPath
 from ..errors import DroppedSettingWarning, ScenarioError, sanitise_input
 from ..mistakes import Mistake, Place
-from ..overrides.kind_changes import KIND_KEYS, find_stale_keys, find_unfit_keys
+from ..overrides.kind_changes import (
+    KIND_KEYS,
+    find_implied_kind,
+    find_required_defaults,
+    find_stale_keys,
+    find_unfit_keys,
+)
 from ..schema.data_section import find_source_keys
 from ..schema.fields import describe_value
 from ..schema.removal import NONE
@@ -137,6 +143,7 @@ class Setter:
             path, container[index] = (*path, index), value
         elif isinstance(container, dict):
             self._expand(container, path, {step: value})
+            self._take_implied_kind(container, path, step)
             old = container.get(step)
             if (*path, step) in (("data",), ("scenario", "data")):
                 kept = find_source_keys(old, value)
@@ -149,7 +156,7 @@ class Setter:
             if (*path[-1:], step) == ("protocol", "quorum"):
                 self._drop_rule(container, path, value)
             before, container[step] = dict(container), value
-            self._drop_stale_keys(before, container, path, step)
+            self._fit_other_keys(before, container, path, step)
             path = (*path, step)
         else:
             raise self._no_container(container, path)
@@ -201,11 +208,21 @@ class Setter:
         if is_replaced and (*path, "rule") not in self._document.overrides:
             protocol.pop("rule", None)
 
-    def _drop_stale_keys(
+    def _take_implied_kind(self, section: dict[str, Tree], path: YamlPath, step: str) -> None:
+        """Return to the default kind if a key needs it, unless an override has chosen another."""
+        for key, kind in find_implied_kind(section, (*path, step), self._grammar).items():
+            if self._document.overrides.keys().isdisjoint([path, (*path, key)]):
+                before, section[key] = dict(section), kind
+                note = f"{self._place} changes {dotted((*path, key))} to {kind}"
+                warn(note, DroppedSettingWarning, stacklevel=2)
+                self._fit_other_keys(before, section, path, key)
+
+    def _fit_other_keys(
         self, before: dict[str, Tree], after: dict[str, Tree], path: YamlPath, step: str
     ) -> None:
-        """Drop the keys of the former choice at `step`, unless the user has just set them."""
+        """Fit a section to the new choice at `step`, but keep what the user has just set."""
         if step in KIND_KEYS:
+            after |= find_required_defaults(after, path, self._grammar)
             stale = find_stale_keys(before, after, path, self._grammar)
         else:
             stale = find_unfit_keys(after, (*path, step), self._grammar)
