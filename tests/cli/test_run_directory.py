@@ -34,15 +34,25 @@ def test_a_run_takes_an_empty_directory_once(tmp_path: Path) -> None:
     assert (directory.path / "scenario.yaml").read_text() == "scenario: x\n"
 
 
-def test_of_two_runs_that_start_at_once_one_gets_the_directory(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    directory = RunDirectory(tmp_path)
-    directory.create("scenario: x\n", {"status": "running"})
-    monkeypatch.setattr(RunDirectory, "check_free", lambda _: None)  # it looked a moment too early
-    with pytest.raises(StoreError, match="contains another run"):
-        directory.create("scenario: y\n", {})
+def test_of_two_runs_that_start_at_once_one_gets_the_directory(tmp_path: Path) -> None:
+    second = RunDirectory(tmp_path)
+    with RunDirectory(tmp_path) as first:
+        first.lock()
+        second.check_free()  # it looks a moment too early
+        with pytest.raises(StoreError, match="another process"):
+            second.lock()
+        first.create("scenario: x\n", {"status": "running"})
+    with second, pytest.raises(StoreError, match="contains another run"):  # noqa: PT012
+        second.lock()
+        second.create("scenario: y\n", {})
     assert '"running"' in (tmp_path / "run.json").read_text()
+
+
+def test_a_run_that_dies_before_its_summary_leaves_the_directory_free(tmp_path, monkeypatch):
+    monkeypatch.setattr(RunDirectory, "write_summary", refusing(errno.EINTR))
+    with pytest.raises(InterruptedError):
+        RunDirectory(tmp_path).create("scenario: x\n", {"status": "running"})
+    RunDirectory(tmp_path).check_free()
 
 
 def test_runs_without_a_name_are_numbered(tmp_path: Path) -> None:

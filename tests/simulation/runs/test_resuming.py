@@ -163,9 +163,11 @@ def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> N
     assert resume(tmp_path).status == "finished"
 
 
-def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_path: Path) -> None:
+def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_path, monkeypatch):
     settings = ("rounds=4", "faults=[]", *CHEAPER, "ledger.barrier_every=2")
     stopped_after(tmp_path, load("quickstart", settings), events=100)
+    # Installing the version that began it would not help, so that must not be the advice.
+    monkeypatch.setattr("tclearn.simulation.runs.writing.resuming.written_by", lambda *_: False)
     with pytest.raises(StoreError, match="stopped before its first resume point; run it again"):
         resume(tmp_path)
     assert read_summary(tmp_path).status == "interrupted"

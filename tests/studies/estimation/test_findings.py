@@ -275,6 +275,9 @@ def test_a_study_is_data_frames(tmp_path: Path) -> None:
     (tmp_path / "study.json").write_text('{"status": "interrupted", "repeat": "tclearn study x"}')
     with pytest.raises(ReportError, match=r"is not finished \(interrupted\); resume it with: tcl"):
         load_study(tmp_path)
+    (tmp_path / "study.json").write_text('{"environment": {"tclearn": "0.11.0"}}')
+    with pytest.raises(ReportError, match=r"install tclearn 0\.11\.0"):
+        load_study(tmp_path)
     (tmp_path / RESULTS_FILE).write_bytes(as_json(results))
     study = load_study(tmp_path)
     assert study.axes == ("hospitals", "adversary", "faulty")

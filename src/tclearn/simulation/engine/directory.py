@@ -304,14 +304,13 @@ class RunDirectory(ResultDirectory):
         summary: Mapping[str, Any],
         inputs: Mapping[str, bytes] = MappingProxyType({}),
     ) -> None:
-        """Create the directory with the scenario, the files it names, and a first summary."""
+        """Create the directory with the scenario, the files it names, and a first summary.
+
+        Call `lock` first if another run may start in the same directory.
+        """
         self.check_free()
         with self.writing():
             self.path.mkdir(parents=True, exist_ok=True)
-            try:  # of two runs that start at once, only one creates this file
-                (self.path / SUMMARY_FILE).touch(exist_ok=False)
-            except FileExistsError:
-                raise self.occupied(SUMMARY_FILE) from None
         self.write_summary(summary)
         self.write(SCENARIO_FILE, scenario_text.encode())
         for name, content in inputs.items():

@@ -13,6 +13,7 @@ from tclearn.ledger.audit.target import LEDGER_FOLDER, replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
 from tclearn.ledger.format.block import Block, core_hash, written_by
+from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, is_ledger, segment_path
 from tclearn.osutil.unpacked import check_changeable
@@ -62,6 +63,7 @@ def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
     reference = open_chain(run)
     reference.check_undisputed()
     genesis = read_genesis_file(segment_path(reference.directory, 0))
+    _check_resume_point(run, genesis)
     _check_sources(run, genesis)
     try:
         inputs = rebuild(run, genesis, data)
@@ -79,14 +81,22 @@ def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
         )
     if inputs.unopened:
         raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
-    if inputs.scenario.ledger.barrier_every is None:
+    _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
+    # The run keeps its launch, or its signatures would no longer verify.
+    return replace(inputs, coalition=replace(inputs.coalition, genesis=genesis)), reference
+
+
+def _check_resume_point(run: Path, genesis: Block) -> None:
+    """Reject a run that no version could resume, before another version is recommended."""
+    if (run / BARRIER_FILE).exists():
+        return
+    launch = genesis.seal.launch
+    if launch is not None and launch.barrier_every is None:
         raise StoreError(
             f"{run} cannot be resumed: its scenario has no resume points; set ledger.barrier_every "
             "to a number of blocks for runs that may be stopped"
         )
-    _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
-    # The run keeps its launch, or its signatures would no longer verify.
-    return replace(inputs, coalition=replace(inputs.coalition, genesis=genesis)), reference
+    RunDirectory(run).last_barrier()  # raises, because the run stopped before the first one
 
 
 def _check_sources(run: Path, genesis: Block) -> None:
