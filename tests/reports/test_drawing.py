@@ -19,6 +19,7 @@ from tclearn.reports.charts.chart import (
     Line,
     LineChart,
     NodeKind,
+    PanelChart,
     QuorumChart,
     RadarChart,
 )
@@ -79,6 +80,43 @@ def test_names_along_an_axis_are_drawn_as_they_are() -> None:
     bars = (Bars("", (2**70, 2, 3), "accepted"),)
     drawn = unescape(svg(BarChart("bars", "", "", ChartAxis(""), ChartAxis("n"), names, bars), 900))
     assert all(name in drawn for name in names)
+
+
+KEYWORDS = """
+await break case catch class const continue debugger default delete do else enum export
+extends false finally for function if implements import in instanceof interface let new null package
+private protected public return static super switch this throw true try typeof var void while with
+yield undefined NaN Infinity arguments eval datum event item parent"""
+PROPERTIES = """
+constructor hasOwnProperty isPrototypeOf propertyIsEnumerable toLocaleString toString
+valueOf __proto__ __defineGetter__ __defineSetter__ __lookupGetter__ __lookupSetter__ prototype
+length name toJSON then"""
+
+
+@pytest.mark.parametrize(
+    "names",
+    [KEYWORDS.split(), PROPERTIES.split(), ['a id="svg"', '="url(#a)"', '"if"', 'if"', "a.b[0]"]],
+    ids=["keywords", "properties", "syntax"],
+)
+def test_names_that_mean_something_to_vega_are_drawn_as_text(names):
+    names = tuple(names)
+    plain = ChartAxis("")
+    ones = (1,) * len(names)
+    series = tuple(Bars(name, (1,), "global") for name in names)
+    lines = tuple(Line(name, (1, 2), (1, 2), "global", "line") for name in names)
+    titled = tuple(LineChart("panel", name, "", X, Y, (THEORY,)) for name in names[:12])
+    charts = (
+        BarChart("places", "", "", plain, Y, names, (Bars("", ones, "global"),), horizontal=True),
+        BarChart("series", "", "", plain, Y, ("a",), series),
+        LineChart("lines", "", "", X, Y, lines),
+        HeatMap("heat", "", "", plain, plain, ("a",), names, ((0.5,),) * len(names), Y),
+        PanelChart("panels", "", "", X, Y, titled, 3),
+    )
+    for chart in charts:
+        texts = set(map(unescape, re.findall(r">([^<>]+)</t(?:ext|span)>", svg(chart, 900))))
+        # Vega's legends end after 30 entries.
+        shown = {"series": 29, "lines": 29, "panels": 12}.get(chart.key)
+        assert texts >= set(names[:shown]), chart.key
 
 
 @pytest.mark.parametrize("form", get_args(Format))

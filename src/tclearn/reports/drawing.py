@@ -62,6 +62,17 @@ _UNDRAWABLE: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\\\ud800-\udfff\uff
 """Characters that SVG forbids, and the backslash: vl-convert interprets escapes, and aborts the
 process if the result is not valid SVG.
 """
+_MISREAD: Final = re.compile(
+    r'(?<![^"])(if|constructor|hasOwnProperty|isPrototypeOf|propertyIsEnumerable|to(?:Locale)?String'
+    r'|valueOf|__proto__|__(?:define|lookup)[GS]etter__)(?![^"])'
+)
+"""The strings that Vega's expression parser takes for identifiers, alone or in double quotes: `if`
+and the properties of JavaScript's `Object.prototype`.
+"""
+_GUARD: Final = "\N{WORD JOINER}"
+"""A character of no width, which follows each of those strings while a chart is drawn."""
+_ID: Final = re.compile(r'( id="|="url\(#)(\w+)(?=[^<>]*>)')
+"""The definition of an id, or a reference to it, inside a tag."""
 
 
 def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
@@ -92,10 +103,9 @@ def _draw_with_vega(chart: VegaChart, width_px: int, background: str | None) -> 
     drawn = str(_vega().vegalite_to_svg(described, vl_version=_VERSION))
     # Vega's id counter runs across drawings. Ids must be unique in a page, and reproducible in a
     # file.
-    ids = {name: str(number) for number, name in enumerate(re.findall(r' id="(\w+)"', drawn))}
-    for name, number in ids.items():
-        drawn = re.sub(rf"\b{name}\b", f"{chart.key}-{width_px}-{number}", drawn)
-    return drawn
+    defined = (name for start, name in _ID.findall(drawn) if start == ' id="')
+    ids = {name: f"{chart.key}-{width_px}-{number}" for number, name in enumerate(defined)}
+    return _ID.sub(lambda match: match[1] + ids[match[2]], drawn).replace(_GUARD, "")
 
 
 def write_figures(charts: Sequence[Chart | Diagram], folder: Path, form: Format) -> list[Path]:
@@ -159,12 +169,12 @@ def _file(chart: Chart | Diagram, form: Format) -> bytes:
 
 
 def _drawable(value: Any) -> Any:
-    """Copy a Vega-Lite specification, replacing characters and integers that cannot be drawn."""
+    """Copy a Vega-Lite specification, replacing the text and integers that cannot be drawn."""
     match value:
         case int() if abs(value) >= 2**53:
             return float(value)
         case str():
-            return _replace_undrawable(value)
+            return _MISREAD.sub(rf"\1{_GUARD}", _replace_undrawable(value))
         case dict():
             return {key: _drawable(each) for key, each in value.items()}
         case list() | tuple():
