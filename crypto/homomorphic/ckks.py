@@ -28,6 +28,7 @@ from ..errors import HomomorphicError
 from .seal import (
     KEY_SLACK,
     WORD_SIZE,
+    check_evaluation_keys,
     ciphertext_form,
     ciphertext_size,
     decompress,
@@ -170,7 +171,9 @@ def encrypt_to(parameters: CkksParameters, public_key: bytes, values: ArrayLike)
     """
     seal = sealapi()
     context = _context(parameters)
-    key = load(seal.PublicKey(), context, decompress(public_key, _key_size(parameters, 2)))
+    body = decompress(public_key, _key_size(parameters, 2))
+    ciphertext_form(body)  # a public key is an encryption of zero
+    key = load(seal.PublicKey(), context, body)
     encrypted = seal.Ciphertext()
     with seal_errors("encrypting"):
         seal.Encryptor(context, key).encrypt(_encode(parameters, values), encrypted)
@@ -193,10 +196,12 @@ class CkksEvaluator:
         """How often each operation was carried out, by its name in SEAL."""
         self._evaluator = seal.Evaluator(context)
         body = decompress(keys.relinearisation, size)
+        check_evaluation_keys(body, 1, parameters.depth + 1)
         self._relinearisation = load(seal.RelinKeys(), context, body)
         self._rotations = None
         if keys.rotations:
             body = decompress(keys.rotations, STEPS_MAX * size + parameters.degree * WORD_SIZE)
+            check_evaluation_keys(body, parameters.degree, parameters.depth + 1)
             self._rotations = load(seal.GaloisKeys(), context, body)
 
     def read(self, data: bytes) -> Encrypted:

@@ -137,3 +137,28 @@ def test_a_key_of_other_parameters_is_refused(owner: Owner) -> None:
         encrypt_to(other, owner.key.public_key(), [1.0])
     with pytest.raises(HomomorphicError, match=r"expected|SEAL says"):
         CkksEvaluator(other, owner.keys)
+
+
+def test_keys_with_compressed_or_too_many_parts_never_reach_seal(owner, monkeypatch):
+    body = bytes(body_of(owner.keys.relinearisation))
+    start, first = body[:48], body[48 : 48 + HEADER.unpack_from(body, 48)[-1]]
+    rest = body[48 + len(first) :]
+    packed = file_of(zstandard.compress(first[16:]), compression=2)
+    seed = len(first) - 81
+    refused = [
+        start + packed + rest,
+        start + first[: seed + 5] + b"\2" + first[seed + 6 :] + rest,
+        body[:32] + struct.pack("<Q", 2**40) + body[40:],
+        body[:40] + struct.pack("<Q", 1000) + body[48:],
+        body[:44],
+    ]
+    public = body_of(owner.key.public_key())
+    public[73 + 5] = 2  # the compression of its coefficients
+
+    monkeypatch.setattr("tclearn.crypto.homomorphic.ckks.load", lambda *_: None)
+    for keys in map(file_of, refused):
+        for each in EvaluationKeys(keys, b""), EvaluationKeys(owner.keys.relinearisation, keys):
+            with pytest.raises(HomomorphicError):
+                CkksEvaluator(owner.parameters, each)
+    with pytest.raises(HomomorphicError, match="bytes of a ciphertext"):
+        encrypt_to(owner.parameters, file_of(bytes(public)), [1.0])
