@@ -72,7 +72,7 @@ class Bar(Progress):
     def _speak(self, task_id: TaskID) -> None:
         if self._speaks and monotonic() - self._spoke_s >= SILENCE_MAX_S:
             self._spoke_s = monotonic()
-            task = self._tasks[task_id]
+            task = next(task for task in self.tasks if task.id == task_id)
             done = "" if task.total is None else f", {task.percentage:.0f} %"
             left_s = task.time_remaining if self._shows_remaining else None
             left = f", about {rough_time(left_s)} left" if left_s else ""
