@@ -10,6 +10,7 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
+from tclearn.fl.data.advice.column_warnings import warn_of_numbers
 from tclearn.loading.scenario import load
 from tests.support.program import called
 from tests.support.tables import written
@@ -251,3 +252,19 @@ def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
     assert model.categories["=risk"].keys() == {"=1+1", "@home", "-3"}
     assert set(pd.read_csv("runs/mine.csv")["'=risk"]) == {"'=1+1", "'@home", "-3"}
     assert model(model.tensor(frame)).isfinite().all()
+
+
+@pytest.mark.parametrize(
+    ("extra", "reached"),
+    [
+        ([65526], "65526"),
+        ([455, 65511, 65512, 65526], "65526"),
+        ([-70000], "-70000"),
+        ([900], None),
+    ],
+)
+def test_a_few_impossible_values_are_remarked_on(extra, reached):
+    ages = np.append(np.random.default_rng(1).integers(18, 95, 500), extra).astype(float)
+    remarks = [remark.text for remark in warn_of_numbers("age", ages, {})]
+    assert len(remarks) == (reached is not None)
+    assert all(reached in remark for remark in remarks)

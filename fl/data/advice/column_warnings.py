@@ -30,6 +30,9 @@ ROWS_MAX: Final = 20_000
 """Rows by which it is judged whether a column counts the rows."""
 
 _EXAMPLES_MAX: Final = 3
+_OUTLIER_GAP_RANGES: Final = 50
+"""Skewed laboratory values often leave smaller gaps, in multiples of the other values' range."""
+_OUTLIER_SHARE_MAX: Final = 0.01
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
 SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
@@ -121,7 +124,27 @@ def _warn_of_values(
             f"is {value:g} in {count} rows, {doubt}, set {setting}{advice}",
             f"is {value:g} in some rows, {doubt}, list it under data.missing.where{advice}",
         )
+    yield from _warn_of_outliers(column[~np.isnan(column) & ~np.isin(column, list(placeholders))])
     yield from _compare_numbers(column, placeholders, by_site)
+
+
+def _warn_of_outliers(present: Measurements) -> Iterator[Remark]:
+    """Remark on a few values that a gap of many times the range of all others sets apart."""
+    values = np.unique(present)
+    if len(values) <= CODES_MAX:
+        return
+    at = int(np.diff(values).argmax())
+    below, above = present[present <= values[at]], present[present > values[at]]
+    few, others = sorted((below, above), key=len)
+    is_rare = len(few) <= max(1, _OUTLIER_SHARE_MAX * len(present))
+    if is_rare and values[at + 1] - values[at] > _OUTLIER_GAP_RANGES * np.ptp(others):
+        extreme = values[-1] if few is above else values[0]
+        advice = "correct it, or list it under data.missing.where"
+        yield Remark(
+            f"reaches {extreme:.12g}, far outside the usual {others.min():g} to {others.max():g}: "
+            f"if that is an error, {advice}",
+            f"has a value far outside its usual range: if that is an error, {advice}",
+        )
 
 
 def _compare_numbers(
