@@ -22,7 +22,7 @@ from ...coalition.learning.setup.step_trial import asks_for_step_limit
 from ...coalition.learning.training.update_log import UpdateOutcome, UpdateRow
 from ...coalition.learning.validation.first_model import find_floor, is_reference
 from ...coalition.outcome import Outcome
-from .rejected_rounds import list_honest_rounds
+from .rejected_rounds import advise_on_noise, list_honest_rounds
 
 _NAMES_MAX: Final = 12
 _REPEATED: Final = 2
@@ -44,7 +44,7 @@ _LIFT: Final = "set validation.checks to [global, local], which gives up the lim
 
 def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
     """Yield a sentence for each side effect of the floor and the step limit, with its remedy."""
-    yield from _warn_of_floor(coalition, outcome)
+    yield from _warn_of_floor(scenario, coalition, outcome)
     if coalition.plan.step_limit is None:
         if asks_for_step_limit(scenario):
             yield (
@@ -66,7 +66,7 @@ def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome
             yield sentence
 
 
-def _warn_of_floor(coalition: Coalition, outcome: Outcome) -> Iterator[str]:
+def _warn_of_floor(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
     """Yield a sentence if the first vote refused honest candidates repeatedly, or all of them."""
     accepted = (row.height for row in outcome.rounds if row.type is RecordType.ACCEPTED)
     first_accepted = min(accepted, default=math.inf)
@@ -88,9 +88,10 @@ def _warn_of_floor(coalition: Coalition, outcome: Outcome) -> Iterator[str]:
     floor_ppm = find_floor(plan, first)
     points = math.ceil((floor_ppm - scores[0]) / 10_000)
     if points > 0:
+        remedy = advise_on_noise(scenario) or "change training.learning_rate"
         yield (
             f"the first vote rejected {plural(len(scores), 'honest candidate')} below its floor of "
-            f"{percent(floor_ppm)} on G; change training.learning_rate or, if the model only "
+            f"{percent(floor_ppm)} on G; {remedy} or, if the model only "
             f"starts slowly, set validation.epsilon_global to {points} %"
         )
 

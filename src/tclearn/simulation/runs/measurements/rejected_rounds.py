@@ -47,6 +47,13 @@ def warn_of_rejected_rounds(scenario: Scenario, outcome: Outcome) -> Iterator[st
     yield f"the hospitals rejected {len(rejected)} of {rounds}, mostly {_explain(scenario, reason)}"
 
 
+def advise_on_noise(scenario: Scenario) -> str | None:
+    """The remedy for hospital-level noise, if there is any: no learning rate changes its size."""
+    if scenario.privacy is None or scenario.privacy.level != "hospital":
+        return None
+    return "reduce the noise with a lower privacy.clip or a higher privacy.epsilon"
+
+
 def _list_rejected(outcome: Outcome) -> list[RoundRow]:
     """The honest rounds that were lost to verdicts, and not to an outage or a timeout."""
     return [
@@ -69,7 +76,8 @@ def _explain(scenario: Scenario, reason: str) -> str:
             "or non-IID, raise validation.epsilon_local"
         )
     if reason == Reason.TOO_FAR:
-        return "because the step's norm was too large; try a lower training.learning_rate"
+        remedy = advise_on_noise(scenario) or "try a lower training.learning_rate"
+        return f"because the step's norm was too large; {remedy}"
     return f"with the reason '{reason}'"
 
 
@@ -85,5 +93,6 @@ def _advise_on_training(scenario: Scenario) -> str:
     if score in ("accuracy", "likelihood") and is_weighted:
         return "training.class_weights works against this score: set validation.score to auroc"
     if scenario.privacy is not None:
-        return "the noise of privacy may be the cause: try a lower privacy.clip or learning rate"
+        remedy = advise_on_noise(scenario) or "try a lower privacy.clip or learning rate"
+        return f"the noise of privacy may be the cause: {remedy}"
     return "try a lower training.learning_rate, or fewer rounds if the model overfits"
