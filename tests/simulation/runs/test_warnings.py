@@ -15,8 +15,9 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
+from tclearn.simulation.runs.measurements.false_shares import warn_of_false_shares
 from tclearn.simulation.runs.measurements.model_quality import Comparison
-from tclearn.simulation.runs.measurements.warnings import list_warnings, warn_of_false_shares
+from tclearn.simulation.runs.measurements.warnings import list_warnings
 from tests.support.advice import read_advice
 from tests.support.pretrained import write_pretrained
 from tests.support.program import tclearn, unwrapped
@@ -79,6 +80,13 @@ def test_the_warnings_of_a_private_run_advise_only_what_privacy_allows(file, sco
     advised = read_advice(warnings_of(file, *settings))
     assert advised
     assert load(file, [*settings, *advised]) != load(file, settings)
+
+
+def test_no_learning_rate_is_advised_against_hospital_level_noise(file):
+    noised = "privacy={level: hospital, epsilon: 1}"
+    warnings = warnings_of(file, "rounds=1", "seed=42", "model=logistic", noised)
+    assert "privacy.clip" in warnings
+    assert "learning_rate" not in warnings
 
 
 def test_a_model_that_predicts_one_class_gets_its_auroc_and_a_remedy(file):
@@ -169,19 +177,24 @@ def test_a_ruined_model_is_named_in_the_summary_and_on_the_page(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("settings", "warns"),
+    ("settings", "advice"),
     [
-        (["hospitals=8"], True),
-        (["hospitals=7"], False),
-        (["hospitals=8", "protection.aggregation=masking"], False),
+        (["hospitals=8"], ['protection.aggregation="masking"']),
+        (["hospitals=7"], []),
+        (["hospitals=5", "protection.openers=5"], ["protection.openers=4"]),
+        (["hospitals=7", "protection.openers=6"], ["protection.openers=5"]),
+        (["hospitals=8", "protection.aggregation=masking"], []),
+        (["hospitals=8", "protection.aggregation=he-single-key"], []),
     ],
 )
-def test_a_large_encrypted_run_advises_masks(tmp_path, settings, warns):
+def test_false_shares_are_warned_of_where_tolerated_liars_can_spoil_a_sum(
+    tmp_path, settings, advice
+):
     file = tmp_path / "encrypted.yaml"
     file.write_text(
         "{scenario: encrypted, hospitals: 4, training: {scheme: fedavg}, proof: {norm_bound: 1.0},"
         " protection: {aggregation: he-threshold}}",
         "utf-8",
     )
-    advised = read_advice(" ".join(warn_of_false_shares(load(file, settings))))
-    assert advised == ['protection.aggregation="masking"'] * warns
+    scenario = load(file, settings)
+    assert read_advice(" ".join(warn_of_false_shares(scenario, bootstrap(scenario).plan))) == advice

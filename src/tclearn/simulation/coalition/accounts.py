@@ -28,6 +28,12 @@ WITHDRAWN: Final = "patients have withdrawn their consent"
 """The reason why a hospital may not train."""
 AGAINST_GRADIENT: Final = "the update goes against the gradient on G"
 """The reason why a hospital discards its own update."""
+FALSE_SHARES: Final = "decryption shares were false"
+"""The reason why a complete decryption failed under an honest leader."""
+FALSE_SHARES_OR_UPDATE: Final = "decryption shares or the leader's own update were false"
+"""The reason why a complete decryption failed under a Byzantine leader."""
+LATE_SHARES: Final = "decryption shares were late"
+"""The reason why a decryption was incomplete when its slot ended."""
 
 
 @unique
@@ -112,7 +118,7 @@ class SlotLoss:
     hospitals: tuple[str, ...] = ()
     """The hospitals that the cause concerns: the leader, the missing authors or the rejecters."""
     detail: str = ""
-    """The commonest reason of the rejecters or abstainers, or the numbers of a hidden sum."""
+    """The commonest reason of the rejecters or abstainers, or why a hidden sum failed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -157,6 +157,12 @@ class Accountant:
         """A leader found that nothing follows from its updates."""
         self._events(slot).is_abandoned = True
 
+    def decrypting(self, slot: int, silent: frozenset[NodeId], *, has_failed: bool) -> None:
+        """A leader lacks the decryption shares of some holders, or has got a wrong result."""
+        events = self._events(slot)
+        events.silent_holders = silent
+        events.has_failed_decryption |= has_failed
+
     def awaits_deadline(self, slot: int, time_us: int) -> None:
         """A hospital has the certificate of an empty block before the block's deadline."""
         events = self._events(slot)

@@ -15,7 +15,16 @@ from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState, build_roster
 
-from ..accounts import WITHHELD, Cause, ReceivedUpdates, SlotLoss, describe_short_sum
+from ..accounts import (
+    FALSE_SHARES,
+    FALSE_SHARES_OR_UPDATE,
+    LATE_SHARES,
+    WITHHELD,
+    Cause,
+    ReceivedUpdates,
+    SlotLoss,
+    describe_short_sum,
+)
 from ..governance.agenda import is_training_over
 from ..learning.combination.sum_sizes import count_summed_min
 
@@ -36,6 +45,10 @@ class SlotEvents:
     """The suspects that the leader left out of its masked sum."""
     is_abandoned: bool = False
     """Whether the leader found that nothing follows from its updates."""
+    silent_holders: frozenset[NodeId] = frozenset()
+    """The key holders whose decryption share the leader has asked for, and not received."""
+    has_failed_decryption: bool = False
+    """Whether a complete set of decryption shares gave a wrong result."""
     is_proposed: bool = False
     """Whether the leader signed a proposal."""
     certified_early_us: int | None = None
@@ -144,10 +157,23 @@ class DecidedSlot:
             cannot_train = state.leader in events.abstentions or state.leader in state.excluded
             return self._name_abstainers() if cannot_train else None
         if self.scenario.encrypts_updates:
-            return SlotLoss(Cause.UNOPENED_SUM)
+            return self._explain_decryption()
         if state.genesis.masks:
             return None  # enough valid masked updates always make a collection
         return SlotLoss(Cause.REFUSED_UPDATES) if events.is_abandoned else None
+
+    def _explain_decryption(self) -> SlotLoss:
+        """Whether the shares of an encrypted sum were false, late, or both."""
+        events = self.events
+        if not self.scenario.data.behaviour.explains_failed_decryption:
+            return SlotLoss(Cause.UNOPENED_SUM)
+        details = []
+        if events.has_failed_decryption:
+            # A leader checks the ciphertexts of all contributors except itself.
+            details.append(FALSE_SHARES_OR_UPDATE if self.has_byzantine_leader else FALSE_SHARES)
+        if events.silent_holders:
+            details.append(LATE_SHARES)
+        return SlotLoss(Cause.UNOPENED_SUM, sort_names(events.silent_holders), "; ".join(details))
 
     def _explain_too_few(self, received: ReceivedUpdates) -> SlotLoss:
         late = self.find_late()

@@ -53,6 +53,9 @@ class Observer(Protocol):
     def abandoned(self, slot: int) -> None:
         """A leader could build no candidate from the updates that it received."""
 
+    def decrypting(self, slot: int, silent: frozenset[NodeId], *, has_failed: bool) -> None:
+        """A leader lacks the decryption shares of some holders, or has got a wrong result."""
+
     def awaits_deadline(self, instance: str, slot: int) -> None:
         """A hospital has a certified empty block, which it records only at the block's time."""
 

@@ -22,7 +22,8 @@ The module of each warning has its limits as constants. A run warns in these cas
   the tolerance against halts or forks; a large trust graph may get only bounds.
 - An honest hospital is quarantined.
 - A baseline has failed.
-- A fault never acted, or so many hospitals use encryption that false shares could stop training.
+- A fault never acted.
+- Fewer than a third of the hospitals could spoil every decryption of a sum.
 """
 
 from collections import Counter
@@ -33,13 +34,13 @@ from tclearn.config.notes.setting_notes import note_weak_baselines
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, plural
-from tclearn.simulation.coalition.wire.joint_key import ROBUST_HOLDERS_MAX
 
 from ...coalition.accounts import Cause
 from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome
 from ...engine.findings import Ending
 from .account_warnings import warn_of_hospitals, warn_of_idle_faults
+from .false_shares import warn_of_false_shares
 from .held_back import warn_of_held_back
 from .loose_bound import warn_of_loose_bound
 from .mean_risk import warn_of_mean_risk
@@ -76,23 +77,13 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
     if has_baselines and not scenario.data.behaviour.has_fair_baselines:
         yield from note_weak_baselines(scenario)
     yield from outcome.warnings
-    yield from warn_of_false_shares(scenario)
+    yield from warn_of_false_shares(scenario, coalition.plan)
     yield from warn_of_short_timeouts(scenario, coalition, outcome)
     yield from warn_of_network(scenario, outcome.time_us, len(outcome.rounds))
     yield from _warn_of_divergence(scenario, outcome)
     yield from warn_of_held_back(scenario, coalition, outcome)
     yield from warn_of_weak_guide(coalition, outcome)
     yield from warn_of_loose_bound(scenario, coalition.plan, outcome.updates)
-
-
-def warn_of_false_shares(scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence if a leader cannot try enough sets of key holders to avoid all liars."""
-    if scenario.encrypts_updates and len(scenario.hospitals) > ROBUST_HOLDERS_MAX:
-        yield (
-            f"among more than {ROBUST_HOLDERS_MAX} hospitals, fewer than a third can stop "
-            "training with false decryption shares; masks withstand them: write "
-            "protection.aggregation: masking"
-        )
 
 
 def _warn_of_quarantines(scenario: Scenario, outcome: Outcome) -> Iterator[str]:

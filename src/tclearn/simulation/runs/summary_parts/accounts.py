@@ -13,6 +13,7 @@ _ROLES: Final = {
     Cause.SPLIT_VERDICTS: "rejected by ",
     Cause.TOO_FEW_FOR_RULE: "none from ",
     Cause.TOO_FEW_FOR_SUM: "none from ",
+    Cause.UNOPENED_SUM: "missing from ",
 }
 """The words before the hospitals of a loss, where its cause does not say who they are."""
 

@@ -10,6 +10,11 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.state import ChainState
 
 
+def has_joint_key(scenario: Scenario) -> bool:
+    """Whether updates are encrypted under a key of which every hospital holds a share."""
+    return scenario.protection is not None and scenario.protection.aggregation == "he-threshold"
+
+
 def count_encrypted_min(scenario: Scenario) -> int:
     """The fewest updates in a sum that key-share holders decrypt."""
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
