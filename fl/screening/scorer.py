@@ -4,7 +4,7 @@ A logistic model is one weighted sum. In a network with one hidden layer each Re
 the parabola that fits it best on volunteers, and the weights behind it go into the parabola: what
 is left is a sum of squares minus a sum of squares, two products in a row.
 
-A score is the difference of the two classes' outputs: above 0 the second class is predicted.
+A score is the difference of the two classes' outputs, which is the log odds of the second class.
 """
 
 from dataclasses import dataclass
@@ -36,13 +36,16 @@ class Scorer:
     """float64[h, d + 1]: sums whose squares are subtracted; None for a weighted sum."""
 
 
-def build_scorer(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer:
+def build_scorer(
+    spec: ModelSpec, weights: Weights, volunteers: Features, threshold: float = 0.0
+) -> Scorer:
     """Return a model in the form that is computed under encryption.
 
     Args:
         spec: The model.
         weights: Its parameters.
         volunteers: The plaintext records that it may be fitted on, float32[n, d].
+        threshold: The score that divides the classes; a network is fitted best around it.
 
     Raises:
         SpecError: It has more than two classes or more than one hidden layer.
@@ -61,7 +64,7 @@ def build_scorer(spec: ModelSpec, weights: Weights, volunteers: Features) -> Sco
     last = (layers[-1][1] - layers[-1][0]).astype(np.float64)
     if not spec.hidden:
         return Scorer(last[None])
-    return _squares(layers[0].astype(np.float64), last, clip_and_add_bias(volunteers))
+    return _squares(layers[0].astype(np.float64), last, clip_and_add_bias(volunteers), threshold)
 
 
 def scores(scorer: Scorer, features: Features) -> Floats:
@@ -81,11 +84,12 @@ def clip_and_add_bias(features: Features) -> Floats:
     return np.column_stack([cut, np.ones(len(cut))])
 
 
-def _squares(hidden: Floats, last: Floats, volunteers: Floats) -> Scorer:
+def _squares(hidden: Floats, last: Floats, volunteers: Floats, threshold: float) -> Scorer:
     """Replace each ReLU by a parabola: a h^2 + b h + c = a (h + b / 2a)^2 + c - b^2 / 4a."""
     constant = last[-1]
     outputs = np.maximum(volunteers @ hidden.T, 0) @ last[:-1] + constant
-    weights = 1 / (1 + np.abs(outputs))  # near 0 a small error changes a patient's class
+    # Near the threshold, a small error changes a patient's class.
+    weights = 1 / (1 + np.abs(outputs - threshold))
     rows = []
     for row, weight in zip(hidden, last[:-1], strict=True):
         curve, slope, offset = _fit_parabola(volunteers @ row, weights)

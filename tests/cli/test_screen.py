@@ -112,3 +112,37 @@ def test_the_auc_is_the_share_of_pairs_in_order() -> None:
         for well in found[labels == 0]
     ]
     assert auc(found, labels) == pytest.approx(np.mean(pairs))
+
+
+@pytest.mark.parametrize("model", ["{kind: logistic, from_zero: true}", "{kind: mlp, hidden: [4]}"])
+def test_a_rare_outcome_is_screened_at_the_cut_off_of_its_run(tmp_path, model):
+    rng = np.random.default_rng(2)
+    features = rng.normal(size=(800, 2))
+    is_ill = rng.random(800) < 1 / (1 + np.exp(2.2 - 1.2 * features[:, 0]))
+    rows = (f"{a:.3f},{b:.3f},{int(ill)}" for (a, b), ill in zip(features, is_ill, strict=True))
+    (tmp_path / "patients.csv").write_text("\n".join(["a,b,ill", *rows]), "utf-8")
+    scenario, out = tmp_path / "rare.yaml", tmp_path / "run"
+    scenario.write_text(
+        f"{{scenario: rare, hospitals: 2, rounds: 3, model: {model}, screening: {{patients: 20}},"
+        " data: {source: patients.csv, label: ill, test_fraction: 2 %},"
+        " training: {scheme: fedavg, baselines: none},"
+        " validation: {score: likelihood, report: auroc}}",
+        "utf-8",
+    )
+    status, _, err = called("run", str(scenario), "--out", str(out))
+    assert status == 0, err
+    facts = load_run(out).facts
+    stated = {each.metric: each.score for each in facts.performance.scores if each.site is None}
+    screening, diagnoses = facts.screening, facts.screening.diagnoses
+    assert screening.cut_off == facts.performance.cut_off < 0.5
+    assert stated["sensitivity at cut-off"] > stated["sensitivity"]
+    assert 1 - diagnoses.missed / diagnoses.ill == pytest.approx(
+        stated["sensitivity at cut-off"] / 1e6, abs=1e-5
+    )
+    if "logistic" in model:
+        again = json.loads(called("screen", str(out), "--json")[1])
+        assert (again["cut_off"], again["diagnoses"]["missed"]) == (
+            screening.cut_off,
+            diagnoses.missed,
+        )
+        assert f"{screening.cut_off:.3g}" in called("screen", str(out), "--patients", "1")[1]

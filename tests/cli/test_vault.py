@@ -19,6 +19,7 @@ from tclearn.fl.screening.knowledge import find_exposed
 from tclearn.fl.screening.vault import PARAMETERS, plaintexts
 from tclearn.simulation.screening.vault import files
 from tclearn.simulation.screening.vault.owner import VaultOwner
+from tclearn.simulation.screening.vault.store import Vault
 from tests.support.program import tclearn as program
 from tests.support.systems import split_command
 
@@ -103,6 +104,31 @@ def test_a_later_model_scores_old_visits_as_it_would_in_plaintext(copy):
         assert percents == pytest.approx((100 * outputs.softmax(1)[:, 1]).tolist(), abs=0.75)
         assert all(type(each) is int for each in percents)
         assert [each["absent"] for each in visits] == [[], [], ["dose"]]
+
+
+def test_visits_are_classified_at_the_cut_off_of_the_run(copy):
+    run = tclearn.load_run(copy / "lab/run")
+    cut_off = run.facts.performance.cut_off
+    opened = vault(copy, "open cloud/result --key anna/key")
+    assert opened["cut_off"] == pytest.approx(cut_off, abs=1e-6)
+    assert abs(cut_off - 0.5) > 0.001
+
+    result = files.read(files.ResultFile, copy / "cloud/result")
+    owner = VaultOwner(copy / "anna/key")
+    scores = owner.log_odds(result)
+    expected = [1 / (1 + np.exp(-score)) > cut_off for score in scores]
+    assert [visit["above_cut_off"] for visit in opened["visits"]] == expected
+    for threshold, is_above in (min(scores) - 1, True), (max(scores) + 1, False):
+        moved = replace(result, cut_off_ppm=round(threshold * 1e6))
+        assert owner.classify(moved) == [is_above] * 3
+
+
+def test_shortened_cells_are_reported_as_altered(copy):
+    path = copy / "cloud/anna/000001.visit"
+    visit = files.read(files.VisitFile, path)
+    path.write_bytes(files.to_bytes(replace(visit, cells=visit.cells[:30])))
+    with pytest.raises(VaultError, match="altered"):
+        VaultOwner(copy / "anna/key").records(Vault(path.parent))
 
 
 def test_neither_researcher_nor_cloud_holds_record_score_or_key(world):

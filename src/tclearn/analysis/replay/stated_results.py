@@ -44,6 +44,7 @@ from tclearn.simulation.runs.summary import (
 )
 from tclearn.simulation.runs.summary_parts.dependence import DependsOn
 from tclearn.simulation.runs.summary_parts.performance import SCORES_FILE
+from tclearn.simulation.runs.summary_parts.screening import find_screening_cut_off
 from tclearn.simulation.runs.writing.baseline_kernels import find_other_kernels
 from tclearn.simulation.runs.writing.measuring import begin_summary, write_results
 from tclearn.simulation.screening.result import Screening
@@ -303,7 +304,8 @@ def _predict_screening(inputs: RunInputs, outcome: Outcome, stated: Summary) -> 
         return {}
     worst_error = 0.0 if stated.screening is None else stated.screening.worst_error
     count = scenario.screening.patients
-    return predict_screening(cohort, outcome.model, count, scenario.seed, worst_error)
+    cut_off = find_screening_cut_off(scenario, outcome)
+    return predict_screening(cohort, outcome.model, cut_off, count, scenario.seed, worst_error)
 
 
 def _with_expectations(outcome: Outcome, stated: Summary) -> Outcome:

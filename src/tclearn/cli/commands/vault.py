@@ -177,8 +177,9 @@ def open_result(
     file: Annotated[Path, typer.Argument(metavar="RESULT", help="The file from vault screen.")],
     key: KeyOption,
 ) -> Output:
-    """Owner: decrypt a result, rounded to whole percent."""
+    """Owner: decrypt a result, rounded to whole percent, and classify each visit."""
     from tclearn.fl.errors import VaultError
+    from tclearn.simulation.runs.summary_parts.screening import describe_threshold
     from tclearn.simulation.screening.vault.files import ResultFile, read
     from tclearn.simulation.screening.vault.owner import VaultOwner
 
@@ -191,20 +192,24 @@ def open_result(
     ]
     if len(misread) == len(result.absent) > 0:
         raise VaultError(withheld[0])
-    percents = [None if n in misread else each for n, each in enumerate(owner.percents(result), 1)]
-    visits = list(enumerate(zip(percents, result.absent, strict=True), 1))
-    table = Table(
-        ("visit", f"probability of {result.positive}", "columns not stored"),
-        [
-            (str(n), "-" if percent is None else f"{percent} %", ", ".join(absent) or "-")
-            for n, (percent, absent) in visits
-        ],
-    )
-    data = [{"visit": n, "percent": percent, "absent": absent} for n, (percent, absent) in visits]
-    notes = [*map(unsure, withheld), dim("Rounded, because exact CKKS results leak the key.")]
-    return Output(
-        [table, *notes], {"positive": result.positive, "visits": data, "remarks": withheld}
-    )
+    rows, visits = [], []
+    opened = zip(owner.percents(result), owner.classify(result), result.absent, strict=True)
+    for n, (percent, is_positive, absent) in enumerate(opened, 1):
+        shown, answer = f"{percent} %", "yes" if is_positive else "no"
+        visit = {"visit": n, "percent": percent, "absent": absent, "above_cut_off": is_positive}
+        if n in misread:
+            shown = answer = "-"
+            visit |= {"percent": None, "above_cut_off": None}
+        rows.append((str(n), shown, ", ".join(absent) or "-", answer))
+        visits.append(visit)
+    header = ("visit", f"probability of {result.positive}", "columns not stored", "above cut-off")
+    notes = [
+        f"The cut-off is {describe_threshold(result.cut_off)}.",
+        *map(unsure, withheld),
+        dim("Rounded, because exact CKKS results leak the key."),
+    ]
+    data = {"positive": result.positive, "visits": visits, "remarks": withheld}
+    return Output([Table(header, rows), *notes], data | {"cut_off": result.cut_off})
 
 
 @command(

@@ -5,6 +5,7 @@ from typing import Any
 
 from tclearn.formatting.humanize import percent_of_one, size
 from tclearn.formatting.parts import Facts, Output, Part, Table
+from tclearn.simulation.runs.summary_parts.screening import describe_threshold
 from tclearn.simulation.screening.result import Screening
 
 
@@ -13,6 +14,7 @@ def screening_output(title: str, screening: Screening, more: Mapping[str, Any]) 
     costs = screening.costs
     sizes = (costs.record_bytes, costs.model_bytes, costs.score_bytes)
     facts = [
+        ("cut-off", describe_threshold(screening.cut_off)),
         *(screening.diagnoses.rows() if screening.diagnoses else ()),
         ("same class as in plaintext", percent_of_one(screening.same_class)),
         ("same as the trained model", percent_of_one(screening.same_as_learned)),

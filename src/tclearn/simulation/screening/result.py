@@ -112,6 +112,8 @@ class Screening:
     """How often the result was wrong; None in runs of versions that did not count it."""
     arithmetic: Arithmetic | None = None
     """What the cloud computed; None likewise."""
+    cut_off: float | None = None
+    """The model's cut-off as a probability; None if patients were classified at one half."""
 
     def as_json(self) -> dict[str, Any]:
         """Return the result as JSON values."""

@@ -22,6 +22,7 @@ from tclearn.config.rng import stream
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.data.dataset import Features, Labels, Rows
+from tclearn.fl.evaluation.cut_off import CutOff
 from tclearn.fl.models.model import (
     ModelSpec,
     Weights,
@@ -48,7 +49,12 @@ from .result import Arithmetic, Costs, Diagnoses, Screening
 
 
 def screen_test_set(
-    cohort: Cohort, file: bytes, count: int, seed: int, advance: Callable[[], None] = lambda: None
+    cohort: Cohort,
+    file: bytes,
+    cut_off: CutOff | None,
+    count: int,
+    seed: int,
+    advance: Callable[[], None] = lambda: None,
 ) -> Screening:
     """Screen patients of T with the model in a file; it is fitted on G, which all members know.
 
@@ -57,22 +63,25 @@ def screen_test_set(
         SpecError: The model is too deep or too large.
     """
     trial = _prepare_test_set(cohort, file, count, seed)
-    return screen_cohort(*trial, seed, advance, cohort.class_names)
+    return screen_cohort(*trial, seed, advance, cohort.class_names, cut_off)
 
 
 def predict_screening(
-    cohort: Cohort, file: bytes, count: int, seed: int, worst_error: float
+    cohort: Cohort, file: bytes, cut_off: CutOff | None, count: int, seed: int, worst_error: float
 ) -> dict[str, Any]:
     """The results of `screen_test_set` that plaintext determines, under their keys in JSON.
 
     A result is omitted if noise of `worst_error` in the decrypted scores can change it.
     """
     spec, weights, volunteers, patients = _prepare_test_set(cohort, file, count, seed)
-    clear = scores(build_scorer(spec, weights, volunteers), patients.features[:])
+    threshold = _threshold_of(cut_off)
+    clear = scores(build_scorer(spec, weights, volunteers, threshold), patients.features[:])
     learned, labels = _score_as_learned(spec, weights, patients), patients.labels
 
     def grade(decrypted: NDArray[Any]) -> dict[str, Any]:
-        return _grade_scores(learned, clear, decrypted, labels, cohort.class_names).as_json()
+        return _grade_scores(
+            learned, clear, decrypted, labels, cohort.class_names, threshold
+        ).as_json()
 
     helpful_noise = np.where(labels == 1, worst_error, -worst_error)
     best, worst = grade(clear + helpful_noise), grade(clear - helpful_noise)
@@ -108,6 +117,7 @@ def screen_cohort(
     seed: int,
     advance: Callable[[], None] = lambda: None,
     class_names: Sequence[str] = ("0", "1"),
+    cut_off: CutOff | None = None,
 ) -> Screening:
     """Screen patients with a model that was trained in plaintext.
 
@@ -119,12 +129,14 @@ def screen_cohort(
         seed: Gives the random numbers that mask the slots next to a result.
         advance: Called after each patient.
         class_names: The healthy class and the ill one.
+        cut_off: A patient is classified as ill above it; without one, above a risk of one half.
 
     Raises:
         DataError: The patients are not made for this model.
         SpecError: The model is too deep or too large.
     """
-    scorer = build_scorer(spec, weights, volunteers)
+    threshold = _threshold_of(cut_off)
+    scorer = build_scorer(spec, weights, volunteers, threshold)
     form, costs, decrypted = describe_scorer(scorer), Costs(), list[float]()
     sees: Mapping[str, tuple[str, ...]] = {}
     rng = stream(seed, "cover")
@@ -137,9 +149,17 @@ def screen_cohort(
         setattr(costs, name, round(total / len(patients), 3))
     learned = _score_as_learned(spec, weights, patients)
     clear = scores(scorer, patients.features[:])
-    graded = _grade_scores(learned, clear, np.array(decrypted), patients.labels, class_names)
+    graded = _grade_scores(
+        learned, clear, np.array(decrypted), patients.labels, class_names, threshold
+    )
     arithmetic = _count_arithmetic(artefacts.evaluator, artefacts.score, graded.worst_error)
-    return replace(graded, costs=costs, sees=sees, arithmetic=arithmetic)
+    probability = None if cut_off is None else cut_off.probability
+    return replace(graded, costs=costs, sees=sees, arithmetic=arithmetic, cut_off=probability)
+
+
+def _threshold_of(cut_off: CutOff | None) -> float:
+    """The score above which a patient is classified as ill."""
+    return 0.0 if cut_off is None else cut_off.log_odds
 
 
 def _score_as_learned(spec: ModelSpec, weights: Weights, patients: Samples) -> NDArray[Any]:
@@ -154,18 +174,20 @@ def _grade_scores(
     decrypted: NDArray[Any],
     labels: Labels,
     class_names: Sequence[str],
+    threshold: float,
 ) -> Screening:
     """Compare decrypted scores with the trained model's, with plaintext, and with the truth."""
     has_both_classes = len(set(labels.tolist())) > 1
+    called_ill = decrypted > threshold
     return Screening(
         patients=len(labels),
         auc_learned=auc(learned, labels) if has_both_classes else None,
         auc_encrypted=auc(decrypted, labels) if has_both_classes else None,
-        same_class=float(np.mean((clear > 0) == (decrypted > 0))),
-        same_as_learned=float(np.mean((learned > 0) == (decrypted > 0))),
+        same_class=float(np.mean((clear > threshold) == called_ill)),
+        same_as_learned=float(np.mean((learned > threshold) == called_ill)),
         worst_error=float(np.abs(decrypted - clear).max()),
         costs=Costs(),
-        diagnoses=_diagnoses(decrypted > 0, labels == 1, class_names),
+        diagnoses=_diagnoses(called_ill, labels == 1, class_names),
     )
 
 

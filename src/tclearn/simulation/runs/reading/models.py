@@ -20,7 +20,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
 
 from ..errors import ReportError
-from ..stored.preprocessing_file import read_preprocessing
+from ..stored.preprocessing_file import read_cut_off, read_preprocessing
 from ..stored.recorded import locate_run_data
 from .history import model_at
 from .scenario_check import check_committed
@@ -28,6 +28,7 @@ from .scenario_check import check_committed
 if TYPE_CHECKING:
     import torch
 
+    from tclearn.fl.evaluation.cut_off import CutOff
     from tclearn.fl.models.model import ModelSpec
     from tclearn.fl.models.pipeline import PreprocessingModel
 
@@ -100,6 +101,19 @@ def check_frozen(spec: "ModelSpec", chain: ChainState) -> None:
             "the model's code now builds other frozen weights than those that the genesis commits "
             "to; restore the file or package that it loads them from"
         )
+
+
+def recorded_cut_off(reference: Reference) -> "CutOff | None":
+    """Return the cut-off that a run has stored for its final model, if it has.
+
+    Raises:
+        StoreError: The stored file is damaged.
+    """
+    from tclearn.fl.evaluation.cut_off import CutOff
+
+    recorded = recorded_model(reference)
+    log_odds = read_cut_off(reference.run, recorded.chain.genesis, recorded.file)
+    return None if log_odds is None else CutOff(log_odds)
 
 
 def trained_model(

@@ -21,7 +21,7 @@ from ...screening.trial import sample_rows, screen_cohort, screen_test_set
 from ...screening.years import TRAINING, run_vault_trial
 from ..stored.recorded import locate_run_data, read_run_scenario
 from .chain import open_chain
-from .models import recorded_model
+from .models import recorded_cut_off, recorded_model
 from .scenario_check import check_committed
 
 KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
@@ -33,7 +33,7 @@ AGREE: Final = 0.5
 
 
 def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str, Screening]:
-    """Screen the test set of a run with its accepted model."""
+    """Screen the test set of a run with its accepted model, at that model's stored cut-off."""
     pin()
     scenario, reference = read_run_scenario(run), open_chain(run)
     source = recorded_model(reference)
@@ -44,7 +44,9 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
             f"the data of {run} were not found; restore them to their original path"
         )
     cohort = split_cohort(with_files)
-    return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
+    cut_off = recorded_cut_off(reference)
+    screening = screen_test_set(cohort, source.file, cut_off, count, scenario.seed, advance)
+    return scenario.name, screening
 
 
 def train_and_screen(

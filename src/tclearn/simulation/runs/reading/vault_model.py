@@ -3,12 +3,14 @@
 from pathlib import Path
 
 from tclearn.config.schema.models import LogisticModel
+from tclearn.config.schema.units import PPM
 from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import VaultError
 from tclearn.fl.screening.vault import encrypt_weights, fold_weights, model_columns
 from tclearn.osutil.signals import write_stderr
 
 from ...screening.vault.files import ModelFile, PublicKeyFile
+from .models import recorded_cut_off
 from .results import load_run
 
 
@@ -26,9 +28,11 @@ def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
         write_stderr(warning)
     weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
     folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
+    cut_off = recorded_cut_off(run.reference)
     return ModelFile(
         public.owner,
         prepared.classes[1],
         encrypt_weights(folded, public.encryption),
         model_columns(prepared.preprocessing),
+        None if cut_off is None else round(cut_off.log_odds * PPM),
     )

@@ -6,9 +6,11 @@ from tclearn.formatting.humanize import percent_of_one
 
 from ...screening.result import Screening
 from .part import Lines
+from .performance import describe_cut_off
 
 if TYPE_CHECKING:
     from tclearn.config.scenario import Scenario
+    from tclearn.fl.evaluation.cut_off import CutOff
 
     from ...coalition.bootstrap import Coalition
     from ...coalition.outcome import Outcome
@@ -25,8 +27,21 @@ def measure_screening(
         return None
     from ...screening.trial import screen_test_set
 
-    count = scenario.screening.patients
-    return screen_test_set(coalition.cohort, outcome.model, count, scenario.seed)
+    count, cut_off = scenario.screening.patients, find_screening_cut_off(scenario, outcome)
+    return screen_test_set(coalition.cohort, outcome.model, cut_off, count, scenario.seed)
+
+
+def find_screening_cut_off(scenario: "Scenario", outcome: "Outcome") -> "CutOff | None":
+    """Return the cut-off at which a run screens: the one that it stores for its final model."""
+    rows = None if outcome.on_test is None else outcome.on_test.rows
+    if rows is None or not scenario.data.behaviour.screens_at_cut_off:
+        return None
+    return rows.cut_off
+
+
+def describe_threshold(cut_off: float | None) -> str:
+    """The probability above which a patient is classified as ill: a model's cut-off, or 0.5."""
+    return "probability 0.5" if cut_off is None else describe_cut_off(cut_off)
 
 
 def screening_rows(screening: Screening) -> Lines:
@@ -34,4 +49,5 @@ def screening_rows(screening: Screening) -> Lines:
     agreement = f"{percent_of_one(screening.same_class)} classified as in plaintext"
     yield "screened", f"{screening.patients} patients under encryption, {agreement}"
     if screening.diagnoses:
+        yield "screened", f"positive above {describe_threshold(screening.cut_off)}"
         yield from screening.diagnoses.rows()

@@ -1,6 +1,7 @@
 """The files of a vault: a line with kind and format, the encoded fields, and their SHA-256."""
 
 import hashlib
+import math
 import re
 from dataclasses import asdict, dataclass, field
 from functools import cached_property
@@ -9,6 +10,7 @@ from typing import Annotated, ClassVar, Final, TypeVar
 
 from pydantic import Field, TypeAdapter, ValidationError
 
+from tclearn.config.schema.units import PPM
 from tclearn.crypto.digest import digest
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError
@@ -75,6 +77,8 @@ class ModelFile:
     weights: Annotated[Ciphertexts, Field(min_length=1)]
     columns: tuple[ModelColumn, ...] = ()
     """How its training data were read; empty in files of release 0.2.0."""
+    cut_off_ppm: int | None = None
+    """The log odds above which a visit is positive, in millionths; None if its run stored none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +95,15 @@ class ResultFile:
     """The model's numeric columns that have codes for a missing value."""
     cells: tuple[bytes, ...] = ()
     """If there are such, those of each `VisitFile`: only the owner can look for the codes."""
+    cut_off_ppm: int | None = None
+    """The cut-off of the `ModelFile`."""
+
+    @property
+    def cut_off(self) -> float | None:
+        """The cut-off as a probability."""
+        if self.cut_off_ppm is None:
+            return None
+        return (1 + math.tanh(self.cut_off_ppm / PPM / 2)) / 2
 
 
 VaultFile = SecretKeyFile | PublicKeyFile | VisitFile | ModelFile | ResultFile

@@ -10,6 +10,7 @@ from typing import Final
 from nacl.exceptions import CryptoError
 from nacl.secret import Aead
 
+from tclearn.config.schema.units import PPM
 from tclearn.crypto.digest import digest
 from tclearn.crypto.homomorphic.ckks import CkksKey
 from tclearn.fl.errors import VaultError
@@ -112,7 +113,7 @@ class VaultOwner:
     def _open_cells(self, sealed: bytes, number: int, where: str) -> dict[str, str]:
         try:
             cells: dict[str, str] = json.loads(self._box.decrypt(sealed, b"%d" % number))
-        except CryptoError:
+        except (CryptoError, ValueError):  # PyNaCl raises the latter for a short message
             raise VaultError(f"{where} was altered") from None
         return cells
 
@@ -124,6 +125,10 @@ class VaultOwner:
     def percents(self, result: ResultFile) -> list[int]:
         """Return the probability of the positive class at each visit, in whole percent."""
         return [round(50 + 50 * math.tanh(score / 2)) for score in self.log_odds(result)]
+
+    def classify(self, result: ResultFile) -> list[bool]:
+        """Return whether each visit is above the model's cut-off, or else above one half."""
+        return [score * PPM > (result.cut_off_ppm or 0) for score in self.log_odds(result)]
 
     def pseudonym(self, study: str) -> str:
         """Return a name that cannot be linked to the vault or to other studies without the key."""

@@ -78,6 +78,7 @@ class Vault:
             scores,
             coded,
             tuple(cells) if coded else (),
+            model.cut_off_ppm,
         )
 
     def remove(self) -> list[Path]:
