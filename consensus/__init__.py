@@ -32,7 +32,10 @@ Read first:
 2. `quorums/sets.py` says whose agreement is enough.
 3. `protocols/scp/balloting.py` leads from a candidate to a decision.
 
-`validity.py` derives from the hospitals' verdicts which values are `Justified`.
+A *slot* is the decision on one block, and a *statement* is a signed message. A *verdict* is a
+hospital's signed decision to accept or reject the slot's candidate. `validity.py` derives from the
+verdicts which values are `Justified`, that is, which may be decided. The *shell* is the code around
+a node that owns the clock, the network, the keys and the disk.
 
 The hospital is in `tclearn.simulation.coalition.hospital`. The effects of its node are carried out
 by `tclearn.simulation.engine.driver`.

@@ -1,9 +1,9 @@
-"""The one limit on the statements of a slot: each is charged to the peer that delivered it.
+"""Limits the statements that a node stores in a slot, by a quota for each delivering peer.
 
-A limit for each signer would let a faulty node fill its room at one hospital, which then refuses
-the vote that completes a correct node's certificate. Here a peer can fill only its own room. A
-correct one does not, because it delivers only its own statements and their justifications. The
-machines therefore count all that the shell admits.
+With a quota for each signer, a faulty node could use up its own at one hospital, which would then
+reject the vote that completes a correct node's certificate. Here a peer can exhaust only its own
+quota. A correct peer never does, because it delivers only its own statements and their
+justifications. The protocols' state machines can therefore count every statement that is admitted.
 
 Source: CometBFT's ``VoteSet`` also bounds contradictory votes by the peer that asks for them.
 """
@@ -16,10 +16,11 @@ from .statements import PbftStatement, Statement, Verdict, Vote
 from .validity import PROPOSALS_MAX
 
 SIGNED_MAX: Final = 25_000
-"""The statements of one signer that one peer may deliver in a slot."""
+"""The maximum number of statements of one signer that one peer may deliver in a slot."""
 CONFLICTING_MAX: Final = 2 * PROPOSALS_MAX
-"""How many of them may be of one kind and view, where a correct node signs one. A machine compares
-these with each other. A correct peer relays at most one for each outcome of each proposal."""
+"""The maximum number of statements of one signer, kind and view that one peer may deliver, for
+kinds of which a correct node signs only one. The protocols compare such statements with each other.
+A correct peer relays at most one for each outcome of each proposal."""
 _SIGNED_ONCE: Final = frozenset(get_args(Verdict | Vote | PbftStatement))
 
 
@@ -33,7 +34,7 @@ class PeerQuota:
         """The number of statements, by peer, signer, kind and view."""
 
     def charge(self, peer: str, signer: NodeId, statement: Statement) -> bool:
-        """Charge a new statement to the peer that delivered it; False if that has no room left."""
+        """Charge a new statement to the peer that delivered it; False if its quota is used up."""
         total = self._totals.get((peer, signer), 0)
         if total >= SIGNED_MAX:
             return False

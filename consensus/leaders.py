@@ -7,7 +7,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 
 def may_lead(nodes: Iterable[NodeId], excluded: Collection[NodeId]) -> Sequence[NodeId]:
-    """The nodes that take turns: those that are not excluded, or all if all are excluded."""
+    """The nodes that take turns as leader: all but the excluded ones, or all if none is left."""
     ordered = _in_turn(tuple(nodes))
     if not excluded:
         return ordered
@@ -22,5 +22,5 @@ def leader_of(slot: int, nodes: Iterable[NodeId]) -> NodeId:
 
 @lru_cache(maxsize=64)
 def _in_turn(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-    """The natural order, cached: every node needs it in every slot and view."""
+    """The nodes in natural name order. Cached: every node needs this in every slot and view."""
     return tuple(sorted(nodes, key=natural_sort_key))

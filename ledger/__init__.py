@@ -23,6 +23,20 @@ files. Here a block is altered, and the next one no longer fits:
     Traceback (most recent call last):
     tclearn.ledger.errors.Violation: ...expected previous core hash ...
 
+Main terms:
+
+- The *genesis* is block 0. It lists the members, their keys and the rules. A *launch* is one
+  execution of a scenario; signatures cover its id, so that they count in no other run.
+- A *slot* is the decision on one block, and its *candidate* is what is put to the vote: a model, or
+  a *notice*, which is a governance request such as a membership change or a rollback.
+- A *verdict* is a hospital's signed decision to accept or reject a candidate. Models are scored on
+  the shared validation set G and on each hospital's local validation set L.
+- An *author* is a hospital that contributed an update. Under secure aggregation, a *collection* is
+  the block that fixes the set of masked updates, and an *epoch* is the lifetime of a set of keys.
+- A *checkpoint* is the signed Merkle root of a replica, which other hospitals cosign as
+  *witnesses*. An *anchor* is a copy of such roots that is kept outside the run.
+- A *barrier* is a point from which an interrupted run can be resumed.
+
 Read first:
 
 1. `format/block.py` defines a block and its bytes.

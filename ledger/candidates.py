@@ -1,4 +1,4 @@
-"""The rules for candidates: which fit a chain, regardless of votes."""
+"""Checks that a block's candidate fits the chain before it, regardless of the votes."""
 
 from collections.abc import Sequence
 
@@ -88,11 +88,11 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
         case EvidenceNotice():
             pass  # its proof is a file off the chain, which `ledger.evidence.verify` checks
 
-    strangers = sorted(
+    non_members = sorted(
         _named_nodes(candidate) - state.members.nodes.keys() - _former_members(state, candidate)
     )
-    if strangers:
-        raise Violation(Code.BAD_AUTHOR, "members", ", ".join(strangers))
+    if non_members:
+        raise Violation(Code.BAD_AUTHOR, "members", ", ".join(non_members))
 
 
 def _former_members(state: ChainState, candidate: Candidate) -> set[NodeId]:
@@ -165,8 +165,10 @@ def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None
     if barred:
         raise Violation(Code.BAD_COLLECTION, "authors that the search admits", ", ".join(barred))
     if (candidate.direction is not None) is not state.search.needs_direction:
-        words = ("a direction", "none") if state.search.needs_direction else ("no direction", "one")
-        raise Violation(Code.BAD_DIRECTION, *words)
+        expected_and_found = (
+            ("a direction", "none") if state.search.needs_direction else ("no direction", "one")
+        )
+        raise Violation(Code.BAD_DIRECTION, *expected_and_found)
 
 
 def _check_contributions(

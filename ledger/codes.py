@@ -36,7 +36,8 @@ class Code(StrEnum):
     """The stable name of a rule."""
 
     cause: Cause
-    """What its finding means. By default damage, so that no new code calls a ledger intact."""
+    """The cause under which this code is reported. The default is damage, so that a new code cannot
+    leave a ledger looking intact."""
 
     def __new__(cls, name: str, cause: Cause = Cause.DAMAGE) -> Self:
         """Make a member that equals its name."""

@@ -1,7 +1,11 @@
-"""The blocks of data that a chain has recorded, the vote on G, and where unlearning starts.
+"""Tracks the blocks of patient data that a chain has recorded.
 
-Statements travel with updates and take effect with the record of their model, accepted or not. A
-block is therefore on the ledger one round before the first update that may use it.
+They cover each hospital's training data and the shared validation set G, which grows by a vote.
+They also determine the model that unlearning goes back to.
+
+A hospital's data statement travels with its update, and takes effect with the ledger record of that
+round's model, accepted or not. A data block is therefore on the ledger one round before the first
+update that may use it.
 """
 
 from collections.abc import Mapping, Sequence
@@ -32,9 +36,9 @@ class RecordedBlock:
     height: int
     """The height of the ledger record that announced the block."""
     before: AcceptedModel
-    """The last ancestor of the current model that cannot depend on it."""
+    """The last ancestor of the current model that cannot depend on this data block."""
     first_round: int
-    """The round in which training continued from that model, this time with the block."""
+    """The round in which training continued from `before`, now with this data block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +54,7 @@ class DataCommitmentState:
 
     @property
     def row_counts(self) -> Mapping[NodeId, int]:
-        """The most rows that an update of each hospital may claim."""
+        """The maximum number of rows that an update of each hospital may claim."""
         return {
             node: sum(recorded.block.rows for recorded in blocks)
             for node, blocks in self.hospitals.items()

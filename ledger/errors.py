@@ -5,7 +5,7 @@ from tclearn.errors import Error
 from .codes import Code
 
 WORDS_MAX = 1000
-"""The most characters kept of an expected or found value; a block may name a thousand nodes."""
+"""The maximum length of an expected or found value, in characters. A block may name 1,000 nodes."""
 
 
 class LedgerError(Error):
@@ -13,7 +13,7 @@ class LedgerError(Error):
 
 
 class MachineError(Error):
-    """This machine cannot read any file now. It is no `LedgerError`, so it becomes no finding."""
+    """This machine cannot read any file now. Not a `LedgerError`, so it never becomes a finding."""
 
 
 class StoreError(LedgerError):

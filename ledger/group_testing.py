@@ -1,6 +1,6 @@
-"""Groups whose sums locate a poisoner without revealing a single update. Pure.
+"""Group testing: designs of sums that locate a poisoner without revealing a single update.
 
-Hospitals are dealt at random into 2^k cells. Each bit of the cell number splits them into two
+Hospitals are put at random into 2^k cells. Each bit of the cell number splits them into two
 groups, and a poisoner is in exactly one group of each split. A design is used only if no linear
 combination of its sums, less the updates of f colluders, has fewer than two honest authors.
 
@@ -16,7 +16,7 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
 
 SPLITS_MAX: Final = 4
-"""The most splits of a design: the check takes exponential time in their number."""
+"""The maximum number of splits in a design: checking it takes time exponential in that number."""
 
 Matrix = Sequence[Sequence[int]]
 """A row for each sum, a column for each author."""
@@ -53,7 +53,7 @@ def design(count: int, colluders: int, suspects_max: int) -> Matrix:
         if count > suspects_max << splits:
             break  # a cell is too large to be left out, and fewer splits give larger cells
         rows = tuple(
-            tuple(int((place >> bit) % 2 == side) for place in range(count))
+            tuple(int((index >> bit) % 2 == side) for index in range(count))
             for bit in range(splits)
             for side in (0, 1)
         )

@@ -110,12 +110,12 @@ class Keyring:
 
     @property
     def launch_id(self) -> Digest:
-        """The execution that the signatures belong to."""
+        """The id of the execution that the signatures belong to."""
         return self._founders.launch_id
 
     @property
     def founded(self) -> Genesis:
-        """The content of the genesis."""
+        """The body of the genesis block."""
         return self._founders.genesis
 
     def deciding(self, slot: int) -> SealContext:

@@ -18,7 +18,8 @@ from .format.recall import RecallEvidence, Trigger
 MODELS_MAX: Final = 100
 """The number of models that a reader remembers, which limits a rollback."""
 TRIGGERS_MAX: Final = 100
-"""Recalled triggers against which candidates are checked; the oldest are forgotten."""
+"""The number of recalled backdoor triggers that candidates are checked against; older ones are
+forgotten."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,11 +27,12 @@ class AcceptedModel:
     """A model that was accepted and is not withdrawn."""
 
     height: int
-    """Height of its record; 0 for the model of the genesis."""
+    """The height of the model's block; 0 for the model of the genesis."""
     model: ModelFile
-    """Its file."""
+    """The reference to the model's file."""
     best_score: int
-    """The best score on G, in millionths, of this model and of those before it."""
+    """The best score of this model and its predecessors on the shared validation set G, in
+    millionths."""
 
 
 Models = tuple[AcceptedModel, ...]

@@ -1,4 +1,4 @@
-"""The search for a poisoner among masked updates, as a state that follows from the chain. Pure.
+"""The search for a poisoner among masked updates: a state machine that the chain drives.
 
 | stage | contributors | after an accepted model | after a rejected model | after no model |
 |---|---|---|---|---|
@@ -22,7 +22,7 @@ from .group_testing import draw_groups
 
 
 class SearchStage(StrEnum):
-    """The requirement of the next round."""
+    """The stage of the search, which determines who may contribute to the next round."""
 
     IDLE = "idle"
     DIRECTION = "direction"
@@ -41,7 +41,7 @@ class Roster:
     colluders: int
     """f: the number of members less a quorum."""
     seed: Digest
-    """Determines the groups: the chain id."""
+    """The seed from which the groups are drawn: the chain id."""
 
     @property
     def spare(self) -> int:
@@ -54,7 +54,7 @@ class Search:
     """The state of the search between two rounds."""
 
     stage: SearchStage = SearchStage.IDLE
-    """The requirement of the next round."""
+    """The current stage, which determines who may contribute to the next round."""
     uncleared: frozenset[NodeId] = frozenset()
     """Authors of the last rejected model that may have poisoned it."""
     count: int = 0
@@ -91,16 +91,16 @@ def search_after(
     search: Search, rule: SearchRule, roster: Roster, authors: frozenset[NodeId], *, accepted: bool
 ) -> Search:
     """The state after a round; ``authors`` are those of its model, and empty without one."""
-    later = replace(search, count=search.count + 1)
+    continued = replace(search, count=search.count + 1)
     match search.stage:
         case SearchStage.IDLE:
             if not authors:
                 return search
             if accepted:
                 return Search()
-            if later.count >= rule.after:
+            if continued.count >= rule.after:
                 return Search(SearchStage.DIRECTION, authors)
-            return later
+            return continued
         case SearchStage.DIRECTION:
             if not authors:  # perhaps too few honest updates meet the rule
                 return Search()
@@ -111,16 +111,16 @@ def search_after(
             # The model became acceptable without these authors, which makes them suspects.
             if missing := (search.uncleared & roster.nodes) - authors:
                 return Search(SearchStage.SUSPENSION, missing)
-            if later.count < rule.round_count:
-                return later
+            if continued.count < rule.round_count:
+                return continued
             return Search()
         case SearchStage.GROUPS:
             return _after_group(search, roster, authors if accepted else frozenset())
         case SearchStage.SUSPENSION:
             if not accepted:
                 return Search(SearchStage.DIRECTION, search.uncleared | authors)
-            if later.count < rule.round_count:
-                return later
+            if continued.count < rule.round_count:
+                return continued
             return Search(SearchStage.DIRECTION, search.uncleared)
 
 

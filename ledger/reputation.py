@@ -17,7 +17,7 @@ from .format.verdict_scores import measure_shortfall
 from .format.versions.format import Format
 
 REFUSED: Final = "refused/"
-"""The prefix of an author's name among the scores of a verdict that refuses its update."""
+"""The prefix of the score name by which a verdict rejects one author's update."""
 
 
 def refusal_score_name(author: NodeId) -> str:
@@ -29,16 +29,17 @@ def refusal_score_name(author: NodeId) -> str:
 class Rejection:
     """An event that counts towards the quarantine of one node.
 
-    Either a rejected model that it alone had trained and put forward, so that no other node can
+    It is either a rejected model that the node alone trained and proposed, so that no other can
     have spoiled it, or an accepted one from which its update was left out.
     """
 
     height: int
-    """The height of its block."""
+    """The height of the block with the rejected or incomplete model."""
     refused_by: frozenset[NodeId]
     """The nodes whose rejecting verdicts are in this replica."""
     shortfalls_ppm: Mapping[NodeId, int] = field(default_factory=dict)
-    """For each of them that found a score too low, how far it was below the threshold."""
+    """For each node in `refused_by` that found a score too low, how far it was below the
+    threshold."""
 
 
 RejectionsByNode = Mapping[NodeId, tuple[Rejection, ...]]
@@ -55,7 +56,8 @@ def rejections_after(
     """Count a rejected model against its proposer, only if that is its sole author.
 
     Another author is not blamed, because a leader can leave out every update but one, and propose
-    any model with it. Only format 1 counts that too. A return from quarantine clears the count.
+    any model with it. The exception is a format without `rejection_clears_count`. A return from
+    quarantine clears the count.
 
     Args:
         counted: The counts before the block.
@@ -135,8 +137,8 @@ def _rejection_of(block: Block, candidate: Digest) -> Rejection:
 
 def excluded_after(excluded: frozenset[NodeId], core: Core) -> frozenset[NodeId]:
     """The members that neither lead nor contribute after a block."""
-    taken_out = convicted_by(core) | affected_members(core, Action.QUARANTINE)
-    return (excluded | taken_out) - affected_members(core, Action.RETURN)
+    newly_excluded = convicted_by(core) | affected_members(core, Action.QUARANTINE)
+    return (excluded | newly_excluded) - affected_members(core, Action.RETURN)
 
 
 def consented_after(consented: Mapping[NodeId, int], core: Core) -> Mapping[NodeId, int]:
@@ -169,9 +171,9 @@ def check_row_counts(consented: Mapping[NodeId, int], updates: Iterable[UpdateEn
         Violation: ``BAD_CONSENT``.
     """
     for entry in updates:
-        most = consented.get(entry.author, 0)
-        if entry.sample_count > most:
-            expected = f"an update of {entry.author} from at most {most} records"
+        limit = consented.get(entry.author, 0)
+        if entry.sample_count > limit:
+            expected = f"an update of {entry.author} from at most {limit} records"
             raise Violation(Code.BAD_CONSENT, expected, str(entry.sample_count))
 
 

@@ -1,4 +1,4 @@
-"""Reads what aggregation rules have left in a model file, without torch.
+"""Reads the extra tensors that aggregation rules store in a model file, without torch.
 
 `fl.aggregation.chain` writes these tensors. They are the leader's claim, which validators and an
 audit at level L4 check by building the model again.
@@ -18,9 +18,9 @@ from .errors import BlobError
 from .format.candidate import ModelCandidate
 
 UPDATE_WEIGHTS: Final = "~rule.weights"
-"""The name of float32[n]: the weight of each aggregated update in the step, sorted by author."""
+"""The name of the float32[n] tensor with the weight of each aggregated update, sorted by author."""
 OWN_STATE: Final = "~rule.own."
-"""The start of the names in the state of a user's rule, which may hold single updates."""
+"""The prefix of the tensor names of a custom rule's state, which may hold single updates."""
 
 UpdateWeights: TypeAlias = Mapping[NodeId, float]
 """The weight of each author's update in a step. Zero says that a rule has dropped it."""
@@ -57,7 +57,7 @@ def find_sole_author(weights: UpdateWeights) -> NodeId | None:
 
 
 def has_own_state(file: bytes) -> bool:
-    """Whether a file is a model with the state of a user's rule."""
+    """Whether a file is a model that includes the state of a custom aggregation rule."""
     return any(tensor.name.startswith(OWN_STATE) for tensor in _read_leniently(file))
 
 

@@ -1,6 +1,6 @@
 """The rules of a seal: its signatures must verify, and its signers must be able to decide.
 
-Appending, judging evidence and auditing use the same rules. A certificate is a quorum by the
+Writers, evidence checks and audits use the same rules. A certificate is a quorum by the
 greatest fixpoint over the members' quorum sets, never a count.
 """
 
@@ -55,11 +55,11 @@ class SealContext:
     """The data needed to verify the seals of a chain while its members are unchanged."""
 
     genesis: Genesis
-    """The rules."""
+    """The genesis, which has the chain's rules."""
     chain_id: Digest
     """Core hash of the genesis block."""
     launch_id: Digest
-    """The execution that every signature names."""
+    """The id of the execution, which every signature covers."""
     owner: NodeId | None
     """The owner of this replica; if it is a member, its quorum set must be satisfied. None if any
     quorum suffices."""
@@ -131,12 +131,12 @@ def check_seal(
     if isinstance(block.core.body, Genesis):
         return
     context = context.under(block.seal.nonce)
-    judged = _candidate_of(block.core)
-    yield from _check_proposal(block, judged, value, context, leader)
+    candidate = _candidate_of(block.core)
+    yield from _check_proposal(block, candidate, value, context, leader)
     yield from check_attestations(block, context)
-    yield from _check_verdicts(block, judged, context)
+    yield from _check_verdicts(block, candidate, context)
     yield from _verdict_signatures(block, context)
-    yield from _check_justified(block, judged, context)
+    yield from _check_justified(block, candidate, context)
     yield from check_votes(block, value, context)
 
 
@@ -170,7 +170,7 @@ def check_possessions(
     Args:
         seals: The proofs.
         keys: The keys that a genesis names, or those of the members after a barrier.
-        scope: The launch id or signing id; before format 6, the run digest.
+        scope: The launch id or signing id; in a format without a launch, the run digest.
     """
     provers = [seal.node for seal in seals]
     if provers != sorted(keys):
@@ -192,9 +192,9 @@ def check_possessions(
 
 
 def _check_proposal(
-    block: Block, judged: Digest, value: Digest, context: SealContext, leader: NodeId
+    block: Block, candidate: Digest, value: Digest, context: SealContext, leader: NodeId
 ) -> Iterator[Violation | SignatureCheck]:
-    """Check that the leader proposed the candidate `judged`, and the core hash `value` for it."""
+    """Check that the leader proposed `candidate`, and the core hash `value` for it."""
     core = block.core
     proposal = block.seal.proposal
     if core.proposer is None:
@@ -209,7 +209,7 @@ def _check_proposal(
     proposed = proposal.rejected if core.type is RecordType.REJECTED else proposal.accepted
     if proposed != value:
         yield Violation(Code.BAD_PROPOSAL, f"a proposal of {value.hex()}", proposed.hex())
-    signed = _rebuild_proposal(core, core.proposer, judged, proposal)
+    signed = _rebuild_proposal(core, core.proposer, candidate, proposal)
     yield signature_check(Code.BAD_PROPOSAL_SIGNATURE, signed, context)
 
 
@@ -245,14 +245,16 @@ def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | 
     return members.nodes.get(node)
 
 
-def _check_verdicts(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
+def _check_verdicts(block: Block, candidate: Digest, context: SealContext) -> Iterator[Violation]:
     """Check that each verdict is well formed, by a member, and on this candidate or on none."""
     for seal in block.seal.verdicts:
         if seal.node not in context.members.nodes:
             yield Violation(Code.UNKNOWN_SIGNER, "a member", seal.node)
             continue
-        if seal.candidate not in (judged, NO_CANDIDATE):
-            yield Violation(Code.BAD_VERDICT, f"a verdict on {judged.hex()}", seal.candidate.hex())
+        if seal.candidate not in (candidate, NO_CANDIDATE):
+            yield Violation(
+                Code.BAD_VERDICT, f"a verdict on {candidate.hex()}", seal.candidate.hex()
+            )
         if len(seal.scores) > (most := context.genesis.format.score_count_max):
             yield Violation(Code.BAD_SCHEMA, f"at most {most} scores", str(len(seal.scores)))
         try:
@@ -271,7 +273,7 @@ def _verdict_signatures(block: Block, context: SealContext) -> Iterator[Signatur
             yield _verdict_check(seal, slot, signing_id, keys[seal.node], digests[seal.node])
 
 
-def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
+def _check_justified(block: Block, candidate: Digest, context: SealContext) -> Iterator[Violation]:
     """Check that a quorum accepted the candidate, or that a v-blocking set rejected it.
 
     The quorum set of the owner counts, or that of any voter. If quorum sets differ, a node accepts
@@ -280,22 +282,26 @@ def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iter
     if block.core.body is None:
         return
     rejected = block.core.type is RecordType.REJECTED
-    judges = [
+    validators = [
         seal.node
         for seal in block.seal.verdicts
         if seal.accept is not rejected
-        and seal.candidate == judged
+        and seal.candidate == candidate
         and seal.node in context.members.nodes
     ]
     sets = context.members.quorum_sets
     nodes = (context.owner, *(seal.node for seal in block.seal.votes))
     members = (node for node in nodes if node is not None and node in sets)
-    if is_justified(judges, members, sets, accept=not rejected):
+    if is_justified(validators, members, sets, accept=not rejected):
         return
 
     expected = f"verdicts that justify a block of type {block.core.type}"
     verdict, needed = ("rejection", "blocking set") if rejected else ("acceptance", "quorum")
-    found = f"{verdict} by {', '.join(judges)}, which is no {needed}" if judges else f"no {verdict}"
+    found = (
+        f"{verdict} by {', '.join(validators)}, which is no {needed}"
+        if validators
+        else f"no {verdict}"
+    )
     yield Violation(Code.UNJUSTIFIED, expected, found)
 
 
@@ -397,9 +403,9 @@ def _candidate_of(core: Core) -> Digest:
 
 
 def _rebuild_proposal(
-    core: Core, proposer: NodeId, judged: Digest, seal: ProposalSeal
+    core: Core, proposer: NodeId, candidate: Digest, seal: ProposalSeal
 ) -> Signed[Statement]:
-    statement = Proposal(core.slot, judged, seal.accepted, seal.rejected)
+    statement = Proposal(core.slot, candidate, seal.accepted, seal.rejected)
     return Signed(statement, proposer, seal.signature)
 
 
@@ -484,12 +490,12 @@ def find_seal_violation(
     A hospital calls this before it appends, so that it records nothing that its own audit would
     reject.
     """
-    judged = _candidate_of(block.core)
+    candidate = _candidate_of(block.core)
     checks = chain(
-        _check_proposal(block, judged, value, context, leader),
+        _check_proposal(block, candidate, value, context, leader),
         check_attestations(block, context),
-        _check_verdicts(block, judged, context),
-        _check_justified(block, judged, context),
+        _check_verdicts(block, candidate, context),
+        _check_justified(block, candidate, context),
         _check_certificate(block, extract_votes(block, value, context), context),
     )
     return next((check for check in checks if isinstance(check, Violation)), None)

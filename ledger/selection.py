@@ -1,4 +1,4 @@
-"""Selection as integer arithmetic: how many updates a round needs, and which are left out.
+"""Loss-based filtering (*selection*): how many updates a round needs, and which are left out.
 
 The costs come from `fl.defences.selection`. Whether they are true is a question for validators and
 for audit level L4; everything else is checked here. Source: docs/spec/selection.md.
@@ -17,7 +17,7 @@ from .state import ChainState
 
 
 def count_outranked_max(update_count: int, rule: SelectionRule, contributor_count: int) -> int:
-    """The most updates that selection leaves out."""
+    """The maximum number of updates that selection leaves out."""
     # A missing update never counts as left out, or an attacker would stay whenever somebody is
     # absent. The updates that are kept always outnumber the others.
     return min(rule.faulty_count(contributor_count), (update_count - 1) // 2)
@@ -63,7 +63,7 @@ def count_authors_min(state: ChainState) -> int:
     selection = state.genesis.selection
     rule = comparison or selection
     if rule is None:
-        return 0  # no update is judged by the others
+        return 0  # no update is compared with the others
     drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)  # rounded up
     # This many hospitals may be down. Nobody can tell their absence from a hidden update.
     absent_max = count_tolerated(contributor_count)

@@ -1,4 +1,4 @@
-"""Verifying the signatures of a seal: at once, or each distinct one once, on several threads.
+"""Verifies the signatures of seals, directly or with a cache and a pool of threads.
 
 The replicas of a run contain the same votes. A signature that was verified for one replica is not
 verified again for the next while both are read side by side, which is why the audit reads them side
@@ -20,7 +20,7 @@ from .codes import Code
 from .errors import Violation
 
 CACHED_OUTCOMES_MAX = 2048
-"""Outcomes that are kept for the other replicas; about 7 MiB of ML-DSA-65 signatures."""
+"""The number of verification results that are cached; about 7 MiB of ML-DSA-65 signatures."""
 
 Outcome = Callable[[], str | None]
 """Waits for a verification; returns the description of an invalid signature, or None."""
@@ -31,7 +31,7 @@ class SignatureCheck:
     """A signature that has to verify."""
 
     code: Code
-    """The finding if it does not."""
+    """The code of the finding if the signature is invalid."""
     node: NodeId
     """The expected signer."""
     key: PublicKey

@@ -1,6 +1,6 @@
 """Measures the step between two model files against the limit of the genesis.
 
-Votes measure it with torch, in `fl.validation.step_length`. This version needs only the public
+Validators measure it with torch (`fl.validation.step_length`). This version needs only the public
 files, and no kernel changes its result. Source: docs/spec/ledger-format.md, the length of a step.
 """
 
@@ -27,22 +27,23 @@ _VARIANCE_UNIT_MIN: Final = 0.1
 """Added to a variance before dividing by it, so that a tiny one cannot inflate a change."""
 _FLOAT32_EPSILON: Final = 2**-23
 _MARGIN: Final = 1e-6
-"""The share by which a length here may exceed that of a vote, which subtracts in float32."""
+"""The relative amount by which a length here may exceed a validator's, which subtracts in
+float32."""
 _CHUNK_BYTES: Final = 2**16
 _UNBIASED: Final = re.compile(r"unbiased/n=(\d+)/clip=(0x[01]\.[0-9a-f]+p[+-]\d{1,3})/bound=\d+")
 
 
 @dataclass(frozen=True, slots=True)
 class LongStep:
-    """A step that no honest vote accepts."""
+    """A step that is too long for any honest validator to accept."""
 
     part: str
-    """``weights`` or ``statistics``."""
+    """The part of the model that exceeds its limit: ``weights`` or ``statistics``."""
     length: float
     """The Euclidean length. It is not finite if a change is not, or if the candidate does not have
     the same float32 tensors as its base."""
     limit: float
-    """The limit of its round."""
+    """The limit in the step's round."""
 
 
 def find_long_step(
@@ -79,17 +80,17 @@ def _measure_step(base: Sequence[TensorEntry], model: Sequence[TensorEntry]) -> 
     if any(tensor.dtype != "F32" for tensor in model):
         return math.inf, math.inf  # read as float32, a long step of another type can look short
     statistics = _find_statistics({tensor.name for tensor in base})
-    of_weights: list[float] = []
-    of_statistics: list[float] = []
+    weight_distances: list[float] = []
+    statistic_distances: list[float] = []
     for before, after in zip(base, model, strict=True):
         for old, new in zip(_read_chunks([before]), _read_chunks([after]), strict=True):
             if before.name not in statistics:
-                of_weights.append(math.dist(old, new))
+                weight_distances.append(math.dist(old, new))
             elif before.name.endswith(_LOG_VARIANCE):
-                of_statistics.append(math.hypot(*map(_measure_variance_change, old, new)))
+                statistic_distances.append(math.hypot(*map(_measure_variance_change, old, new)))
             else:
-                of_statistics.append(math.dist(old, new))
-    return math.hypot(*of_weights), math.hypot(*of_statistics)
+                statistic_distances.append(math.dist(old, new))
+    return math.hypot(*weight_distances), math.hypot(*statistic_distances)
 
 
 def _list_layout(model: Iterable[TensorEntry]) -> list[tuple[str, str, tuple[int, ...]]]:
@@ -124,14 +125,14 @@ def _measure_variance_change(old_log: float, new_log: float) -> float:
 def _bound_rounding(base: Sequence[TensorEntry], rule: NormRule | None) -> float:
     """The most by which rounding lengthens an honest step from a model."""
     norm = math.hypot(*(math.hypot(*chunk) for chunk in _read_chunks(base)))
-    in_floats = _FLOAT32_EPSILON * norm
+    float_error = _FLOAT32_EPSILON * norm
     if rule is None or (quantiser := _UNBIASED.fullmatch(rule.quantiser)) is None:
-        return in_floats
+        return float_error
 
     # Unbiased rounding moves each value by up to one unit; `fl.quantize` derives this radius.
     count = min(int(quantiser[1]), rule.length)
     room = rule.bound**2 - count / 4 - 4 * math.sqrt(count)
     radius = math.sqrt(max(room, 0) + 16) - 4
     if radius <= 0:
-        return in_floats  # no update can be rounded under such a rule
-    return in_floats + math.sqrt(count) * float.fromhex(quantiser[2]) / radius
+        return float_error  # no update can be rounded under such a rule
+    return float_error + math.sqrt(count) * float.fromhex(quantiser[2]) / radius

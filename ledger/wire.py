@@ -33,7 +33,7 @@ class Purpose(StrEnum):
 
 @unique
 class Disclosure(Enum):
-    """The material for recovering updates and models that a readable message gives an observer."""
+    """What an observer who can read a message gains towards recovering updates and models."""
 
     NOTHING = auto()
     UPDATE = auto()
@@ -73,7 +73,7 @@ class WireMessage:
 
         @property
         def slot(self) -> int | None:
-            """The slot in which it is handled; None to handle it on arrival."""
+            """The slot in which the message is handled; None to handle it on arrival."""
 
         @property
         def size_bytes(self) -> int:
@@ -81,11 +81,11 @@ class WireMessage:
 
         @property
         def purpose(self) -> Purpose:
-            """The stage under which its bytes are counted."""
+            """The category under which the message's bytes are counted."""
 
     @property
     def parts(self) -> Mapping[Purpose, int]:
-        """Bytes that are counted under other stages, such as the model in a proposal."""
+        """The bytes that are counted under other purposes, such as the model in a proposal."""
         return {}
 
     @property
@@ -95,7 +95,7 @@ class WireMessage:
 
     @property
     def label(self) -> tuple[str, NodeId] | None:
-        """Kind and author in the trace; None if its delivery is not traced."""
+        """The message's kind and author in the trace; None if its delivery is not traced."""
         return None
 
     def checks(self, height: int) -> Checks:

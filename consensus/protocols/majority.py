@@ -52,9 +52,9 @@ class _Slot:
 
     slot: int
     votes: dict[NodeId, Vote] = field(default_factory=dict)
-    """The first vote of each node, which an accusation sets against a second one."""
+    """The first vote of each node. A second, different vote proves equivocation."""
     voters: dict[Digest, int] = field(default_factory=dict)
-    """The bits of the nodes that voted for each value."""
+    """For each value, the bit mask of the nodes that voted for it."""
     decided: Digest | None = None
 
 

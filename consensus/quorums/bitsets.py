@@ -1,11 +1,11 @@
 """Quorum sets compiled to bit masks: the fast version of `consensus.quorums.sets`.
 
 A coalition's nodes are numbered by name; a set of nodes is an integer with one bit each. A level of
-a quorum set is then one population count, and nodes with equal quorum sets are judged together: on
+a quorum set is then one population count, and nodes with equal quorum sets are checked together: on
 a flat network a test for a quorum takes the same time for 4 nodes and for 400. Everything here is
 immutable and may be shared by all nodes of a run.
 
-The tests compare it with its plain twin, `consensus.quorums.sets`.
+The tests compare it with the straightforward version, `consensus.quorums.sets`.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -96,9 +96,9 @@ class CompiledQuorumSets:
     def __init__(self, quorum_sets: QuorumSets) -> None:
         """Compile the quorum sets, one for each node of the coalition."""
         self.nodes: Sequence[NodeId] = tuple(sorted(quorum_sets))
-        """Every node; its position is the number of its bit."""
+        """The sorted nodes. Node number i has bit i in a mask."""
         self.bits: Mapping[NodeId, int] = {
-            node: 1 << place for place, node in enumerate(self.nodes)
+            node: 1 << index for index, node in enumerate(self.nodes)
         }
         """The bit of each node."""
 
@@ -144,7 +144,7 @@ class CompiledQuorumSets:
         return self._own[node]
 
     def members(self, nodes: Iterable[NodeId]) -> int:
-        """The bits of some nodes; those that are not known have none."""
+        """The bit mask of the given nodes. Unknown nodes are ignored."""
         mask = 0
         for node in nodes:
             mask |= self.bits.get(node, 0)

@@ -19,6 +19,6 @@ class Accusation:
     name: str
     """The name of the evidence file, without its suffix."""
     finding: Finding
-    """Where the statements are, and what is wrong with them."""
+    """The finding to report: where the statements are, and what is wrong with them."""
     judge: ReplicaAudit
-    """A certified replica, whose chain assigns keys to hospitals."""
+    """A certified replica. Its chain supplies the keys against which the evidence is verified."""

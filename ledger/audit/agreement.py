@@ -1,4 +1,4 @@
-"""Which replicas of an audit are damaged, which agree, and whose updates their model has."""
+"""Finds the damaged replicas, groups the others into branches, and traces the final model."""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -28,14 +28,14 @@ def list_damage(replicas: Sequence[ReplicaAudit], findings: Sequence[Finding]) -
     """Yield each replica that breaks a rule, or lacks the blocks that others confirm it had.
 
     Args:
-        findings: Those of the comparison with the run's summary.
+        findings: The findings from comparing the replicas with the run's summary.
     """
     differing = {finding.node for finding in findings if finding.code == Code.REPLICA_DIFFERS}
     for replica in replicas:
         # A replica that fails only an anchor may be the untouched one, and is told apart.
-        own = [finding for finding in replica.findings if finding.level != "LA"]
-        if own:
-            yield _locate_damage(replica, own)
+        replica_findings = [finding for finding in replica.findings if finding.level != "LA"]
+        if replica_findings:
+            yield _locate_damage(replica, replica_findings)
         elif replica.name in differing and _is_prefix_of_another(replica, replicas):
             yield Damage(replica.name, replica.block_count)
 

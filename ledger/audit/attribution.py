@@ -17,7 +17,7 @@ class FindingGroup:
     first: Finding
     count: int
     replicas: tuple[str, ...]
-    """The replicas that contain them, sorted."""
+    """The replicas in which the findings occur, sorted."""
     heights: tuple[int, ...]
     """The lowest and the highest height, if any."""
 
@@ -31,22 +31,22 @@ class ProvenFault:
     heights: tuple[int, ...]
     """The first and the last height at which the hospital broke the rule."""
     evidence: str | None
-    """The key of its self-contained evidence in `AuditReport.evidence`."""
+    """The key of the fault's self-contained evidence in `AuditReport.evidence`."""
     recorded: str | None = None
-    """The file of that evidence in the run, if the run contains one."""
+    """The path of the evidence file in the run, if the run contains one."""
     proof: EvidenceSource | None = None
-    """The source of that evidence."""
+    """Where the run keeps the evidence; None if the audit found it itself."""
     judged_by: str | None = None
-    """The replica whose chain assigns keys to hospitals."""
+    """The replica whose chain supplied the keys for verifying the evidence."""
 
     @property
     def node(self) -> NodeId:
-        """The hospital."""
+        """The faulty hospital."""
         return self.conviction.culprits[0]
 
     @property
     def code(self) -> Code:
-        """Name of the rule that it broke, as in findings."""
+        """The code of the broken rule, as in findings."""
         return self.conviction.code
 
 
@@ -82,19 +82,19 @@ def list_proven_faults(
     findings: Iterable[Finding], recorded: Sequence[RecordedFault]
 ) -> list[ProvenFault]:
     """The faults that findings and blocks prove, sorted by hospital; each rule once."""
-    broken: dict[tuple[NodeId, str], list[Finding]] = {}
+    by_culprit_and_code: dict[tuple[NodeId, str], list[Finding]] = {}
     for finding in findings:
         for culprit in finding.culprits:
-            broken.setdefault((culprit, finding.code), []).append(finding)
+            by_culprit_and_code.setdefault((culprit, finding.code), []).append(finding)
     faults = [
         ProvenFault(
             conviction.limit_to([node]),
-            _height_range(finding.height for finding in of_rule),
-            of_rule[0].evidence,
-            judged_by=of_rule[0].judged_by,
+            _height_range(finding.height for finding in rule_findings),
+            rule_findings[0].evidence,
+            judged_by=rule_findings[0].judged_by,
         )
-        for (node, _), of_rule in broken.items()
-        if (conviction := of_rule[0].conviction) is not None
+        for (node, _), rule_findings in by_culprit_and_code.items()
+        if (conviction := rule_findings[0].conviction) is not None
     ]
     faults += [
         ProvenFault(

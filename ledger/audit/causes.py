@@ -6,14 +6,14 @@ from .finding import AuditReport, Finding, Judgement
 
 def list_causes(report: AuditReport) -> list[Cause]:
     """The causes of a report's findings, each once; empty unless the run is invalid."""
-    found = set(map(find_cause, report.findings))
+    causes = set(map(find_cause, report.findings))
     if any(finding.culprits for finding in report.findings):  # a fork can convict as well
-        found.add(Cause.MISCONDUCT)
-    return [cause for cause in Cause if cause in found]
+        causes.add(Cause.MISCONDUCT)
+    return [cause for cause in Cause if cause in causes]
 
 
 def is_only_misconduct(report: AuditReport) -> bool:
-    """Whether a run is invalid for what hospitals have signed, and not for damage or a fork."""
+    """Whether a run is invalid only for signed misconduct, and not for damage or a fork."""
     causes = set(list_causes(report))
     return causes - {Cause.STEP_LIMIT, Cause.RECOMPUTATION} == {Cause.MISCONDUCT}
 
@@ -26,7 +26,7 @@ def is_intact(report: AuditReport) -> bool:
 
 
 def find_cause(finding: Finding) -> Cause:
-    """What one finding means."""
+    """The cause under which a finding is reported."""
     if finding.is_of_line_ends:
         return Cause.LINE_ENDS
     if finding.code in (Code.REWRITTEN, Code.ROLLED_BACK) and finding.level == "LA":

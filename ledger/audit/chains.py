@@ -31,13 +31,14 @@ class Chain:
     replicas: Sequence[ReplicaAudit]
     """All replicas of the chain, in the order in which they were read."""
     speaking: Sequence[ReplicaAudit]
-    """The replicas whose last block is certified by a quorum."""
+    """The replicas whose last block is certified by a quorum, and which can therefore be relied
+    on."""
     reference: ReplicaAudit
     """The replica that others are compared with: a longest certified one, intact if any is."""
 
     @property
     def launch_id(self) -> Digest:
-        """The execution that their signatures belong to."""
+        """The id of the execution that the replicas' signatures belong to."""
         return self.reference.keys.launch_id
 
     @property
@@ -51,7 +52,7 @@ class Chain:
         return frozenset(node for members in self.reference.keys.history for node in members.nodes)
 
     def verify(self, evidence: Evidence, judge: ReplicaAudit | None = None) -> Conviction | None:
-        """What evidence proves on this chain; None if nothing.
+        """Verify evidence against this chain, and return the conviction; None if it proves nothing.
 
         The keys are those of the `judge`, by default of any certified replica. The genesis is that
         of any replica, so that a culprit gains nothing by damaging its own.
@@ -86,7 +87,7 @@ class ConvictionScope:
     """The hospitals that each chain may convict."""
 
     begun: Mapping[str, Digest]
-    """The genesis of each replica of the run, by its name."""
+    """The genesis hash of each replica of the run, by replica name."""
     anchored: Digest | None = None
     """The genesis that an anchor names: no other chain counts."""
     withheld: set[NodeId] = field(default_factory=set)
@@ -114,7 +115,7 @@ class Chains:
     by_id: Mapping[Digest, Chain]
     """The chains, by launch id: two runs of one scenario are never compared."""
     scope: ConvictionScope
-    """The hospitals that each of them may convict."""
+    """The hospitals that each chain may convict."""
     launches: Mapping[str, Digest]
     """The launch id of each replica of the run, by its name."""
 
@@ -132,7 +133,7 @@ class Chains:
 
     @property
     def counting(self) -> Sequence[Chain]:
-        """The chains that may convict a hospital."""
+        """The chains that may convict a hospital: all, or only those with the anchor's genesis."""
         anchored = self.scope.anchored
         return [chain for chain in self.by_id.values() if anchored in (None, chain.chain_id)]
 
@@ -155,16 +156,18 @@ def group_by_genesis(
             groups.setdefault(replica.keys.launch_id, []).append(replica)
     chains = {}
     for launch_id, replicas in groups.items():
-        speaking = [replica for replica in replicas if replica.keys.is_head_certified]
+        certified = [replica for replica in replicas if replica.keys.is_head_certified]
         reference = choose_best({replica: _rank_for_comparison(replica) for replica in replicas})
-        chains[launch_id] = Chain(reference.core_hash(0), replicas, speaking, reference)
-    begun = {replica.identity: replica.core_hash(0) for replica in ours if replica.block_count}
+        chains[launch_id] = Chain(reference.core_hash(0), replicas, certified, reference)
+    genesis_hashes = {
+        replica.identity: replica.core_hash(0) for replica in ours if replica.block_count
+    }
     launches = {replica.identity: replica.keys.launch_id for replica in ours if replica.block_count}
-    return Chains(chains, ConvictionScope(begun, anchored), launches)
+    return Chains(chains, ConvictionScope(genesis_hashes, anchored), launches)
 
 
 def _rank_for_comparison(replica: ReplicaAudit) -> Rank:
-    """A damaged tail does not count against a replica here: its prefix may still show a fork."""
+    """Rank a replica as a reference, ignoring a damaged tail: its prefix may still show a fork."""
     return Rank(
         is_certified=replica.keys.is_head_certified,
         is_on_scored_side=False,  # an audit takes no side

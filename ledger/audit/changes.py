@@ -33,9 +33,9 @@ from .reading import ReplicaScan
 from .replica import ReplicaAudit, block_at
 
 HEIGHTS_MAX: Final = 5
-"""The most heights at which blocks are compared, because each may read all replicas again."""
+"""The maximum number of heights at which blocks are compared; each may reread all replicas."""
 FILE_CODES: Final = frozenset({Code.BLOB_MISSING, Code.BLOB_UNREADABLE, Code.BLOB_DIGEST})
-"""The findings of a file that is not the one which its name promises."""
+"""The codes for a file that is missing, is unreadable, or doesn't match the hash in its name."""
 
 _ReadBlock = Callable[[ReplicaAudit, int], Block | None]
 
@@ -60,7 +60,11 @@ def list_changes(scan: ReplicaScan, damaged: Sequence[Damage], level: Level) -> 
 
 
 def _locate(replica: ReplicaAudit, damage: Damage, sound: Sequence[ReplicaAudit]) -> Change:
-    """An edited block may break only the next link, or a checkpoint; other replicas show it."""
+    """Find the first changed block of a damaged replica.
+
+    An edited block may break only the next link or a checkpoint, so the replica is also compared
+    with the sound ones.
+    """
     height = damage.height if damage.is_exact else None
     shared_count = max((_count_shared(replica, other) for other in sound), default=0)
     differs = shared_count < replica.block_count and _list_peers(replica, shared_count, sound)
@@ -69,8 +73,8 @@ def _locate(replica: ReplicaAudit, damage: Damage, sound: Sequence[ReplicaAudit]
 
     # Each hospital stores other verdicts, so only a copy of the same replica shows a removed one.
     removed: tuple[NodeId, ...] = ()
-    kept = next((other for other in sound if other.identity == replica.identity), None)
-    if height is None and kept is not None and (removal := _find_removal(replica, kept)):
+    kept_copy = next((other for other in sound if other.identity == replica.identity), None)
+    if height is None and kept_copy is not None and (removal := _find_removal(replica, kept_copy)):
         height, removed = removal
         damage = Damage(replica.name, height)
 
@@ -169,8 +173,8 @@ def _list_forgeries(
         if check.code != Code.BAD_VERDICT_SIGNATURE:
             yield Forgery(check.code, check.node)
             continue
-        held = (_find_verdict(read(peer, height), check.node) for peer in peers)
-        signed = Counter(filter(None, held)).most_common()
+        peer_verdicts = (_find_verdict(read(peer, height), check.node) for peer in peers)
+        signed = Counter(filter(None, peer_verdicts)).most_common()
         yield Forgery(check.code, check.node, _find_verdict(block, check.node), tuple(signed))
 
 
@@ -184,11 +188,11 @@ def list_model_changes(
     chain: Chain | None, findings: Sequence[Finding], blobs: BlobStore | None
 ) -> Iterator[ModelChange]:
     """Yield each missing or altered file that a certified block names as its model."""
-    of_files = {finding.file: finding for finding in findings if finding.code in FILE_CODES}
-    if not of_files or blobs is None or chain is None or not chain.speaking:
+    findings_by_file = {finding.file: finding for finding in findings if finding.code in FILE_CODES}
+    if not findings_by_file or blobs is None or chain is None or not chain.speaking:
         return
     places = _place_models(chain.reference)
-    for file, finding in of_files.items():
+    for file, finding in findings_by_file.items():
         name = named_digest(Path(file))
         if name is None or name not in places:
             continue

@@ -1,6 +1,7 @@
 """Level L3: counts withdrawn patients among the records that hospitals committed to train on.
 
-Each hospital's own folder opens its newest commitment. Nothing that is reported names a patient.
+The newest commitment of each hospital is opened with the records and salts in its private folder.
+Nothing that is reported names a patient.
 """
 
 import os
@@ -35,7 +36,7 @@ NEED_DATA: Final = (
         "own register."
     ),
 )
-"""The points that only an auditor with the data can rule out."""
+"""The caveats that only an auditor with the hospitals' data can rule out."""
 _SEED_SALTS: Final = (
     "The salts of the commitments derive from the seed and the data. Anybody with both can compute "
     "them, and test whether a patient has left. data.random_salts prevents that test."
@@ -51,7 +52,7 @@ class ConsentCheck:
     """The count of withdrawn patients, with its findings and limits."""
 
     count: ConsentCount | None = None
-    """None if no commitment could be opened."""
+    """The count of withdrawn patients; None if no commitment could be opened."""
     findings: list[Finding] = field(default_factory=list)
     not_ruled_out: list[str] = field(default_factory=list)
 
@@ -68,25 +69,27 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
     result = ConsentCheck(not_ruled_out=list(NEED_DATA))
     newest = _newest_commitments(replica)
     opened: list[RecordList] = []
-    closed: dict[str, list[str]] = {}
+    unopened_by_reason: dict[str, list[str]] = {}
     for node in sorted(newest, key=natural_sort_key):
         name = private_file(run, node, RECORDS_FILE)
         commitment = newest[node]
         try:
-            listed = _read_records_behind(commitment, run / name)
+            record_list = _read_records_behind(commitment, run / name)
         except StoreError as error:
-            closed.setdefault(str(error), []).append(node)
+            unopened_by_reason.setdefault(str(error), []).append(node)
             continue
-        place = "L3", None, commitment.height, name, None
-        if (root := salted_root(listed.records, listed.salts)) != commitment.root:
+        location = "L3", None, commitment.height, name, None
+        if (root := salted_root(record_list.records, record_list.salts)) != commitment.root:
             expected = f"the records of the root {commitment.root.hex()}"
-            result.findings.append(Finding(Code.RECORDS_DIFFER, *place, expected, root.hex()))
+            result.findings.append(Finding(Code.RECORDS_DIFFER, *location, expected, root.hex()))
             continue
-        opened.append(listed)
-        if count := _count_withdrawn(listed):
+        opened.append(record_list)
+        if count := _count_withdrawn(record_list):
             expected = f"no withdrawn patient in the committed training set of {node}"
-            result.findings.append(Finding(Code.WITHDRAWN_COMMITTED, *place, expected, str(count)))
-    for reason, nodes in closed.items():
+            result.findings.append(
+                Finding(Code.WITHDRAWN_COMMITTED, *location, expected, str(count))
+            )
+    for reason, nodes in unopened_by_reason.items():
         what = f"Withdrawn patients were not counted at {', '.join(nodes)}"
         result.not_ruled_out.append(f"{what}: {reason}.")
     if opened:
@@ -95,7 +98,7 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
 
 
 def salt_caveat(blocks: FirstBlocks) -> str:
-    """The limit of an audit that follows from a chain's kind of salts."""
+    """The caveat for the audit report that depends on whether a chain's salts are random."""
     return _RANDOM_SALTS if blocks.random_salts else _SEED_SALTS
 
 
@@ -114,8 +117,10 @@ def _read_records_behind(commitment: _Commitment, file: Path) -> RecordList:
 
 
 def _count_withdrawn(listed: RecordList) -> int:
-    gone = {patient for patient, since in listed.withdrawn.items() if since <= listed.round_number}
-    return len(gone & {patient for _, patient in listed.records})
+    withdrawn = {
+        patient for patient, since in listed.withdrawn.items() if since <= listed.round_number
+    }
+    return len(withdrawn & {patient for _, patient in listed.records})
 
 
 def _newest_commitments(replica: Path) -> Mapping[NodeId, _Commitment]:
@@ -133,7 +138,9 @@ def _read_commitments(replica: Path) -> Iterator[tuple[NodeId, _Commitment]]:
             return
         block, value = decode_block(record.payload)
         if state is not None and isinstance(body := block.core.body, ModelCandidate):
-            when = state.round_count + 1, block.core.height
-            stated = ((entry.author, entry.data) for entry in body.admitted if entry.data)
-            yield from ((author, _Commitment(*when, data.root)) for author, data in stated)
+            round_and_height = state.round_count + 1, block.core.height
+            statements = ((entry.author, entry.data) for entry in body.admitted if entry.data)
+            yield from (
+                (author, _Commitment(*round_and_height, data.root)) for author, data in statements
+            )
         state = chain.advance(state, block, value)

@@ -1,6 +1,6 @@
 """Compares a log with an earlier state of it, although the run may have been resumed since.
 
-Resuming signs the blocks after the last barrier again, under a new nonce (`ledger.format.restart`).
+Resuming signs all blocks after the resume point again, under a new nonce (`ledger.format.restart`).
 That changes the root of a log, but not its *content*: the launch, and each core with its verdicts
 and votes. Anchors and reports of a run that can be resumed therefore keep a digest of the content.
 """
@@ -41,7 +41,7 @@ class LogPrefix:
 
 
 def read_prefix(directory: Path, size: int) -> LogPrefix | None:
-    """Read so many records of a log; None if it has fewer, or they are damaged."""
+    """Read the first `size` records of a log; None if it has fewer, or they are damaged."""
     tree = MerkleTree()
     with suppress(StoreError, Violation):
         for payload in read_payloads(directory):
@@ -52,13 +52,13 @@ def read_prefix(directory: Path, size: int) -> LogPrefix | None:
 
 
 def has_root(directory: Path, size: int, root: Digest) -> bool:
-    """Whether the first so many records of a log have this Merkle root."""
+    """Whether the first `size` records of a log have this Merkle root."""
     prefix = read_prefix(directory, size)
     return prefix is not None and prefix.root == root
 
 
 def hash_content(directory: Path, size: int) -> Digest | None:
-    """The digest of what so many blocks say, without signatures and nonces; None on damage."""
+    """The digest of the first `size` blocks without signatures and nonces; None on damage."""
     content = EMPTY_ROOT
     try:
         for payload in islice(read_payloads(directory), size):
@@ -79,7 +79,7 @@ def hash_content(directory: Path, size: int) -> Digest | None:
 
 
 def hash_resumable_content(directory: Path, state: ChainState | None) -> Digest | None:
-    """The content of a replica up to a state; None if no resumption can sign those blocks again."""
+    """The content digest of a replica up to `state`; None if resuming cannot re-sign it."""
     if state is None or state.restart_nonce is None:
         return None
     # An end block rules nothing out: a run that is stopped during its baselines is still resumed.
@@ -87,9 +87,10 @@ def hash_resumable_content(directory: Path, state: ChainState | None) -> Digest 
 
 
 def renew_pins(folders: Mapping[str, Path], pins: Mapping[str, KnownRoot]) -> dict[str, KnownRoot]:
-    """The new roots of the replicas that were signed again since an anchor or a report.
+    """Update the known roots (pins) of replicas that were re-signed since an anchor or report.
 
-    A pin without a digest of the content is renewed if the cores are equal, which confirms no seal.
+    Only the updated pins are returned. A pin without a content digest is updated if the cores are
+    equal, which confirms nothing about the seals.
     """
     prefixes = {}
     for name, directory in folders.items():

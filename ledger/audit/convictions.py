@@ -42,19 +42,19 @@ class Convictions:
     """The convictions of an audit, and the divergence of its replicas."""
 
     findings: Sequence[Finding]
-    """Other chains, forks and contradictions."""
+    """The findings about other chains, forks and contradictory statements."""
     recorded: tuple[RecordedFault, ...]
     """The hospitals that the run's own evidence convicts, once for each rule."""
     excluded: tuple[Exclusion, ...]
     """The other hospitals that evidence blocks exclude."""
     evidence: Mapping[str, Evidence]
-    """The self-contained evidence of findings, by the names that they use."""
+    """The self-contained evidence of the findings, by `Finding.evidence`."""
     forked: bool
     """Whether any replicas diverge."""
     doubts: Sequence[str]
-    """The parts that were not checked, in sentences."""
+    """Messages about the evidence that could not be checked."""
     notes: Sequence[str]
-    """Other open points, in sentences."""
+    """Messages about other open points, which don't make the audit incomplete."""
 
     @property
     def names(self) -> frozenset[str]:

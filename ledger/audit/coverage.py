@@ -84,7 +84,7 @@ USUAL_LIMITS: Mapping[str, str] = {
     _SEED_KEYS: "whether someone who knows or guesses the run's seed has forged signatures",
     _OPERATOR_KEYS: "whether signatures were forged by the run's operator, who has all keys",
 }
-"""The limits of most audits in a few words, with the most important first."""
+"""A short form of each caveat that applies to most audits, the most important first."""
 _COVERAGE_GAPS: Mapping[str, Callable[[Coverage], int | None]] = {
     "No checkpoint covers {}. Blocks or verdicts could have been deleted unnoticed.": (
         lambda coverage: coverage.checkpoint
@@ -92,7 +92,7 @@ _COVERAGE_GAPS: Mapping[str, Callable[[Coverage], int | None]] = {
     "The anchor does not cover {}.": lambda coverage: coverage.anchor,
     "No checkpoint that satisfies the policy covers {}.": lambda coverage: coverage.policy,
 }
-"""The sentence for each kind of gap, and how to read the number of blocks that are covered."""
+"""The message for each kind of gap, and a function that gives the number of covered blocks."""
 
 
 def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ...]:
@@ -129,7 +129,7 @@ def describe_gaps(
     without_files: bool,
     locked: bool = False,
 ) -> Iterator[str]:
-    """The requested checks that could not be made, in sentences.
+    """Yield a message for each requested check that could not be made.
 
     Args:
         reports: The replicas that are present.
@@ -144,7 +144,7 @@ def describe_gaps(
             f"There is no replica of {', '.join(missing)}. A fork in a missing replica would not be"
             " detected."
         )
-    for sentence, read_size in _COVERAGE_GAPS.items():
+    for template, read_size in _COVERAGE_GAPS.items():
         names_by_start: dict[int, list[str]] = {}
         for report in reports:
             covered_size = read_size(report.covered)
@@ -152,12 +152,12 @@ def describe_gaps(
                 names_by_start.setdefault(covered_size, []).append(report.node)
         for start, names in sorted(names_by_start.items()):
             since = f" from block {start} on" if start else ""
-            yield sentence.format(_name_replicas(names, len(reports)) + since)
+            yield template.format(_name_replicas(names, len(reports)) + since)
     yield from _report_copies(reports)
 
 
 def describe_unknown_owners(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
-    """Yield a sentence for each replica that cannot be attributed to a hospital."""
+    """Yield a message for each replica that cannot be attributed to a hospital."""
     for replica in replicas:
         if replica.has_unknown_owner:
             yield (
@@ -187,7 +187,10 @@ def _report_copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
 
 
 def not_ruled_out(target: AuditTarget, scan: ReplicaScan, options: AuditOptions) -> Iterator[str]:
-    """The kinds of fraud that levels L0 to L3 leave open; a recomputation may lift some."""
+    """Yield a caveat for each kind of fraud that levels L0 to L3 cannot rule out.
+
+    A recomputation at level L4 or L5 may remove some of them.
+    """
     geneses = [chain.genesis for chain in scan.chains.counting]
     if any(genesis.keys == KEYS_FROM_SEED for genesis in geneses):
         yield _SEED_KEYS
@@ -216,13 +219,13 @@ def not_ruled_out(target: AuditTarget, scan: ReplicaScan, options: AuditOptions)
 
 
 def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
-    """Why replicas are not known to reach their end block, in sentences."""
+    """Yield messages that explain why replicas are not known to reach their end block."""
     if level is Level.L0:
         yield _NOT_CHECKED[level]
     names_by_height: dict[int, list[str]] = {}
     for replica in scan.replicas:
         if find_denied(replica.directory) is not None:
-            continue  # its end is unknown, and another sentence says why
+            continue  # its end is unknown, and another message says why
         if replica.torn is not None:
             kind = "a damaged" if replica.torn.damaged else "an unfinished"
             yield (

@@ -25,7 +25,7 @@ InvalidProof = Callable[[UpdateEntry], bytes | None]
 
 
 @dataclass(frozen=True, slots=True)
-class _Held:
+class _StoredUpdate:
     """An update with a valid signature, and a certified replica that holds it."""
 
     update: SignedUpdate
@@ -41,7 +41,8 @@ class FalseUpdates:
         self._verify = verify
         self._invalid_proof = invalid_proof
         self._blocks: dict[tuple[Digest, Digest | None], list[tuple[ReplicaAudit, Block]]] = {}
-        """By launch and restart nonce: signatures under two of them never combine."""
+        """The blocks of the current height, by launch id and restart nonce. Signatures under
+        different launches or nonces are never compared."""
 
     def hear(self, replica: ReplicaAudit, block: Block) -> None:
         """Add a replica's block at the current height."""
@@ -53,9 +54,11 @@ class FalseUpdates:
         """Compare the blocks of one height, and forget them."""
         for (launch_id, _), blocks in self._blocks.items():
             for author in sorted(self._find_suspects(blocks)):
-                held = [update for pair in blocks for update in self._verify_update(author, *pair)]
+                stored = [
+                    update for pair in blocks for update in self._verify_update(author, *pair)
+                ]
                 accusations = self.by_culprit.setdefault((launch_id, author), [])
-                accusations += self._accuse(held)
+                accusations += self._accuse(stored)
                 del accusations[FINDING_COUNT_MAX:]
         self._blocks.clear()
 
@@ -68,7 +71,7 @@ class FalseUpdates:
 
     def _verify_update(
         self, author: NodeId, replica: ReplicaAudit, block: Block
-    ) -> Iterator[_Held]:
+    ) -> Iterator[_StoredUpdate]:
         """Yield the author's update in a block, if it is signed and the replica is certified."""
         core = block.core
         nonce = block.seal.nonce
@@ -79,25 +82,25 @@ class FalseUpdates:
         if key is None or entry is None or seal is None or not replica.keys.is_head_certified:
             return
         assert isinstance(core.body, ModelCandidate | CollectionCandidate)  # noqa: S101 - entries
-        place = core.chain, core.slot, core.prev, core.body.base
-        update = SignedUpdate(*place, entry, seal.signature, restart_nonce=nonce)
+        scope = core.chain, core.slot, core.prev, core.body.base
+        update = SignedUpdate(*scope, entry, seal.signature, restart_nonce=nonce)
         signed = attestation_of(update, context.signing_id(core.slot))
         check = SignatureCheck(
             Code.BAD_SIGNATURE, author, key, signed.label, signed.fields, seal.signature
         )
         if self._verify(check) is None:
-            yield _Held(update, replica)
+            yield _StoredUpdate(update, replica)
 
-    def _accuse(self, held: list[_Held]) -> Iterator[Accusation]:
+    def _accuse(self, stored: list[_StoredUpdate]) -> Iterator[Accusation]:
         """Yield at most one accusation of each kind from the updates of one author."""
-        for copy in held:
+        for copy in stored:
             if file := self._invalid_proof(copy.update.entry):
                 signed = {key.name: getattr(copy.update, key.name) for key in fields(SignedUpdate)}
                 evidence = FalseProof(**signed, file=file)
                 yield _build_accusation(copy, evidence, Code.NORM, "one with an invalid norm proof")
                 break
-        for second in held[1:]:
-            first = held[0]
+        for second in stored[1:]:
+            first = stored[0]
             if attestation_of(first.update) != attestation_of(second.update):
                 actual = f"one in {first.replica.name}, and another in {second.replica.name}"
                 pair = TwoUpdates(first.update, second.update)
@@ -106,7 +109,10 @@ class FalseUpdates:
 
 
 def _entries_of(block: Block) -> tuple[UpdateEntry, ...]:
-    """The updates whose signatures are in a block's seal; masked ones are in their collection's."""
+    """The updates whose signatures are in a block's seal.
+
+    Masked updates are signed in the seal of their collection, and not in that of the model.
+    """
     match block.core.body:
         case ModelCandidate(collection=None) | CollectionCandidate() as candidate:
             return tuple(candidate.entries)
@@ -114,17 +120,19 @@ def _entries_of(block: Block) -> tuple[UpdateEntry, ...]:
             return ()
 
 
-def _build_accusation(held: _Held, evidence: Evidence, code: Code, actual: str) -> Accusation:
-    author = held.update.entry.author
-    slot = held.update.slot
+def _build_accusation(
+    stored: _StoredUpdate, evidence: Evidence, code: Code, actual: str
+) -> Accusation:
+    author = stored.update.entry.author
+    slot = stored.update.slot
     finding = Finding(
         code=code,
         level="L3" if isinstance(evidence, FalseProof) else "LA",
-        node=held.replica.name,
+        node=stored.replica.name,
         height=slot,
-        file=held.replica.file,
+        file=stored.replica.file,
         offset=None,
         expected=f"one valid update by {author}",
         found=actual,
     )
-    return Accusation(author, evidence, f"{code.lower()}-{slot}-{author}", finding, held.replica)
+    return Accusation(author, evidence, f"{code.lower()}-{slot}-{author}", finding, stored.replica)

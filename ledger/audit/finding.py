@@ -15,7 +15,7 @@ from ..format.seal import VerdictSeal
 from ..storage.folder_names import unescape
 
 ACCEPT_ROUNDING = ("--level", "L5", "--tolerance", "0.1%")
-"""The options of an audit that separate rounding from cheating, if the training is stable."""
+"""The audit options that tell rounding errors from cheating, provided that training is stable."""
 
 
 class Level(IntEnum):
@@ -60,12 +60,12 @@ _EXIT_STATUS = {
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One broken rule, located."""
+    """One broken rule, with its location."""
 
     code: Code
     """Stable machine-readable name of the rule."""
     level: str
-    """The level that saw it: L0 framing, L1 chain, L2 authority, L3 artefacts, LA replicas."""
+    """The level that found it: L0 framing, L1 chain, L2 authority, L3 artefacts, LA replicas."""
     node: str | None
     """The name of the replica; None for shared files."""
     height: int | None
@@ -79,13 +79,14 @@ class Finding:
     found: str
     """The value that was found."""
     conviction: Conviction | None = None
-    """What its evidence proves, if it has any."""
+    """The misconduct that the finding's evidence proves, if it has evidence."""
     evidence: str | None = None
-    """The key of its self-contained evidence in `AuditReport.evidence`."""
+    """The key of the finding's self-contained evidence in `AuditReport.evidence`."""
     judged_by: str | None = None
-    """The replica whose chain assigns keys to hospitals, if there are culprits."""
+    """The replica whose chain supplied the keys for verifying the evidence, if there are
+    culprits."""
     signer: NodeId | None = field(default=None, kw_only=True)
-    """The hospital whose signed value a recomputation contradicts. That is no conviction."""
+    """The hospital whose signed value a recomputation contradicts. This does not convict it."""
     is_of_line_ends: bool = field(default=False, kw_only=True)
     """Whether the file has the line ends of Windows."""
 
@@ -150,11 +151,11 @@ class Coverage:
     """
 
     checkpoint: int | None = None
-    """Up to the newest checkpoint that its owner signed."""
+    """The number of blocks covered by the newest checkpoint that the replica's owner signed."""
     anchor: int | None = None
-    """Up to the size in the anchor."""
+    """The number of blocks that the anchor covers."""
     policy: int | None = None
-    """Up to the newest checkpoint, if its witnesses satisfy the policy."""
+    """The number of blocks in the newest checkpoint, if its witnesses satisfy the policy."""
 
     def reaches(self, size: int) -> bool:
         """Whether every source that was used covers this many blocks."""
@@ -167,7 +168,7 @@ class ReplicaReport:
     """The result of auditing one replica."""
 
     node: str
-    """Its name, which is that of its owner; for a kept copy, its path."""
+    """The replica's name, which is that of its owner; for an external copy, its path."""
     judgement: Judgement
     """The outcome for this replica alone."""
     height: int | None
@@ -175,13 +176,14 @@ class ReplicaReport:
     chain_head: str | None
     """Core hash of the last valid block, in hexadecimal."""
     size: int
-    """Records in its log."""
+    """The number of records in the replica's log."""
     root: str
     """RFC 9162 root of the log over the exact bytes of its records, in hexadecimal."""
     covered: Coverage
-    """The number of its blocks that a checkpoint, the anchor and the policy each cover."""
+    """The number of blocks that a checkpoint, the anchor and the policy each cover."""
     content: str | None = None
-    """The digest of its content, in hexadecimal, if resuming may sign its blocks again."""
+    """The digest of the blocks without their signatures, in hexadecimal; None unless resuming the
+    run may sign them again."""
 
 
 class EvidenceSource(StrEnum):
@@ -204,13 +206,13 @@ class RecordedFault:
     file: str
     """The evidence file, relative to the run."""
     judged_by: str = ""
-    """The replica whose chain assigns keys to hospitals."""
+    """The replica whose chain supplied the keys for verifying the evidence."""
     proof: EvidenceSource = EvidenceSource.RECORD
     """The source of the evidence."""
 
     @property
     def node(self) -> NodeId:
-        """The hospital."""
+        """The convicted hospital."""
         return self.conviction.culprits[0]
 
     @property
@@ -252,7 +254,7 @@ class ModelDistance:
     """How far a stored model is from the one that the auditor has trained again."""
 
     height: int
-    """Height of the block with its updates."""
+    """The height of the block that lists the model's updates."""
     share: float
     """The distance as a share of the round's step; it may be infinite."""
 
@@ -276,15 +278,16 @@ class ModelOrigin:
     """The model in use at the end of a chain, and whose updates it was built from."""
 
     height: int
-    """Height of its block; 0 if every model was rejected or withdrawn."""
+    """The height of the model's block; 0 if every model was rejected or withdrawn."""
     authors: frozenset[NodeId]
-    """The hospitals with an update in it, or in a model that it descends from."""
+    """The hospitals that contributed an update to the model or to one of its ancestors."""
     is_final: bool
     """Whether the chain has ended."""
     rounds: Mapping[NodeId, tuple[int, ...]] = field(default_factory=dict)
-    """For each current or former member, the rounds of those updates."""
+    """For each current or former member, the rounds in which it contributed such an update."""
     weights: Mapping[NodeId, float] = field(default_factory=dict)
-    """For each of them, its mean weight in those models; empty unless all their files state it."""
+    """For each current or former member, its mean aggregation weight in the model and its
+    ancestors; empty unless all their files record the weights."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -292,11 +295,11 @@ class Damage:
     """A replica that was damaged or altered. That does not tell who did it."""
 
     replica: str
-    """Its name in the report."""
+    """The replica's name in the report."""
     height: int | None
-    """The first block that is affected; None if only files beside its blocks are."""
+    """The height of the first affected block; None if only files other than blocks are affected."""
     is_exact: bool = True
-    """Whether that block is known to be affected; otherwise it or a later one is."""
+    """Whether the block at `height` is known to be affected; otherwise it or a later one is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -304,13 +307,14 @@ class Forgery:
     """An entry of a seal whose signature is invalid."""
 
     code: Code
-    """Its finding, which tells a vote from a verdict or a proposal."""
+    """The finding's code, which says whether the entry is a vote, a verdict or a proposal."""
     node: NodeId
-    """The hospital in whose name it stands."""
+    """The hospital that supposedly signed the entry."""
     stated: VerdictSeal | None = None
-    """Its content, if it is a verdict."""
+    """The content of the forged entry, if it is a verdict."""
     signed: tuple[tuple[VerdictSeal, int], ...] = ()
-    """That hospital's valid verdicts in this block, each with the number of its replicas."""
+    """The hospital's valid verdicts for this block, each with the number of replicas that hold
+    it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -318,23 +322,24 @@ class Change:
     """The first place at which a damaged replica breaks a rule, or leaves the sound replicas."""
 
     damage: Damage
-    """What the replica shows by itself."""
+    """The damage that the replica shows without a comparison to others."""
     height: int | None
-    """The block; None if no single block can be named."""
+    """The height of the changed block; None if no single block can be named."""
     cause: Finding | None
-    """The first rule that one of its records breaks."""
+    """The first finding about one of the replica's records."""
     is_cut: bool
-    """Whether the replica ends before that block."""
+    """Whether the replica ends before `height`."""
     stored: Core | None = None
-    """What it holds there; None if that was not decoded."""
+    """The core that the damaged replica has at `height`; None if it was not decoded."""
     forgeries: tuple[Forgery, ...] = ()
-    """The invalid signatures of that block."""
+    """The invalid signatures in the block at `height`."""
     removed_verdicts: tuple[NodeId, ...] = ()
-    """The hospitals whose verdicts that block lacks, although a kept copy of it has them."""
+    """The hospitals whose verdicts the block lacks, although an external copy has them."""
     original: Core | None = None
-    """What the sound replicas hold there; None unless they agree and were verified."""
+    """The core that the sound replicas have at `height`; None unless they agree and were
+    verified."""
     holder_count: int = 0
-    """The number of those replicas."""
+    """The number of sound replicas that hold `original`."""
 
     @property
     def is_found_by_comparison(self) -> bool:
@@ -369,12 +374,12 @@ class Branch:
     heights: Mapping[str, int]
     """By replica, the height of its last block."""
     start: int | None
-    """The height at which it leaves the first branch of its genesis; 0 if it is the first branch
-    of another genesis, and None if it is the first of all."""
+    """The height at which this branch diverges from the first branch with the same genesis. It is 0
+    for the first branch of another genesis, and None for the very first branch."""
 
     @property
     def height(self) -> int:
-        """The height of its last block."""
+        """The height of the branch's last block."""
         return max(self.heights.values())
 
 
@@ -395,7 +400,7 @@ class AuditReport:
     counters: Counters = field(default_factory=Counters)
     """The counts of checked items."""
     not_ruled_out: tuple[str, ...] = ()
-    """The limits of the checks that were made, with reasons."""
+    """Messages that say what the audit could not rule out, and why."""
     evidence: Mapping[str, Evidence] = field(default_factory=dict)
     """The self-contained evidence of findings, by name."""
     recorded: tuple[RecordedFault, ...] = ()
@@ -404,24 +409,25 @@ class AuditReport:
     passed_over: tuple[str, ...] = ()
     """Foreign files in the ledger's folders, relative to the run; they were not read."""
     norm: NormRule | None = field(default=None, kw_only=True)
-    """The statement that the proofs prove; None without proofs, or if the replicas disagree on it.
-    """
+    """The rule that the norm proofs enforce; None without proofs, or if the replicas disagree on
+    it."""
     consent: ConsentCount | None = field(default=None, kw_only=True)
-    """The check of consent; None without blocks of data, or without any hospital's own folder."""
+    """The count of withdrawn patients in the data commitments; None if the chain has no such
+    commitments, or no hospital's private folder is present."""
     excluded: tuple[Exclusion, ...] = field(default=(), kw_only=True)
     """The hospitals that evidence blocks exclude, and that no evidence at hand convicts."""
     replayed: Mapping[str, int] | None = None
     """The counts of repeated validations and replayed blocks, at levels L4 and L5."""
     gaps: tuple[str, ...] = field(default=(), kw_only=True)
-    """Those of `not_ruled_out` that keep a run from being valid."""
+    """The entries of `not_ruled_out` that keep a run from being valid."""
     denied: tuple[Finding, ...] = field(default=(), kw_only=True, repr=False)
-    """The failures to read a file that are no findings, because only a permission is missing."""
+    """The read failures that are not findings, because only a permission is missing."""
     renamed: Mapping[str, str] = field(default_factory=dict, kw_only=True)
     """By folder, the name of the replica in it, where the two names differ."""
     differing_scores: tuple[ScoreDifference, ...] = field(default=(), kw_only=True)
-    """At levels L4 and L5, the signed scores that do not repeat, apart from rounding."""
+    """At levels L4 and L5, the signed scores that could not be reproduced up to rounding."""
     distances: tuple[ModelDistance, ...] = field(default=(), kw_only=True)
-    """At level L5, one for each model whose bits were not reproduced."""
+    """At level L5, the distance of each stored model that was not reproduced bit for bit."""
     tolerance_ppm: int | None = field(default=None, kw_only=True)
     """The largest distance of a retrained model that the auditor lets pass, in millionths."""
     model: ModelOrigin | None = field(default=None, kw_only=True)
@@ -429,15 +435,15 @@ class AuditReport:
     damaged: tuple[Damage, ...] = field(default=(), kw_only=True)
     """The replicas that are damaged or altered."""
     changes: tuple[Change, ...] = field(default=(), kw_only=True, repr=False)
-    """What was changed in each of them, the lowest block first."""
+    """What was changed in each damaged replica, the lowest block first."""
     changed_models: tuple[ModelChange, ...] = field(default=(), kw_only=True)
     """The model files that are missing or altered."""
     branches: tuple[Branch, ...] = field(default=(), kw_only=True)
     """The undamaged replicas, by their blocks: one branch if they agree, and none at level L0."""
     semantics: int | None = field(default=None, kw_only=True)
-    """The number of the rules that the genesis names; None without a chain."""
+    """The compatibility level (``data.semantics``) that the genesis names; None without a chain."""
     writer: str | None = field(default=None, kw_only=True)
-    """The version of tclearn that the launch names."""
+    """The version of tclearn that wrote the ledger, as recorded in the genesis block."""
     may_be_rounding: bool = field(default=False, kw_only=True)
     """Whether a tolerance may accept what was not reproduced."""
 
@@ -450,20 +456,20 @@ class AuditReport:
 
     @property
     def incomplete_because(self) -> tuple[str, ...]:
-        """The causes of the exit status 3; empty with any other status."""
+        """The gaps that cause exit status 3; empty with any other status."""
         return () if self.judgement is Judgement.INVALID else self.gaps
 
     @property
     def limits(self) -> tuple[str, ...]:
-        """The entries of `not_ruled_out` that are no cause of the exit status 3."""
+        """The entries of `not_ruled_out` that are not in `incomplete_because`."""
         return tuple(limit for limit in self.not_ruled_out if limit not in self.incomplete_because)
 
     @property
     def exit_status(self) -> int:
-        """0 valid, 1 invalid, 3 incomplete."""
+        """The exit status of the audit: 0 if valid, 1 if invalid, 3 if incomplete."""
         return _EXIT_STATUS[self.judgement]
 
 
 def worst(judgements: Iterable[Judgement]) -> Judgement:
-    """The most severe of several judgements; of none, `Judgement.INCOMPLETE`."""
+    """The most severe of several audit results; `Judgement.INCOMPLETE` if there are none."""
     return max(judgements, key=_SEVERITY.index, default=Judgement.INCOMPLETE)

@@ -30,11 +30,11 @@ class ProvenRecord:
     """The record."""
     core_hash: Digest
     owner: NodeId
-    """The owner of the log that contains it."""
+    """The owner of the log that contains the block."""
     checkpoint: Checkpoint
-    """The cosigned checkpoint of that log."""
+    """The cosigned checkpoint of the log that contains the block."""
     signature_count: int
-    """The number of its own signatures, all of which verify."""
+    """The number of signatures in the block's seal, all of which are valid."""
 
 
 def check_record(

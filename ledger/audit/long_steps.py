@@ -33,9 +33,9 @@ class LongSteps:
         state = replica.state
         if state is None or state.genesis.step_limit is None:
             return
-        place = state.height, state.head
-        if block.core.type is RecordType.ACCEPTED and place not in self._findings:
-            self._findings[place] = self._measure(block, state)
+        block_key = state.height, state.head
+        if block.core.type is RecordType.ACCEPTED and block_key not in self._findings:
+            self._findings[block_key] = self._measure(block, state)
 
     def list_findings(self, chain: Chain) -> Iterator[Finding]:
         """Yield the long steps of a chain, after all its signatures were verified."""

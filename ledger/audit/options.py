@@ -16,15 +16,15 @@ class Resume:
     """Where an earlier audit of a replica ended."""
 
     size: int
-    """Records it checked."""
+    """The number of records that the earlier audit checked."""
     root: Digest
-    """Root of the log over them."""
+    """The Merkle root over the checked records."""
     source: str
-    """The report of that audit."""
+    """The location of the earlier audit's report."""
     chain_head: Digest | None = None
-    """The core hash of the last of those records."""
+    """The core hash of the last checked record."""
     content: Digest | None = None
-    """The digest of their content, if the run could still be resumed."""
+    """The digest of the checked blocks without signatures, if the run could still be resumed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,11 +40,11 @@ class AuditOptions:
     anchor: Anchor | None = None
     """An earlier state of the run that was kept elsewhere."""
     anchor_source: str = "the anchor"
-    """Its location, for findings."""
+    """The location of the anchor, as findings name it."""
     policy: Policy | None = None
     """The witnesses that must have cosigned the newest checkpoint of each replica."""
     resume: Mapping[str, Resume] = field(default_factory=dict)
     """The end of an earlier audit, by the name of the replica."""
     tolerance_ppm: int | None = None
-    """At level L5, the largest distance of a stored model from the retrained one that passes, in
-    millionths of the round's step; None if only equal bits do."""
+    """At level L5, the largest accepted distance between a stored model and the retrained one, in
+    millionths of the round's step; None if they must be equal bit for bit."""

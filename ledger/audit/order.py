@@ -1,4 +1,4 @@
-"""The one order in which replicas are preferred: by readers, by the audit and by a run's scores."""
+"""Ranks replicas. Readers, the audit and a run's scoring all prefer replicas in this order."""
 
 from collections.abc import Mapping
 from typing import NamedTuple, TypeVar
@@ -7,20 +7,21 @@ _Replica = TypeVar("_Replica")
 
 
 class Rank(NamedTuple):
-    """What is known of a replica. Each field decides before the next one."""
+    """The sort key of a replica. Higher is better, and earlier fields take precedence."""
 
     is_certified: bool
-    """Whether all its records form a chain, and a quorum has signed the last one."""
+    """Whether all the replica's records form a chain, and a quorum has signed the last one."""
     is_on_scored_side: bool
-    """Whether it holds the block whose model the run has scored. This decides only in a fork."""
+    """Whether the replica has the block whose model the run scored. This matters only in a fork."""
     height: int
-    """The height of its last block."""
+    """The height of the replica's last block."""
     is_intact: bool
-    """Whether all its seals and checkpoints verify. The last certificate covers neither."""
+    """Whether all seals and checkpoints verify. The last block's certificate covers neither."""
     signed_size: int = 0
-    """The number of records in its newest checkpoint. Later ones can lose verdicts unnoticed."""
+    """The number of records in the newest checkpoint. Later records can lose verdicts unnoticed."""
     is_witnessed: bool = False
-    """Whether so many witnesses cosigned that checkpoint that its owner cannot have replaced it."""
+    """Whether so many witnesses cosigned the newest checkpoint that its owner cannot have replaced
+    it."""
 
 
 def choose_best(ranks: Mapping[_Replica, Rank]) -> _Replica:

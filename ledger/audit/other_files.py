@@ -1,4 +1,4 @@
-"""The files beside a replica's segments: double-signing protection, and renamed segments."""
+"""Checks the other files in a replica's folder: double-signing guards, and renamed segments."""
 
 import os
 from collections import deque

@@ -49,20 +49,28 @@ def find_owner(directory: Path) -> NodeId | None:
     _, slash, name = origin.rstrip().rpartition("/")
     if not slash or not is_replica_name(name):
         return None
-    stated = owner_of(name)
-    named = owner_of(directory.name)
-    if stated == named:
-        return stated
+    checkpoint_owner = owner_of(name)
+    folder_owner = owner_of(directory.name)
+    if checkpoint_owner == folder_owner:
+        return checkpoint_owner
 
     # In a member's own folder, another name needs proof. The checkpoint may be damaged or planted.
     state = _read_last_state(directory)
-    if state is None or named not in state.logs:
-        return stated
-    return stated if _has_signed_records(stated, checkpoint, directory, state) else named
+    if state is None or folder_owner not in state.logs:
+        return checkpoint_owner
+    return (
+        checkpoint_owner
+        if _has_signed_records(checkpoint_owner, checkpoint, directory, state)
+        else folder_owner
+    )
 
 
 def may_be_missing_replica(directory: Path, owners: Set[NodeId]) -> bool:
-    """Whether a folder that names no hospital has a chain with a member beside these owners."""
+    """Whether a folder that is named after no hospital could be the replica of a missing member.
+
+    That is so if its chain has a member who is not among `owners`, the owners of the known
+    replicas.
+    """
     state = _read_last_state(directory)
     if state is None or owner_of(directory.name) in state.logs:
         return False
@@ -70,7 +78,7 @@ def may_be_missing_replica(directory: Path, owners: Set[NodeId]) -> bool:
 
 
 def shares_checkpoint(copy: Path, original: Path) -> bool:
-    """Whether the newest checkpoint of a folder is in another too, which no twin's can be."""
+    """Whether the newest checkpoint of `copy` is also in `original`. This never holds for twins."""
     known = {_read_checkpoint(original)}
     with suppress(OSError, LedgerError):
         known.update(read_regular(path, NOTE_SIZE_MAX) for path in list_checkpoint_files(original))

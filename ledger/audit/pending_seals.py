@@ -22,7 +22,7 @@ class RecordPlace:
 
     height: int
     offset: int
-    """Its byte offset in the file."""
+    """The record's byte offset in the file."""
     file: str
     """The file, as findings name it."""
 
@@ -45,7 +45,7 @@ class PendingSeals:
         context: SealContext,
         before: ChainState | None,
     ) -> None:
-        """Start to verify the seal of a block with the core hash `value`, after a chain."""
+        """Start to verify a block's seal, given its core hash `value` and the chain `before` it."""
         flaws = _seal_flaws(block, value, context, before, self._verifier)
         self._seals.append((place, flaws))
         self._check_count += len(flaws)

@@ -10,7 +10,7 @@ from .finding import Finding
 from .replica import FINDING_COUNT_MAX, ReplicaAudit
 
 DENIED: Final = "This account has no permission to read"
-"""The beginning of the sentence about such files."""
+"""The beginning of the message about files that the auditor may not read."""
 _READ_FAILURES: Final = frozenset(
     {Code.UNREADABLE, Code.BLOB_UNREADABLE, Code.CHECKPOINT_MALFORMED, Code.SUMMARY_MALFORMED}
 )
@@ -42,7 +42,7 @@ def excuse_denied(run: Path, replicas: Sequence[ReplicaAudit]) -> list[Finding]:
 
 
 def describe_denied(findings: Sequence[Finding]) -> Iterator[str]:
-    """Yield the sentence that takes the place of such findings."""
+    """Yield the message that replaces the findings about files without read permission."""
     if files := sorted({finding.file for finding in findings}):
         others = f" and {len(files) - 1} more" if len(files) > 1 else ""
         yield f"{DENIED} {files[0]}{others}. Ask the owner for access, or for a shared copy."

@@ -1,6 +1,7 @@
 """Known roots of a replica's log, from its checkpoints, an anchor or an earlier audit.
 
-A hash chain shows that the records fit together. Only a known root shows that they are unchanged.
+A hash chain shows that the records fit together. Only a known root, or *pin*, shows that they are
+unchanged.
 """
 
 from collections.abc import Iterable
@@ -18,17 +19,17 @@ class KnownRoot:
     """A root that was recorded earlier."""
 
     size: int
-    """Records in the log at that time."""
+    """The number of records that the root covers."""
     root: Digest
-    """RFC 9162 root over their exact bytes."""
+    """The RFC 9162 root over the exact bytes of the first `size` records."""
     source: str
-    """The file that recorded it, relative to the run if it is part of it."""
+    """The file that recorded the root, relative to the run if it is inside the run."""
     level: str = "LA"
-    """The audit level that uses it: L1 for the replica's own checkpoints."""
+    """The audit level that checks the root: L1 for the replica's own checkpoints."""
     chain_head: Digest | None = None
-    """The core hash of the last of those records, if the source states it."""
+    """The core hash of the last covered record, if the source states it."""
     content: Digest | None = None
-    """The digest of their content, if the source states it: see `ledger.audit.continuations`."""
+    """The content digest (`ledger.audit.continuations`), if the source states it."""
 
     def describe_rewrite(self, root: Digest) -> Violation:
         """The violation of a log that has another root at this size."""
@@ -45,12 +46,12 @@ class KnownRoots:
     """Compares a growing log with its known roots."""
 
     def __init__(self, pins: Iterable[KnownRoot]) -> None:
-        self._ahead = sorted(pins, key=lambda pin: pin.size, reverse=True)
+        self._pending = sorted(pins, key=lambda pin: pin.size, reverse=True)
         """The roots that were not compared yet; the next one is last."""
         self.matched_size = 0
         """The size of the last root that fitted, before the first one that did not."""
         self._has_differed = False
-        """Once a root has not fitted, `matched_size` grows no more."""
+        """Whether any root has differed. From then on, `matched_size` stays as it is."""
 
     def compare(self, tree: MerkleTree) -> list[tuple[KnownRoot, Violation]]:
         """Consume the known roots that the log has reached, and return those that differ from it.
@@ -59,8 +60,8 @@ class KnownRoots:
         """
         wrong: list[tuple[KnownRoot, Violation]] = []
         root: Digest | None = None
-        while self._ahead and self._ahead[-1].size <= tree.size:
-            pin = self._ahead.pop()
+        while self._pending and self._pending[-1].size <= tree.size:
+            pin = self._pending.pop()
             if root is None:
                 root = tree.root()
             # A root of size 0 is only reached after the first record.
@@ -74,4 +75,4 @@ class KnownRoots:
 
     def missing(self, size: int) -> list[tuple[KnownRoot, Violation]]:
         """A violation for each known root that the log, which ends at `size`, has not reached."""
-        return [(pin, pin.describe_rollback(size)) for pin in reversed(self._ahead)]
+        return [(pin, pin.describe_rollback(size)) for pin in reversed(self._pending)]

@@ -1,6 +1,6 @@
 """Distinguishes writes that were lost in a power failure from damage to a ledger.
 
-A run flushes its ledgers at barriers. What it wrote since then may be lost in any order, so a
+A run flushes its ledgers at barriers (resume points). Later writes may be lost in any order, so a
 checkpoint can outlive its blocks. Anybody can make a run look unfinished, so such a replica is
 incomplete, never valid.
 """
@@ -72,10 +72,10 @@ def _has_only_lost_writes(replica: ReplicaAudit) -> bool:
 
 def _is_unfinished(run: Path) -> bool:
     try:
-        stated = read_summary(run)
+        summary = read_summary(run)
     except Violation:
         return False
-    return stated is not None and stated.replicas is None
+    return summary is not None and summary.replicas is None
 
 
 def _is_whole_up_to(barrier: Barrier, sizes: Mapping[str, int], replica: ReplicaAudit) -> bool:

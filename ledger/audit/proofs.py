@@ -1,7 +1,9 @@
-"""Level L3: verifies the norm proofs, and that each total opens the proven commitments.
+"""Level L3: verifies the norm proofs, and that each aggregate matches the proven commitments.
 
-The digest of an update is that of its commitment, or of its pledge if it is masked. The proofs of
-masked updates are in the collection, and their total is in the model that follows.
+A model's *total* is the file that opens the sum of its updates' commitments. The digest of an
+update is that of its commitment or, if it is masked, that of its *pledge*, the author's commitment
+to the masks. The proofs of masked updates are in the collection block, and their total is in the
+model block that follows.
 """
 
 from collections.abc import Callable
@@ -72,20 +74,20 @@ class ProofAudit:
 
     def see(self, block: Block, genesis: Block) -> None:
         """Check the files that a valid block's candidate names, by the rule of its genesis."""
-        founded = genesis.core.body
+        genesis_body = genesis.core.body
         candidate = block.core.body
-        if not isinstance(founded, Genesis) or founded.norm is None:
+        if not isinstance(genesis_body, Genesis) or genesis_body.norm is None:
             return
-        rule = founded.norm
+        rule = genesis_body.norm
         height = block.core.height
         if isinstance(candidate, EpochCandidate):
             self._epochs[candidate_digest(candidate)] = candidate.members
         if isinstance(candidate, CollectionCandidate):
-            place = _ProofContext(
+            context = _ProofContext(
                 block.core.slot, block.core.prev, candidate.base, candidate.direction
             )
             commitments = [
-                self._verify_commitment(rule, place, entry, height, masked=True)
+                self._verify_commitment(rule, context, entry, height, masked=True)
                 for entry in candidate.updates
             ]
             self._collected[core_hash(block.core)] = commitments
@@ -94,12 +96,12 @@ class ProofAudit:
             return
         total = candidate.total
         if candidate.collection is None:
-            place = _ProofContext(block.core.slot, block.core.prev, candidate.base)
+            context = _ProofContext(block.core.slot, block.core.prev, candidate.base)
             commitments = [
-                self._verify_commitment(rule, place, entry, height) for entry in candidate.updates
+                self._verify_commitment(rule, context, entry, height) for entry in candidate.updates
             ]
             for entry in candidate.left_out:  # these are not in the total
-                self._verify_commitment(rule, place, entry, height)
+                self._verify_commitment(rule, context, entry, height)
         else:
             # An unknown collection counts as an unverified proof, so the total is not opened.
             commitments = self._collected.get(candidate.collection, [None])
@@ -124,14 +126,14 @@ class ProofAudit:
     def _verify_commitment(
         self,
         rule: NormRule,
-        place: _ProofContext,
+        context: _ProofContext,
         entry: UpdateEntry,
         height: int,
         *,
         masked: bool = False,
     ) -> bytes | None:
         """Verify the proof of an update; return its commitment, or None without a valid proof."""
-        key = (place, entry)
+        key = (context, entry)
         if key in self._commitments:
             return self._commitments[key]
         self._commitments[key] = None
@@ -142,8 +144,10 @@ class ProofAudit:
             return None
         self._counters.proofs += 1
         try:
-            file = check_update_proof(rule, entry, place.slot, place.parent, place.base, content)
-            check_direction(entry, file, place.direction)
+            file = check_update_proof(
+                rule, entry, context.slot, context.parent, context.base, content
+            )
+            check_direction(entry, file, context.direction)
             if not masked:
                 check_committed(rule, entry, file)
         except Violation as violation:

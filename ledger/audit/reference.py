@@ -47,13 +47,14 @@ class Reference:
     directory: Path
     """The folder of the replica."""
     state: ChainState | None = None
-    """The chain after its last valid block; None if it has no genesis."""
+    """The chain state after the replica's last valid block; None if it has no genesis."""
     is_intact: bool = False
-    """Whether it passed its audit. If not, no replica with the same blocks did."""
+    """Whether the replica passed its audit. If not, no replica with the same blocks did."""
     is_scored: bool | None = None
-    """Whether it holds the block whose model the run has scored; None if the run names none."""
+    """Whether the replica has the block whose model the run scored; None if the run names none."""
     scored_height: int | None = None
-    """The height of that block. Up to release 0.8.0, a run could score a replica that lagged."""
+    """The height of the block whose model the run scored. A stored run may have scored a replica
+    that lagged behind."""
     damaged: tuple[Path, ...] = ()
     """The replicas that were passed over because they are damaged."""
     rivals: tuple[Path, ...] = ()
@@ -85,11 +86,13 @@ def choose_reference(run: Path) -> Reference:
     """
     # 1. Keep the replicas that begin with the genesis on which most founders have their own.
     directories = identify_target(run).replicas
-    foundings = _read_foundings(directories)
-    if not foundings:
+    genesis_states = _read_genesis_states(directories)
+    if not genesis_states:
         return Reference(run=run, directory=directories[0])
-    launch_id = _find_main_launch(foundings)
-    candidates = [folder for folder, state in foundings.items() if state.launch_id == launch_id]
+    launch_id = _find_main_launch(genesis_states)
+    candidates = [
+        folder for folder, state in genesis_states.items() if state.launch_id == launch_id
+    ]
 
     # 2. Audit candidates until every branch has an intact replica, or has none left.
     ends = {folder: _skim(folder) for folder in candidates}
@@ -97,28 +100,28 @@ def choose_reference(run: Path) -> Reference:
 
     # 3. Take the best of those. The summary can only choose among certified branches.
     scored_head = _read_scored_head(run)
-    chosen = choose_best({audit: audit.rank(scored_head) for audit in audits})
+    best = choose_best({audit: audit.rank(scored_head) for audit in audits})
 
     # 4. Keep what the user must be told.
-    forks = _find_forks(chosen, audits)
-    damaged = {folder for folder in directories if folder not in foundings}
-    damaged |= {audit.directory for audit in audits if audit.findings and audit is not chosen}
-    damaged |= {folder for folder, end in ends.items() if _has_lost_blocks(folder, end, chosen)}
+    forks = _find_forks(best, audits)
+    damaged = {folder for folder in directories if folder not in genesis_states}
+    damaged |= {audit.directory for audit in audits if audit.findings and audit is not best}
+    damaged |= {folder for folder, end in ends.items() if _has_lost_blocks(folder, end, best)}
     return Reference(
         run=run,
-        directory=chosen.directory,
-        state=chosen.state,
-        is_intact=not chosen.findings,
-        is_scored=None if scored_head is None else chosen.holds(scored_head),
-        scored_height=None if scored_head is None else chosen.find_height(scored_head),
+        directory=best.directory,
+        state=best.state,
+        is_intact=not best.findings,
+        is_scored=None if scored_head is None else best.holds(scored_head),
+        scored_height=None if scored_head is None else best.find_height(scored_head),
         damaged=tuple(folder for folder in directories if folder in damaged),
         rivals=tuple(forks),
         fork_height=min(forks.values(), default=None),
-        others=tuple(folder for folder in foundings if folder not in ends),
+        others=tuple(folder for folder in genesis_states if folder not in ends),
     )
 
 
-def _read_foundings(directories: Sequence[Path]) -> dict[Path, ChainState]:
+def _read_genesis_states(directories: Sequence[Path]) -> dict[Path, ChainState]:
     """The chain after the genesis of each replica that has one.
 
     If geneses differ, one that its founders have not signed is damage, and founds no other chain.
@@ -135,27 +138,34 @@ def _read_foundings(directories: Sequence[Path]) -> dict[Path, ChainState]:
             record = next(read_records(folder), None)
             if isinstance(record, StoredRecord):
                 geneses[folder] = decode(record.payload)
-    foundings = {folder: state for folder, (_, state) in geneses.items()}
-    if len({state.launch_id for state in foundings.values()}) <= 1:
-        return foundings
+    genesis_states = {folder: state for folder, (_, state) in geneses.items()}
+    if len({state.launch_id for state in genesis_states.values()}) <= 1:
+        return genesis_states
 
-    signed: set[Digest] = set()
+    signed_launches: set[Digest] = set()
     for block, state in geneses.values():
-        if state.launch_id not in signed and Keyring(block, state).is_head_certified:
-            signed.add(state.launch_id)
-    founded = {folder: state for folder, state in foundings.items() if state.launch_id in signed}
-    return founded or foundings
+        if state.launch_id not in signed_launches and Keyring(block, state).is_head_certified:
+            signed_launches.add(state.launch_id)
+    signed_states = {
+        folder: state
+        for folder, state in genesis_states.items()
+        if state.launch_id in signed_launches
+    }
+    return signed_states or genesis_states
 
 
-def _find_main_launch(foundings: dict[Path, ChainState]) -> Digest:
-    """The launch on which the most of its founders have their own replica."""
-    launches = {state.launch_id: state for state in foundings.values()}
-    held = {
-        unescape(identify_replica(folder)): state.launch_id for folder, state in foundings.items()
+def _find_main_launch(genesis_states: dict[Path, ChainState]) -> Digest:
+    """The launch id that the most founding members have in their own replicas."""
+    launches = {state.launch_id: state for state in genesis_states.values()}
+    launch_by_owner = {
+        unescape(identify_replica(folder)): state.launch_id
+        for folder, state in genesis_states.items()
     }
 
     def count_founder_replicas(launch_id: Digest) -> int:
-        return sum(held.get(node) == launch_id for node in launches[launch_id].genesis.nodes)
+        return sum(
+            launch_by_owner.get(node) == launch_id for node in launches[launch_id].genesis.nodes
+        )
 
     return max(launches, key=count_founder_replicas)
 
@@ -164,9 +174,9 @@ class _End(NamedTuple):
     """Where a replica claims to end; nothing of it is verified."""
 
     record_count: float
-    """The number of its records; infinite if they cannot be counted."""
+    """The number of the replica's records; infinite if they cannot be counted."""
     head: Digest | None
-    """The core hash of the last one, if it is a block."""
+    """The core hash of the last record, if it is a block."""
 
 
 def _skim(directory: Path) -> _End:
@@ -224,9 +234,9 @@ def _iter_batches(folders: Sequence[Path]) -> Iterator[Sequence[Path]]:
 def _read_scored_head(run: Path) -> Digest | None:
     """The last block of the chain that the run says it has scored."""
     with suppress(Violation, ValueError):  # the audit reports a damaged summary
-        stated = read_summary(run)
-        if stated is not None and stated.chain_head is not None:
-            return Digest(bytes.fromhex(stated.chain_head))
+        summary = read_summary(run)
+        if summary is not None and summary.chain_head is not None:
+            return Digest(bytes.fromhex(summary.chain_head))
     return None
 
 

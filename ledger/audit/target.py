@@ -16,9 +16,9 @@ from .continuations import read_prefix
 from .owners import identify_replica, may_be_missing_replica
 
 LEDGER_FOLDER = "ledger"
-"""Contains one folder per replica."""
+"""The folder of a run that has one subfolder per replica."""
 BLOBS_FOLDER = "blobs"
-"""Contains the content-addressed files."""
+"""The folder of a run that has the content-addressed files."""
 SCENARIO_FILE = "scenario.yaml"
 """The resolved scenario, which a shared copy lacks."""
 
@@ -34,9 +34,9 @@ class AuditTarget:
     alone: bool
     """Whether a single replica was requested."""
     duplicates: Mapping[Path, str] = field(default_factory=dict)
-    """The further folders in a run with one of these replicas, and the name of that replica."""
+    """Additional folders that hold one of the replicas again, each with that replica's name."""
     presumed: tuple[str, ...] = ()
-    """The twins' replicas whose folders do not tell which is which; see `match_twins`."""
+    """The twin replicas whose folder names don't tell which is which; see `twins.match_twins`."""
 
     @property
     def replicas(self) -> tuple[Path, ...]:
@@ -55,7 +55,7 @@ class AuditTarget:
 
     @property
     def is_whole_run(self) -> bool:
-        """Whether it is a run with its scenario and readable models, as L4 and L5 need."""
+        """Whether the target is a run with its scenario and readable models, as L4 and L5 need."""
         return not self.alone and self.has_files and (self.root / SCENARIO_FILE).is_file()
 
     @property
@@ -86,7 +86,7 @@ def identify_target(path: Path) -> AuditTarget:
 
 
 def identify_run(run: Path) -> AuditTarget:
-    """Find the replicas of a run. Of several folders with one replica, only one counts as it.
+    """Find the replicas of a run. If several folders hold one replica, all but one are duplicates.
 
     Raises:
         StoreError: When ``run`` is not a run directory.
@@ -117,7 +117,7 @@ def identify_run(run: Path) -> AuditTarget:
 
 
 def _name_replicas(paths: Sequence[Path]) -> dict[Path, str | None]:
-    """Pick the folders that hold replicas, with the name of each; None if nothing tells it."""
+    """Pick the folders that hold replicas, each with its replica's name, or None if unknown."""
     names: dict[Path, str | None] = {}
     owners = set()
     for path in paths:
@@ -142,10 +142,10 @@ def _select_own(names: Mapping[Path, str | None]) -> list[Path]:
     if len(in_place) == len(names):
         return in_place
     geneses = {path: first.root if (first := read_prefix(path, 1)) else None for path in names}
-    own = {geneses[path] for path in in_place}
+    run_geneses = {geneses[path] for path in in_place}
     counts = Counter(geneses.values())
-    own.add(max(counts, key=lambda genesis: (counts[genesis], genesis in own)))
-    return [path for path in names if geneses[path] in own]
+    run_geneses.add(max(counts, key=lambda genesis: (counts[genesis], genesis in run_geneses)))
+    return [path for path in names if geneses[path] in run_geneses]
 
 
 def replica_directories(run: Path) -> list[Path]:

@@ -1,7 +1,7 @@
-"""Tells apart the two replicas that an attacker has kept under one key.
+"""Tells apart *twins*: the two replicas that an equivocating attacker has kept under one key.
 
-Their signatures cannot. If the names of their folders do not either, each is presumed to be the one
-that it fits in the summary, an anchor or an earlier report.
+Signatures cannot distinguish them. If their folder names don't either, each folder is presumed to
+be the twin that it matches in the summary, an anchor or an earlier report.
 """
 
 from collections.abc import Iterator, Mapping
@@ -32,7 +32,7 @@ def find_replicas(run: Path) -> AuditTarget:
 
 
 def match_twins(target: AuditTarget, options: AuditOptions | None = None) -> AuditTarget:
-    """Give a folder to each twin that is known to have existed, if one can hold its replica."""
+    """Assign a matching folder to each twin that the summary, an anchor or a report lists."""
     roots = {} if options is None else _collect_roots(options)
     if target.alone:
         return _match_single(target, roots)
@@ -59,17 +59,17 @@ def match_twins(target: AuditTarget, options: AuditOptions | None = None) -> Aud
             folders |= {name: first, twin: second}
             presumed += name, twin
 
-    taken = set(folders.values())
+    assigned = set(folders.values())
     return replace(
         target,
         folders={name: folders[name] for name in sorted(folders, key=natural_sort_key)},
-        duplicates={path: name for path, name in target.duplicates.items() if path not in taken},
+        duplicates={path: name for path, name in target.duplicates.items() if path not in assigned},
         presumed=tuple(presumed),
     )
 
 
 def describe_presumed(target: AuditTarget) -> Iterator[str]:
-    """Yield a sentence for each pair of twins whose order is only presumed."""
+    """Yield a message for each pair of twins whose order is only presumed."""
     for twin in target.presumed:
         if (name := twin.removesuffix(TWIN_SUFFIX)) != twin:
             yield (
@@ -88,9 +88,9 @@ def _collect_roots(options: AuditOptions) -> dict[str, tuple[int, Digest]]:
 
 def _read_stated_ends(run: Path) -> dict[str, tuple[int, str]]:
     with suppress(Violation):  # the audit reports a damaged summary
-        stated = read_summary(run)
-        if stated is not None and stated.replicas is not None:
-            return {replica_name(name): end for name, end in stated.replicas.items()}
+        summary = read_summary(run)
+        if summary is not None and summary.replicas is not None:
+            return {replica_name(name): end for name, end in summary.replicas.items()}
     return {}
 
 
@@ -103,12 +103,17 @@ def _find_second_log(target: AuditTarget, name: str) -> Path | None:
     """A further folder of a replica's owner that is no mere copy of that replica."""
     folders = (folder for folder, other in target.duplicates.items() if other == name)
     return next(
-        (each for each in folders if not shares_checkpoint(each, target.folders[name])), None
+        (
+            candidate
+            for candidate in folders
+            if not shares_checkpoint(candidate, target.folders[name])
+        ),
+        None,
     )
 
 
 def _match_single(target: AuditTarget, roots: Mapping[str, tuple[int, Digest]]) -> AuditTarget:
-    """Name a single replica after that log of its owner whose known root it has."""
+    """Rename a single replica to its owner's other twin, if it has the known root of that twin."""
     ((name, folder),) = target.folders.items()
     if name not in roots or has_root(folder, *roots[name]):
         return target

@@ -27,7 +27,11 @@ from .replica import ReplicaAudit, block_at
 
 
 def compare_with_witnesses(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
-    """Add a finding to each signed log that most members saw otherwise; yield other doubts."""
+    """Compare each signed log with the journals of its witnesses.
+
+    Adds a finding to a log if most members cosigned a different one, and yields a message for each
+    weaker doubt.
+    """
     journals = {}
     logs_by_origin: dict[str, list[ReplicaAudit]] = {}  # twins have two logs of one origin
     for replica in replicas:
@@ -40,22 +44,31 @@ def compare_with_witnesses(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
     without_journal = [replica for replica in replicas if replica not in journals]
     is_any_cosigned = any(replica.cosigners - {replica.owner} for replica in replicas)
     for origin, logs in sorted(logs_by_origin.items()):
-        noted = {witness: heads[origin] for witness, heads in journals.items() if origin in heads}
-        yield from _report_withheld(logs, noted)
+        cosigned_by_witness = {
+            witness: heads[origin] for witness, heads in journals.items() if origin in heads
+        }
+        yield from _report_withheld(logs, cosigned_by_witness)
         state = logs[0].state
         if state is not None and not any(log.findings for log in logs):
-            yield from _compare_roots(logs, state, noted)
+            yield from _compare_roots(logs, state, cosigned_by_witness)
             yield from _report_unread_journals(
                 logs, state, without_journal, is_any_cosigned=is_any_cosigned
             )
 
 
 def _report_withheld(
-    logs: Sequence[ReplicaAudit], noted: Mapping[ReplicaAudit, Checkpoint]
+    logs: Sequence[ReplicaAudit], cosigned_by_witness: Mapping[ReplicaAudit, Checkpoint]
 ) -> Iterator[str]:
-    """An owner stores a checkpoint before it asks for cosignatures, so it cannot lack one."""
+    """Yield a message if a witness has cosigned a newer checkpoint than the log's owner has.
+
+    An owner stores a checkpoint before it asks for cosignatures, so a crash cannot explain that.
+    """
     size = max(log.signed_size for log in logs)
-    sizes = {witness.owner: head.size for witness, head in noted.items() if head.size > size}
+    sizes = {
+        witness.owner: head.size
+        for witness, head in cosigned_by_witness.items()
+        if head.size > size
+    }
     if sizes and not any(is_denied(log.directory / CHECKPOINT_FILE) for log in logs):
         yield (
             f"The newest checkpoint of {logs[0].owner} covers {size} blocks, but {_join(sizes)} "
@@ -65,13 +78,15 @@ def _report_withheld(
 
 
 def _compare_roots(
-    logs: Sequence[ReplicaAudit], state: ChainState, noted: Mapping[ReplicaAudit, Checkpoint]
+    logs: Sequence[ReplicaAudit],
+    state: ChainState,
+    cosigned_by_witness: Mapping[ReplicaAudit, Checkpoint],
 ) -> Iterator[str]:
-    sizes = {head.size for head in noted.values()}
+    sizes = {head.size for head in cosigned_by_witness.values()}
     roots = {size: {_find_root(log, size) for log in logs} - {None} for size in sizes}
     dissenters = [
         witness
-        for witness, head in noted.items()
+        for witness, head in cosigned_by_witness.items()
         if roots[head.size] and head.root not in roots[head.size]
     ]
     if not dissenters:
@@ -83,7 +98,7 @@ def _compare_roots(
     credible = {witness.owner for witness in dissenters if _name_execution(witness) == execution}
     credible = (credible & set(state.witnesses)) - log.cosigners
     if log.signed_size and 2 * len(credible) > len(state.members.nodes):
-        size = max(noted[witness].size for witness in dissenters)
+        size = max(cosigned_by_witness[witness].size for witness in dissenters)
         expected = f"the log that {_join(credible)} noted cosigning"
         log.add_rewrite("L2", Violation(Code.REWRITTEN, expected, "another root"), size - 1)
     else:
@@ -100,28 +115,35 @@ def _report_unread_journals(
     *,
     is_any_cosigned: bool,
 ) -> Iterator[str]:
-    """Without the journal of a witness, only its cosignature confirms a finished log."""
+    """Yield a message if witnesses that should confirm a finished log have not.
+
+    If a witness's journal is unavailable, only its cosignature can confirm the log.
+    """
     owner = logs[0].owner
     cosigners = {node for log in logs for node in log.cosigners} - {owner}
     missing = set(state.witnesses) - cosigners - {owner}
-    unheard = [witness for witness in without_journal if witness.owner in missing]
+    silent = [witness for witness in without_journal if witness.owner in missing]
 
     # A shared copy has no journals, and an owner that nobody hears gets no cosignatures.
-    in_touch = [witness for witness in unheard if _has_heard_at_end(witness, owner)]
-    is_doubtful = len(in_touch) > len(cosigners)
+    connected = [witness for witness in silent if _has_heard_at_end(witness, owner)]
+    is_doubtful = len(connected) > len(cosigners)
     if not is_any_cosigned:
         # If all have rewritten their logs, only the journals show who was in touch.
-        is_doubtful |= any(is_denied(witness.directory / WITNESS_STATE_FILE) for witness in unheard)
+        is_doubtful |= any(is_denied(witness.directory / WITNESS_STATE_FILE) for witness in silent)
     if state.ended and logs[0].signed_size and is_doubtful:
         yield (
             f"The newest checkpoint of {owner} is not cosigned by "
-            f"{_join({witness.owner for witness in unheard})}, whose journals cannot be read here. "
+            f"{_join({witness.owner for witness in silent})}, whose journals cannot be read here. "
             "They may have been slow or unwilling, or the log was rewritten."
         )
 
 
 def _has_heard_at_end(witness: ReplicaAudit, owner: NodeId) -> bool:
-    """Whether an owner has signed a witness's last checkpoint or, if it may not, its end block."""
+    """Whether a witness was still receiving messages from `owner` at the end of the run.
+
+    The sign of that is the owner's cosignature on the witness's last checkpoint or, if the owner is
+    not a witness itself, its verdict or vote in the witness's end block.
+    """
     state = witness.state
     if state is None or not state.ended or owner in state.witnesses:
         return owner in witness.cosigners
@@ -130,7 +152,7 @@ def _has_heard_at_end(witness: ReplicaAudit, owner: NodeId) -> bool:
 
 
 def compare_with_copies(replicas: Sequence[ReplicaAudit], copies: Sequence[ReplicaAudit]) -> None:
-    """Add a finding to each log that does not extend a checkpoint which its owner gave away."""
+    """Add a finding to each log that contradicts its owner's checkpoint in an external copy."""
     by_name = {replica.name: replica for replica in replicas}
     for copy in copies:
         log = by_name.get(copy.identity)

@@ -1,17 +1,19 @@
-"""Evidence against a node as values and files, and its digest.
+"""The kinds of evidence against a node, their encoding as files, and their digests.
 
     equivocation   two signed statements (`ledger.format.statement`)
     fork           the payloads of two blocks (`ledger.format.block`)
     norm           a signed update and its proof (`ledger.format.norm`)
     rows           a signed update
     updates        two signed updates of one slot
-    opening        a masked update, and its author's answer (`ledger.format.collection`)
+    opening        a masked update, and its author's claims about its masks
+                   (`ledger.format.collection`)
     claim          a signed claim about a mask, and the seed that it comes from
-    shares         a pledge, and shares that its author dealt
+    shares         a pledge (an author's commitment to its masks), and shares that it dealt
     sum            all masked updates of a collection, and their sum as its proposer signed it
-    verdict        a block, and the hospital whose verdict in its seal is meant
+    verdict        a block, and the signer of the false verdict in its seal
 
-`ledger.evidence.verify` verifies it.
+An *author* is a hospital that contributed an update, and a *collection* is the block that fixes a
+round's masked updates. `ledger.evidence.verify` verifies evidence.
 """
 
 from dataclasses import dataclass, field
@@ -40,7 +42,8 @@ from ..format.scalars import DIGEST, Codec, octets
 from ..format.statement import SIGNED, STATEMENT
 
 EVIDENCE_SIZE_MAX = 512 * 1024 * 1024
-"""The most bytes of an evidence file: more than the longest masked update with its proof file."""
+"""The maximum size of an evidence file, in bytes. It fits the longest masked update and its
+proof."""
 
 _SUBJECT_LABEL = "tclearn/evidence/v1"
 _PAYLOAD = octets(range(1, PAYLOAD_SIZE_MAX + 1))
@@ -54,11 +57,11 @@ class Equivocation:
     """Two statements of one node for one slot that a correct node never both signs."""
 
     chain_id: Annotated[Digest, "chain"]
-    """The chain that both are about."""
+    """The chain that both statements belong to."""
     first: Annotated[Signed[Statement], SIGNED]
     second: Annotated[Signed[Statement], SIGNED]
     restart_nonce: _Nonce = None
-    """The nonce that both are signed under (`ledger.format.restart`)."""
+    """The restart nonce that both signatures cover (`ledger.format.restart`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,13 +82,13 @@ class SignedUpdate:
     parent: Digest
     """Core hash of the previous block."""
     base: Digest
-    """Tensor digest of the model that it was trained from."""
+    """The tensor digest of the model that the update was trained from."""
     entry: Annotated[UpdateEntry, "update", _UPDATE]
     """The update."""
     signature: bytes
-    """The author's signature over all of these (`ledger.format.attestation`)."""
+    """The author's signature over the update and its context (`ledger.format.attestation`)."""
     restart_nonce: _Nonce = field(default=None, kw_only=True)
-    """The nonce that it is signed under (`ledger.format.restart`)."""
+    """The restart nonce that the signature covers (`ledger.format.restart`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,23 +134,23 @@ class FalseOpening:
     """A masked update that is not the one whose norm its author proved."""
 
     collection: _Collection
-    """The block that includes it."""
+    """The collection block that includes the masked update."""
     epoch: EpochCandidate
     """The keys that the collection names."""
     answer: Answer
-    """Its author's claims about its masks."""
+    """The author's claims about its masks."""
     signature: bytes
     """The author's signature over the answer."""
     pledge: _Pledge
-    """The author's pledge."""
+    """The author's pledge: its commitment to the masks and shares."""
     proof: _Proof
-    """Its proof file."""
+    """The file with the author's norm proof."""
     payload: _Vector
-    """The masked vector that it submitted."""
+    """The masked vector that the author submitted."""
     response: _Vector
     """The random vector y that hides the update in the norm proof, itself masked."""
     own_seed: _Seed
-    """Its own seed of the slot."""
+    """The seed of the author's self mask in this slot."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,7 +164,7 @@ class FalseClaim:
     answer: Answer
     """The answer with the claim."""
     signature: bytes
-    """Its node's signature over the answer."""
+    """The answering node's signature over `answer`."""
     author: NodeId
     """The owner of the mask."""
     partner: NodeId
@@ -179,7 +182,7 @@ class FalseSum:
     """A false sum of masked updates."""
 
     collection: _Collection
-    """The block, with the signature of its proposer."""
+    """The collection block, with the signature of its proposer."""
     epoch: EpochCandidate
     """The keys that the collection names."""
     pledges: tuple[tuple[NodeId, _Pledge], ...]
@@ -208,7 +211,7 @@ class FalseShares:
 
 
 UnmaskingEvidence = FalseOpening | FalseClaim | FalseSum | FalseShares
-"""The kinds of evidence that a failed recovery of a sum can yield."""
+"""The kinds of evidence that can result when a sum cannot be unmasked."""
 Evidence = (
     Equivocation
     | ForkEvidence
@@ -307,7 +310,11 @@ def decode_evidence(data: bytes) -> Evidence:
 
 
 def evidence_subject(evidence: Evidence) -> Digest:
-    """The digest of evidence without signatures; independent of its finder and of its order."""
+    """The digest that identifies evidence.
+
+    It leaves out the signatures, and doesn't depend on who found the evidence or on the order of
+    its parts.
+    """
     match evidence:
         case Equivocation(chain_id=chain_id, first=first, second=second):
             statements = sorted(encode(STATEMENT.write(side.statement)) for side in (first, second))

@@ -43,7 +43,7 @@ _FUNCTIONAL_LABEL = "tclearn/dispute/v1"
 def verify_unmasking_evidence(
     evidence: UnmaskingEvidence, context: SealContext
 ) -> tuple[NodeId, str]:
-    """Verify evidence about the recovery of a sum.
+    """Verify evidence from a sum that could not be unmasked.
 
     Args:
         evidence: Untrusted input.
@@ -152,7 +152,7 @@ def masked_response(rule: NormRule, data: bytes, proof_file: bytes) -> "Words":
 
 
 def values_bytes(values: "Values") -> bytes:
-    """The results of a functional as they are signed."""
+    """Encode the results of a dispute's checksum (`author_functional`) as they are signed."""
     return b"".join(value.to_bytes(4, "little") for value in values)
 
 

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 def check_size(what: str, value: bytes, size: int) -> None:
     """Check the size of a revealed value.
 
-    Matching its commitment is not enough. A liar could commit to a value of the wrong size, which
-    no evidence file could then hold.
+    Matching its commitment is not enough. An attacker could commit to a value of the wrong size,
+    which no evidence file could then hold.
 
     Raises:
         MaskingError: It has another size.

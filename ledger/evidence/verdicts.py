@@ -14,9 +14,9 @@ from ..format.seal import VerdictSeal
 from ..format.verdict_scores import THRESHOLDS, format_score
 
 _SETS: Final = {"global": "G", "local": "L"}
-"""The validation sets, by the name of their score."""
+"""The shared validation set G and the local validation set L, by the name of their score."""
 _FIRST_FORMAT: Final = 4
-"""The rules are not known to hold for the verdicts of earlier formats."""
+"""The first ledger format for whose verdicts these rules are known to hold."""
 
 
 def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
@@ -25,25 +25,25 @@ def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
         return None
     scores = dict(verdict.scores)
     states_thresholds = core.format.verdicts_state_thresholds
-    for name, samples in _SETS.items():
+    for name, set_name in _SETS.items():
         score = scores.get(name)
-        least = scores.get(THRESHOLDS[name])
+        threshold = scores.get(THRESHOLDS[name])
         if verdict.accept:
             # Since format 6 an L may have no score, such as a survival set without events.
             is_required = name == "global" or not states_thresholds
             if score is None and is_required and _is_on_model(verdict, core):
-                return f"accepts a model without a score on {samples}"
-            if score is not None and least is not None and score < least:
-                below = f"below its threshold of {format_score(least)}"
-                return f"accepts a score on {samples} of {format_score(score)}, {below}"
+                return f"accepts a model without a score on {set_name}"
+            if score is not None and threshold is not None and score < threshold:
+                below = f"below its threshold of {format_score(threshold)}"
+                return f"accepts a score on {set_name} of {format_score(score)}, {below}"
         elif verdict.reason == f"{name}-score":
-            if score is None or (least is None and states_thresholds):
-                return f"rejects for a score on {samples} without stating it and its threshold"
-            if least is None and core.slot == 1:
-                least = 0  # no model has been accepted that could set a threshold
-            if least is not None and score >= least:
-                reaches = f"which reaches {format_score(least)}"
-                return f"rejects a score on {samples} of {format_score(score)}, {reaches}"
+            if score is None or (threshold is None and states_thresholds):
+                return f"rejects for a score on {set_name} without stating it and its threshold"
+            if threshold is None and core.slot == 1:
+                threshold = 0  # no model has been accepted that could set a threshold
+            if threshold is not None and score >= threshold:
+                reaches = f"which reaches {format_score(threshold)}"
+                return f"rejects a score on {set_name} of {format_score(score)}, {reaches}"
     return None
 
 

@@ -5,7 +5,7 @@ before the slot, and no trust in the sender. Evidence shows something that a cor
 does, such as signing contradictory statements (`consensus.proofs.forensics`) or an update with an
 invalid proof. It cannot show an omission.
 
-Only this module makes a `Conviction`, and only of evidence that it has verified. Findings and pages
+Only this module makes a `Conviction`, and only from verified evidence. Findings and reports
 take that type, so nothing else, least of all a recomputed score, can call a hospital faulty.
 
 Source: docs/spec/ledger-format.md, evidence; `consensus.proofs.certificate` for what a certificate
@@ -85,7 +85,7 @@ _KEY_CAVEAT = (
 _VERIFIED: Final = object()
 """The token without which a `Conviction` can be neither made nor copied with changes."""
 _GENESES_MAX: Final = 8
-"""The genesis blocks whose proofs of possession are remembered."""
+"""The number of genesis blocks whose verified proofs of key possession are cached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +110,7 @@ class Conviction:
 
     @property
     def code(self) -> Code:
-        """Its finding code in the audit."""
+        """The code under which the audit reports this conviction."""
         if self.misconduct is Misconduct.FORK:
             return Code.FORK_CONFIG_NO_INTERSECTION if self.apart else Code.FORK
         if self.misconduct is Misconduct.VERDICT:

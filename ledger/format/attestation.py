@@ -31,8 +31,8 @@ from .versions.format import Format
 UPDATE_LABEL = "tclearn/update/v1"
 """Domain label and FIPS 204 context of an update's signature."""
 PROVEN_LABEL = "tclearn/proven-update/v1"
-"""The label for an update with a proof; the signature also covers the previous block and the proof.
-"""
+"""The domain label of an update with a norm proof. Its signature also covers the previous block and
+the proof."""
 
 _OWN_ACTIONS = frozenset(Action) - {Action.QUARANTINE}
 """The changes that a member requests and signs itself; a quarantine is imposed by the others."""
@@ -62,7 +62,7 @@ def required_attestations(
         parent: Core hash of the block before.
         by: The format of the ledger.
     """
-    place: list[Value] = [launch_id, slot] if by.notices_name_slot else [launch_id]
+    scope: list[Value] = [launch_id, slot] if by.notices_name_slot else [launch_id]
     match body:
         case ModelCandidate(collection=bytes()):
             return ()  # the authors have signed their updates for the collection
@@ -72,26 +72,26 @@ def required_attestations(
                 for entry in body.entries
             )
         case OpinionNotice():
-            fields: list[Value] = [*place, body.expert, body.model, body.rating, body.text]
+            fields: list[Value] = [*scope, body.expert, body.model, body.rating, body.text]
             return (Attestation(body.expert, "tclearn/opinion/v1", fields),)
         case QualityNotice():
             return tuple(
                 Attestation(
                     reviewer,
                     "tclearn/quality/v1",
-                    [*place, reviewer, body.owner, body.data, score],
+                    [*scope, reviewer, body.owner, body.data, score],
                 )
                 for reviewer, score in body.reviews
             )
         case RollBackNotice():
-            fields = [*place, body.author, body.height, body.model, body.reason]
+            fields = [*scope, body.author, body.height, body.model, body.reason]
             if body.recall is not None:
                 fields.append(RECALL_EVIDENCE.write(body.recall))
             return (Attestation(body.author, "tclearn/roll-back/v1", fields),)
         case MembershipNotice():
             if body.action not in _OWN_ACTIONS:
                 return ()
-            fields = [*place, body.node, body.action.value, body.subject, body.reason]
+            fields = [*scope, body.node, body.action.value, body.subject, body.reason]
             if body.remaining is not None:
                 fields.append(body.remaining)
             return (Attestation(body.node, "tclearn/membership/v1", fields),)

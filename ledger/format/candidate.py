@@ -18,15 +18,16 @@ class UpdateEntry:
     """One hospital's contribution to a candidate."""
 
     author: NodeId
-    """The hospital that trained it."""
+    """The hospital that trained the update."""
     update: Digest
     """Digest of the update."""
     sample_count: Positive
-    """Training samples behind it: its weight in the mean, unless norms are proven."""
+    """The number of training samples. It is the update's weight in the mean, unless norms are
+    proven."""
     proof: Digest | None = None
-    """SHA-256 of its norm proof; None if the genesis requires none."""
+    """The SHA-256 of the update's norm proof; None if the genesis requires none."""
     data: DataStatement | None = None
-    """The records that it was trained on; None if the genesis does not keep data in blocks."""
+    """The commitment to the training records; None if the genesis does not keep data in blocks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,11 +35,12 @@ class Submission:
     """What a leader states about one update that it received in plaintext."""
 
     author: NodeId
-    """The hospital that trained it."""
+    """The hospital that trained the update."""
     file: Digest
     """SHA-256 of the update as it was sent. That file is private, unlike a block's other files."""
     cost: Annotated[int, range(-INTEGER_MAX, INTEGER_MAX + 1)] | None = None
-    """Its cost on G, in millionths; None without selection, or if the update was refused."""
+    """The update's cost on the shared validation set G, in millionths, by which loss-based
+    filtering ranks it; None without that filtering, or if the update was rejected outright."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,11 +50,12 @@ class ModelCandidate:
     model: ModelFile
     """The candidate's weights."""
     base: Digest
-    """Tensor digest of the model it was trained from."""
+    """The tensor digest of the model that the candidate was trained from."""
     scheme: str
-    """``sequential`` or ``fedavg``."""
+    """The training scheme: ``sequential`` or ``fedavg``."""
     global_score: int
-    """The proposer's score on G, in millionths; every validator recomputes it."""
+    """The proposer's score on the shared validation set G, in millionths; validators recompute
+    it."""
     updates: tuple[Annotated[UpdateEntry, list], ...]
     """The aggregated updates, sorted by author."""
     total: Digest | None = None
@@ -65,13 +68,14 @@ class ModelCandidate:
     left_out: tuple[Annotated[UpdateEntry, list], ...] = ()
     """The updates that were submitted and not aggregated, sorted by author."""
     submitted: tuple[Annotated[Submission, list], ...] = ()
-    """One for each of `entries` where updates are filtered, ranked or combined by a rule."""
+    """A `Submission` for each of `entries`, if updates are filtered, ranked or robustly
+    aggregated."""
     guide: GuidedStep | None = None
-    """The length of its step; None if the genesis has no guide."""
+    """The length of the guided step (`ledger.format.guide`); None if the genesis has no guide."""
 
     @property
     def entries(self) -> tuple[UpdateEntry, ...]:
-        """All updates that it lists, aggregated or not, sorted by author."""
+        """All updates that the candidate lists, aggregated or not, sorted by author."""
         return tuple(sorted((*self.updates, *self.left_out), key=lambda entry: entry.author))
 
     @property

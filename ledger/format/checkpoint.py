@@ -39,15 +39,15 @@ from .note_fields import (
 from .verifier_key import KEY_ID_SIZE, key_id
 
 NOTE_SIZE_MAX: Final = 4 * 1024 * 1024
-"""Bytes of a note."""
+"""The maximum size of a note, in bytes."""
 SIGNATURES_MAX: Final = 1000
-"""Signature lines of a note: as many as a quorum set may name nodes."""
+"""The maximum number of signature lines in a note: as many as a quorum set may name nodes."""
 EXTENSIONS_MAX: Final = 16
-"""Extension lines of a note."""
+"""The maximum number of extension lines in a note."""
 EXTENSION_SIZE_MAX: Final = 1024
-"""Bytes of an extension line."""
+"""The maximum size of an extension line, in bytes."""
 BODY_SIZE_MAX: Final = 8192
-"""Bytes of a signature of another type."""
+"""The maximum size of a signature that is not a cosignature, in bytes."""
 TIMESTAMP_MAX: Final = 2**63 - 1
 """The latest time of a cosignature, in seconds since 1970."""
 _COSIGNATURE_SIZE: Final = 8 + Algorithm.ML_DSA_44.signature_size
@@ -64,11 +64,11 @@ class Checkpoint:
     """
 
     origin: str
-    """Which log: its name, the first line of the note."""
+    """The name of the log, which is the first line of the note."""
     size: int
-    """Its number of leaves."""
+    """The number of leaves in the log."""
     root: Digest
-    """The root over them."""
+    """The Merkle root over the leaves."""
 
     def __post_init__(self) -> None:
         check_line(self.origin, "an origin", NAME_SIZE_MAX)
@@ -80,7 +80,7 @@ class Checkpoint:
 
 @dataclass(frozen=True, slots=True)
 class Cosignature:
-    """A signature line of the size of an ML-DSA-44 cosignature; nothing is verified by making one.
+    """A signature line with the size of an ML-DSA-44 cosignature. Construction doesn't verify it.
 
     Raises:
         CheckpointError: A field is not valid in a note.
@@ -111,7 +111,7 @@ class Cosignature:
 
 @dataclass(frozen=True, slots=True)
 class OtherSignature:
-    """A signature line of another type, as it is.
+    """A signature line that is not a cosignature, kept unparsed.
 
     Raises:
         CheckpointError: A field is not valid in a note, or the size is that of a cosignature.
@@ -135,7 +135,7 @@ class OtherSignature:
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """A checkpoint with signature lines; nothing is verified by making one.
+    """A checkpoint with its signature lines. Construction doesn't verify them.
 
     Raises:
         CheckpointError: There are too many lines or no signature, or a line is not valid.

@@ -1,13 +1,13 @@
-"""A collection: the masked updates that count in a round, agreed on before unmasking.
+"""A *collection*: the set of masked updates that count in a round, agreed on before unmasking.
 
     candidate    {kind: collection, base, epoch, updates, masked, direction}
-    pledge       one file for each author: all that masks its update, fixed before its norm proof
+    pledge       each author's commitment to its masks and shares, fixed before its norm proof
     masked sum   uint32 little endian: the sum of what the authors submitted
 
 An entry's `update` is the SHA-256 of the author's pledge. Its norm proof is bound to it, and its
 signature covers it. Single masked updates are in no file of a run.
 
-If the sum cannot be recovered, every author signs an answer: the values of a functional on its
+If the sum cannot be recovered, every author signs an answer: a random linear checksum of its
 masks (`crypto.masking`). Source: docs/spec/secure-aggregation.md; docs/spec/ledger-format.md.
 """
 
@@ -29,11 +29,12 @@ from .protection import MEMBERS_MAX
 ANSWER_LABEL = "tclearn/opening-answer/v1"
 """Domain label and FIPS 204 context of an answer's signature."""
 VALUES_SIZE = 16
-"""Bytes of a functional's results: four residues, uint32 little endian."""
+"""The size of a checksum of a mask, in bytes: four residues, uint32 little endian."""
 PLEDGE_SIZE_MAX = 2**20
-"""The most bytes of a pledge. With 64 members, a pledge takes about a quarter of this."""
+"""The maximum size of a pledge, in bytes. With 64 members, a pledge takes about a quarter of
+this."""
 OWN: Final = 0
-"""The index of an author's own seed. Its pairwise seeds follow, sorted by partner."""
+"""The index of the seed of an author's self mask. Its pairwise seeds follow, sorted by partner."""
 SHARE_SIZE: Final = 33
 """Bytes of a share."""
 _TAG_SIZE = 16
@@ -48,11 +49,11 @@ class CollectionCandidate:
     base: Digest
     """Tensor digest of the model that was trained further."""
     epoch: Digest
-    """Digest of the `EpochCandidate` whose keys mask them."""
+    """The digest of the `EpochCandidate` whose keys mask the updates."""
     updates: tuple[Annotated[UpdateEntry, list], ...]
     """The updates whose sum is to be recovered, sorted by author."""
     masked: Digest
-    """SHA-256 of the file of the masked sum: the proposer answers for it."""
+    """The SHA-256 of the file with the masked sum. The proposer is accountable for that sum."""
     direction: Digest | None = None
     """SHA-256 of the direction that all proofs are about; None if none is required."""
 
@@ -94,9 +95,9 @@ class Answer:
     node: NodeId
     """The answering author."""
     own: tuple[tuple[NodeId, _Values], ...]
-    """By partner: this author's functional of the mask that they share."""
+    """By partner, this author's checksum of the mask that the two share."""
     others: tuple[tuple[NodeId, _Values], ...]
-    """By other author: that author's functional of the mask that they share."""
+    """By other author, that author's checksum of the mask that it shares with this one."""
 
 
 _PLEDGE = codec(Pledge)

@@ -18,7 +18,7 @@ from .scalars import Positive
 COUNT_STEP: Final = 10
 """Counts of rows and patients are rounded up to a multiple of this."""
 DATA_BLOCKS_MAX: Final = 512
-"""The most data blocks of one hospital, or of G."""
+"""The maximum number of data blocks of one hospital, or of the shared validation set G."""
 SALT_SIZE: Final = 16
 """Bytes of the salt of a leaf."""
 
@@ -28,7 +28,7 @@ class DataBlock:
     """Records that arrived together, as they were on arrival."""
 
     number: Annotated[int, range(DATA_BLOCKS_MAX)]
-    """0 for the block of the genesis."""
+    """The block's position in its data set; 0 for the block in the genesis."""
     root: Digest
     """The `salted_root` of its records."""
     rows: int
@@ -36,7 +36,7 @@ class DataBlock:
     patients: int
     """The number of patients, rounded up to tens."""
     quality: Annotated[int, range(101)] | None
-    """The owner's own measure, in percent; None with differential privacy, from format 6."""
+    """The data quality as the owner rates it, in percent; None with differential privacy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class DataStatement:
     new: tuple[Annotated[DataBlock, list], ...] = ()
     """Blocks that have arrived. Only later updates may be trained on them."""
     global_votes: tuple[Annotated[DataBlock, list], ...] = ()
-    """Blocks that it votes to add to G."""
+    """The blocks that the hospital votes to add to the shared validation set G."""
 
 
 DATA_STATEMENT = codec(DataStatement)
@@ -56,20 +56,22 @@ DATA_STATEMENT = codec(DataStatement)
 
 @dataclass(frozen=True, slots=True)
 class FirstBlocks:
-    """The blocks of the genesis."""
+    """The initial data blocks, which the genesis records."""
 
     hospitals: Mapping[NodeId, Annotated[DataBlock, list]]
     """The training records of each hospital, including those that join later."""
     global_set: Annotated[DataBlock, "global", list]
-    """The first block of the global validation set G."""
+    """The first block of the shared validation set G."""
     rounds_per_year: Positive | None = None
     """The coalition's calendar, if it has one."""
     random_salts: bool = False
     """Whether the hospitals draw their salts at random; otherwise they derive from the seed."""
     withdrawals: Mapping[NodeId, Digest] | None = None
-    """By hospital, a keyed digest of its withdrawal lists, also if it has none. From format 6."""
+    """By hospital, a keyed digest of its withdrawal lists, even if it has no such list; None if the
+    ledger's format does not record them."""
     sets: Digest | None = None
-    """A keyed digest of all records that will ever arrive, as prepared. From format 6."""
+    """A keyed digest of all records that will ever arrive, after preprocessing; None if the
+    ledger's format does not record it."""
 
 
 def rounded_count(count: int) -> int:
@@ -80,7 +82,7 @@ def rounded_count(count: int) -> int:
 def salted_root(records: Iterable[tuple[Digest, str]], salts: bytes) -> Digest:
     """The Merkle root over records, each a digest and a patient's id, with one salt for each."""
     leaves = [
-        leaf_hash(salts[at * SALT_SIZE : (at + 1) * SALT_SIZE] + record + patient.encode())
-        for at, (record, patient) in enumerate(records)
+        leaf_hash(salts[index * SALT_SIZE : (index + 1) * SALT_SIZE] + record + patient.encode())
+        for index, (record, patient) in enumerate(records)
     ]
     return merkle_root(leaves)

@@ -21,7 +21,7 @@ from .protection import MEMBERS_MAX
 from .scalars import Positive
 
 SLOTS_MAX = 2**20
-"""The most slots of an epoch."""
+"""The maximum number of slots in an epoch."""
 _PAIRS_MAX = MEMBERS_MAX * (MEMBERS_MAX - 1) // 2
 
 

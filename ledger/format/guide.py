@@ -1,6 +1,6 @@
 """The rule of guided steps, and what a candidate states about its step.
 
-The guide is an update that is trained on public rows. Hospitals send only the directions of their
+The *guide* is a reference update trained on public rows. Hospitals send only directions as their
 updates, and the leader scales these to a multiple of the guide's length.
 
 Source: docs/spec/guide.md.
@@ -16,13 +16,13 @@ from .selection import count_tolerated
 
 FACTOR_COUNT_MAX: Final = 16
 STEP_SHARE_MIN: Final = 0.01
-"""For a tolerance, a step counts as at least this share of the model's norm. Rounding does not
-shrink with the step, and the statistics of a network's inputs do not move at all."""
+"""When a tolerance is computed, a step counts as at least this fraction of the model's norm.
+Rounding errors do not shrink with the step, and a network's input statistics do not move at all."""
 
 
 @dataclass(frozen=True, slots=True)
 class GuideRule:
-    """What the genesis fixes if hospitals send only directions."""
+    """The genesis parameters of guided steps, in which hospitals send only directions."""
 
     root_set: Annotated[Digest, "root"]
     """Digest of the public rows on which the guide is trained."""

@@ -1,7 +1,7 @@
-"""The one word by which every table and picture calls a block.
+"""The label under which tables and charts show a block.
 
-The ledger stores the type `rejected` for all that was not adopted. Readers take that word for a
-rejected model, so the other cases have their own.
+The ledger stores the type `rejected` for everything that was not adopted. Readers would take that
+to mean a rejected model, so the other cases have labels of their own.
 """
 
 from typing import Final
@@ -11,15 +11,15 @@ from .candidate import EndCandidate
 from .notice import Notice
 
 EMPTY: Final = "empty"
-"""No proposal came in time, or no quorum agreed in its verdict on one."""
+"""The label of a slot in which no proposal arrived in time, or no quorum agreed on a verdict."""
 POSTPONED: Final = "postponed"
-"""The proposal to close the ledger was turned down, so a later leader makes it again."""
+"""The label of a rejected proposal to close the ledger, which a later leader makes again."""
 DECLINED: Final = "declined"
-"""A notice was turned down, such as a request to join."""
+"""The label of a rejected governance request, such as a request to join."""
 
 
 def label_block(core: Core) -> str:
-    """Return the type of a block, or one of the labels above."""
+    """Return the type of a block, or `EMPTY`, `POSTPONED` or `DECLINED`."""
     if core.type is RecordType.REJECTED:
         if core.body is None:
             return EMPTY

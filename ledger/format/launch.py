@@ -1,8 +1,8 @@
-"""The launch: what tells one execution of a scenario from another.
+"""The *launch*: the record that distinguishes one execution of a scenario from another.
 
 Two executions have the same chain id and keys, but may compute other blocks, for example after a
 library was upgraded. Every signature therefore covers the launch, and signatures of two launches
-never combine into evidence. The launch is in the seal of the genesis, so core hashes repeat.
+never combine into evidence. The launch is in the genesis seal, so core hashes are reproducible.
 
 Source: docs/spec/ledger-format.md.
 """
@@ -17,7 +17,7 @@ from .codec import codec
 from .scalars import Positive
 
 ENVIRONMENT_COUNT_MAX: Final = 64
-"""Libraries and kernels that an environment names."""
+"""The maximum number of libraries and kernels that an environment names."""
 
 Environment = Annotated[Mapping[str, str], range(ENVIRONMENT_COUNT_MAX + 1)]
 """The versions and kernels that can change a score or a model, by name."""
@@ -33,14 +33,14 @@ class Launch:
     """The digest of tclearn's sources."""
     environment: Environment
     barrier_every: Positive | None = None
-    """The blocks between two barriers, if the run has any: see `ledger.format.restart`."""
+    """The number of blocks between two resume points, if any: see `ledger.format.restart`."""
 
 
 LAUNCH = codec(Launch)
 
 
 def derive_launch_id(chain_id: Digest, launch: Launch | None) -> Digest:
-    """The value that binds every signature to one execution; the chain id before format 6."""
+    """The value that binds every signature to one execution; the chain id without a launch."""
     if launch is None:
         return chain_id
     return digest("tclearn/launch/v1", [chain_id, LAUNCH.write(launch)])

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from tclearn.crypto.norm_proof.residues import Ints
 
 PROOF_FILE_SIZE_MAX = 160 * 1024 * 1024
-"""Bytes in a proof file: the longest proof, with a direction of four bytes for each value."""
+"""The maximum size of a proof file, in bytes: the longest proof, plus a direction with four bytes
+for each value."""
 
 EDITION = 3
 """The edition of new proofs; see `crypto.norm_proof.versions`."""
@@ -50,27 +51,27 @@ class NormRule:
     """The statement that every update of a coalition must prove."""
 
     length: Positive
-    """d: parameters of an update."""
+    """d: the number of parameters in an update."""
     bound: Positive
     """B: the largest norm of the integers that an update is made of."""
     quantiser: Annotated[str, range(1, TEXT_SIZE_MAX + 1)]
     """The map from updates to integers, with its scale: `fl.quantize.Quantizer.name`."""
     members: Positive
-    """The most updates in one sum."""
+    """The maximum number of updates in one sum."""
     edition: Annotated[int, IMPLIED] = EDITION
-    """The edition of the proofs."""
+    """The version of the proof system; see `crypto.norm_proof.versions`."""
     adaptive: AdaptiveRule | None = None
     """The rule that moves the bound below its ceiling. Each update then ends with one more value:
     1 if its author reports it to be shorter than the bound, and otherwise 0."""
     search: SearchRule | None = None
     """The rule of the search for a poisoner among masked updates."""
     layers: tuple[tuple[Positive, Positive], ...] | None = None
-    """The end and the bound of each run of values, if they have bounds of their own. The last ends
-    at `length`, and their squared bounds add up to at most the square of `bound`."""
+    """The end index and the norm bound of each layer, if layers have bounds of their own. The last
+    ends at `length`, and their squared bounds add up to at most the square of `bound`."""
 
     @property
     def rounds_directions(self) -> bool:
-        """Whether a direction is rounded to int32; up to format 5 it was truncated to int8."""
+        """Whether a direction is rounded to int32; earlier proof editions truncate it to int8."""
         return self.edition >= 3
 
     @property
@@ -87,7 +88,7 @@ class ProofFile:
     commitment: _Part
     """The commitment to the integers of the update."""
     proof: _Part
-    """The proof that their norm is at most the bound."""
+    """The proof that the norm of the committed integers is at most the bound."""
     direction: _Part | None = None
     """int32[d], little endian, if the proof also shows that the update does not go against this
     vector. It is in the file so that anyone can verify the proof without the data."""
@@ -208,7 +209,7 @@ def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None
 
 
 def direction_digest(direction: bytes | None) -> Digest | None:
-    """The name of a direction in a collection."""
+    """The digest by which a collection refers to a direction; None without a direction."""
     if direction is None:
         return None
     return sha256(direction)
@@ -318,7 +319,7 @@ def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", .
 
 
 def _direction_error(rule: NormRule) -> int:
-    """The farthest that rounding moves a direction; up to format 5 it was not accounted for."""
+    """The farthest that rounding moves a direction; 0 in editions that don't allow for it."""
     if not rule.rounds_directions:
         return 0
     # Each of the d values moves by at most 1/2, which gives sqrt(d) / 2, rounded up.

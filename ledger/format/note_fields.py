@@ -13,7 +13,8 @@ from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from ..errors import LedgerError
 
 NAME_SIZE_MAX: Final = 255
-"""Bytes of an origin or of a signer's name: their length is one byte of the message."""
+"""The maximum size of an origin or a signer's name, in bytes. The signed message stores their
+length in one byte."""
 
 UINT64_MAX: Final = 2**64 - 1
 """The largest number of a note."""
@@ -81,10 +82,10 @@ def parse_base64(text: str, what: str) -> bytes:
 
 def quote_untrusted(text: str) -> str:
     """Prepare untrusted text for a message, without characters that move a cursor."""
-    cut = text[:_SHOWN_MAX]
-    if cut and cut.isprintable():
-        return cut
-    return repr(cut)
+    truncated = text[:_SHOWN_MAX]
+    if truncated and truncated.isprintable():
+        return truncated
+    return repr(truncated)
 
 
 @lru_cache(maxsize=1024)  # every checkpoint of a run has the same signers

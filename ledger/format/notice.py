@@ -1,4 +1,4 @@
-"""Notices: records other than models, such as evidence, membership, opinions, data quality.
+"""*Notices*: governance records such as evidence, membership changes, reviews and rollbacks.
 
 A notice is voted on like a model, and has its own block type. A membership notice takes effect in
 the next slot (`ledger.membership`).
@@ -19,7 +19,7 @@ from .recall import RECALL_EVIDENCE, RecallEvidence
 MILLION = 1_000_000
 """Ratings and scores are millionths."""
 Share = Annotated[int, range(MILLION + 1)]
-"""From 0 to a million."""
+"""A fraction in millionths, from 0 to 1,000,000."""
 
 
 class Misconduct(StrEnum):
@@ -51,21 +51,21 @@ class Action(StrEnum):
     """A change to a member."""
 
     JOIN = "join"
-    """It becomes a member."""
+    """The node becomes a member."""
     LEAVE = "leave"
-    """It is no longer a member."""
+    """The node stops being a member."""
     ROTATE = "rotate"
-    """It changes its voting key, and signs the request with the old key."""
+    """The member changes its voting key, and signs the request with the old key."""
     REPLACE = "replace"
-    """It replaces a lost voting key, and signs the request with the new key."""
+    """The member replaces a lost voting key, and signs the request with the new key."""
     TRUST = "trust"
-    """It changes its quorum set."""
+    """The member changes its quorum set."""
     QUARANTINE = "quarantine"
-    """It neither leads nor contributes."""
+    """The member may neither lead nor contribute updates."""
     RETURN = "return"
-    """It leads and contributes again, after a quarantine."""
+    """The member leads and contributes again, after a quarantine."""
     WITHDRAW = "withdraw"
-    """Patients withdraw their consent: it learns from fewer records."""
+    """Patients withdraw their consent, so the member trains on fewer records."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class EvidenceNotice:
     culprits: tuple[NodeId, ...]
     """The culprits, sorted."""
     subject: Digest
-    """Its subject: `ledger.evidence.verify.evidence_subject`."""
+    """The digest that identifies the evidence: `ledger.evidence.verify.evidence_subject`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,9 +87,10 @@ class MembershipNotice:
     action: Action
     """The change."""
     node: NodeId
-    """The member that it affects."""
+    """The member that the change affects."""
     subject: Digest
-    """Its subject: see `membership_subject`; after a withdrawal, the digest of the data left."""
+    """The digest of the new keys and quorum sets (`membership_subject`); after a withdrawal, the
+    digest of the remaining data."""
     reason: str
     """The reason, as free text."""
     member: Annotated[Member, MEMBER] | None = None
@@ -97,8 +98,8 @@ class MembershipNotice:
     quorum_sets: Annotated[Mapping[NodeId, QuorumSet], QUORUM_SETS] | None = None
     """The quorum set of each member afterwards; None if the rule of the genesis defines them."""
     remaining: int | None = None
-    """The number of records that it may train on: those of a joining member, or those that remain
-    after a withdrawal, whose digest is the subject."""
+    """The number of records that the member may train on: all records of a joining member, or those
+    that remain after a withdrawal."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +111,7 @@ class OpinionNotice:
     model: Digest
     """Tensor digest of the model."""
     rating: Share
-    """From 0 to a million."""
+    """The expert's rating, in millionths."""
     text: Digest
     """SHA-256 of the written opinion."""
 
@@ -136,11 +137,11 @@ class RollBackNotice:
     height: int
     """Height of the block with the model to restore; 0 for the initial model."""
     model: Digest
-    """Tensor digest of that model."""
+    """The tensor digest of the model to restore."""
     reason: str
     """The reason, as free text."""
     recall: Annotated[RecallEvidence, RECALL_EVIDENCE] | None = None
-    """Its author's evidence, if the rollback is a recall."""
+    """The requester's evidence, if the rollback recalls a model that was found to be harmful."""
 
 
 Notice = EvidenceNotice | MembershipNotice | OpinionNotice | QualityNotice | RollBackNotice
@@ -149,7 +150,7 @@ Notice = EvidenceNotice | MembershipNotice | OpinionNotice | QualityNotice | Rol
 NO_SUBJECT = Digest(bytes(32))
 """The subject of a notice that only names a member."""
 SIGNED_WITH_NEW_KEY = frozenset({Action.JOIN, Action.REPLACE})
-"""The requester of these has no key that the members know, and signs with its new one."""
+"""The actions whose requester has no key that the members know, and so signs with its new one."""
 
 
 def membership_subject(

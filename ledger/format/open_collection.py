@@ -1,4 +1,4 @@
-"""A collection that waits for its model."""
+"""Tracks an *open* collection: a recorded set of masked updates whose model is still to come."""
 
 from dataclasses import dataclass
 
@@ -15,13 +15,13 @@ class OpenCollection:
 
     slot: int
     value: Digest
-    """Core hash of its record."""
+    """The core hash of the collection's block."""
     parent: Digest
-    """Core hash of the record before it."""
+    """The core hash of the block before the collection."""
     proposer: NodeId
-    """The node that is responsible for its masked sum."""
+    """The node that is responsible for the masked sum."""
     candidate: CollectionCandidate
-    """Its content."""
+    """The content of the collection's block."""
 
 
 def open_collection_after(

@@ -13,7 +13,7 @@ from .scalars import Positive
 MEMBERS_MIN = 4
 """The fewest members for masking: among three, two could subtract their updates from the sum."""
 MEMBERS_MAX = 64
-"""The most members of an epoch."""
+"""The maximum number of members that can share keys in an epoch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +21,6 @@ class EpochRule:
     """The lifetime of the keys that the members share."""
 
     round_count: Annotated[Positive, "rounds"]
-    """The most rounds of training before new keys replace them."""
+    """The maximum number of training rounds before the keys are replaced."""
     masks: bool
     """Whether updates are masked; otherwise the keys only encrypt files."""

@@ -1,4 +1,7 @@
-"""The evidence that comes with a recall. Source: docs/spec/ledger-format.md, recalls."""
+"""The evidence for a *recall*: a rollback of an accepted model that later proves harmful.
+
+G is the shared validation set. Source: docs/spec/ledger-format.md, recalls.
+"""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -10,7 +13,7 @@ from .scalars import Positive, schema_violation
 TRIGGER_VALUE_MAX: Final = 10**12
 """The largest magnitude of a trigger's value, in millionths."""
 TRIGGER_FEATURES_MAX: Final = 1000
-"""The most features of a trigger."""
+"""The maximum number of features in a backdoor trigger."""
 
 _Ppm = Annotated[int, range(1_000_001)]
 _Feature = tuple[int, Annotated[int, range(-TRIGGER_VALUE_MAX, TRIGGER_VALUE_MAX + 1)]]
@@ -20,17 +23,17 @@ class RecallGround(StrEnum):
     """Why a model is recalled."""
 
     BACKDOOR = "backdoor"
-    """It obeys a trigger on G."""
+    """The model responds to a backdoor trigger on G."""
     GLOBAL_HARM = "global-harm"
-    """It is less accurate on G than an earlier model."""
+    """The model is less accurate on G than an earlier one."""
     LOCAL_HARM = "local-harm"
-    """It is less accurate on the author's own patients."""
+    """The model is less accurate on the requesting hospital's own patients."""
     LEAKED_KEY = "leaked-key"
-    """It contains an update that a thief signed with the author's key."""
+    """The model contains an update that a thief signed with the requesting hospital's key."""
 
     @property
     def is_checkable(self) -> bool:
-        """Whether every member can repeat the measurement; otherwise the author must be trusted."""
+        """Whether every member can reproduce the measurement, or must trust the requester."""
         return self in (RecallGround.BACKDOOR, RecallGround.GLOBAL_HARM)
 
 
@@ -39,7 +42,7 @@ class Trigger:
     """A backdoor that later models must not have."""
 
     label: int
-    """The index of the class that it produces."""
+    """The index of the class that the trigger makes the model predict."""
     features: Annotated[tuple[_Feature, ...], range(1, TRIGGER_FEATURES_MAX + 1)]
     """Input columns with their values in millionths, sorted."""
     limit: _Ppm
@@ -51,9 +54,9 @@ class RecallEvidence:
     """The evidence of the author of a recall."""
 
     ground: RecallGround
-    """The kind of finding."""
+    """The reason for the recall."""
     tested: Positive
-    """The height of the model in which it was found."""
+    """The height of the model in which the problem was found."""
     measured: tuple[_Ppm, _Ppm] | None = None
     """Trigger effect or accuracy of the good model and the tested one; None for a leaked key."""
     trigger: Trigger | None = None
@@ -72,14 +75,14 @@ def _check_parts(evidence: RecallEvidence) -> None:
 RECALL_EVIDENCE = with_check(codec(RecallEvidence), _check_parts)
 
 CHECKED: Final = "checked"
-"""The score of a verdict whose signer confirmed a recall by its own measurement."""
+"""The name of the verdict score which says that the signer confirmed a recall by measuring."""
 TRUSTED: Final = "trusted"
-"""The score of a verdict whose signer took the author's word."""
+"""The name of the verdict score which says that the signer trusted the recall's requester."""
 PENDING_REASON: Final = "evidence"
-"""The reason of a verdict against the end while its signer holds unrecorded evidence."""
+"""The reason for rejecting the end of the run while the signer holds unrecorded evidence."""
 RECALL_PENDING: Final = "recall-pending"
-"""The reason of a verdict against the end while its signer's own recall is undecided."""
+"""The reason for rejecting the end of the run while the signer's own recall is undecided."""
 REQUEST_PENDING: Final = "request"
-"""The reason of a verdict against the end while another request is undecided, or may come."""
+"""The reason for rejecting the end of the run while another request is undecided, or may come."""
 POSTPONING_REASONS: Final = frozenset({RECALL_PENDING, REQUEST_PENDING})
-"""An end that is refused for one of these reasons does not count as a rejected round."""
+"""If the end of the run is rejected for one of these reasons, that is not a rejected round."""

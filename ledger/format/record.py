@@ -15,7 +15,7 @@ MAGIC = b"TCL1"
 HEADER_SIZE = 12
 """Bytes before the payload."""
 PAYLOAD_SIZE_MAX = 16 * 1024 * 1024
-"""Bytes; the largest payload that is written or read."""
+"""The maximum size of a payload that is written or read, in bytes."""
 
 _HEADER = struct.Struct("<4sII")
 _LENGTH = struct.Struct("<I")

@@ -1,12 +1,13 @@
-"""Restarts: what tells two continuations of one launch apart.
+"""Restart nonces, which distinguish two continuations of one resumed run.
 
-A run with barriers can be copied, and each copy resumed. If training does not repeat, as on a GPU,
-honest hospitals then sign other blocks for the same slots. They therefore draw a nonce at every
-barrier, and their statements and updates cover it until the next one. Signatures under two nonces
-never combine into evidence.
+A run with resume points (*barriers*) can be copied, and each copy resumed. If training is not
+reproducible, as on a GPU, honest hospitals then sign different blocks for the same slots. They
+therefore draw a nonce at every barrier, and their statements and updates cover it until the next
+one. Signatures under two nonces never combine into evidence.
 
-A liar must not escape by drawing a nonce of its own. The first block after a barrier therefore
-shows that all members have taken its nonce. Source: docs/spec/ledger-format.md, restarts.
+A Byzantine hospital must not escape conviction by drawing a nonce of its own. The first block after
+a barrier therefore proves that all members have adopted its nonce. Source:
+docs/spec/ledger-format.md, restarts.
 """
 
 from functools import lru_cache

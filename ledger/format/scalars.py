@@ -17,18 +17,18 @@ from ..codes import Code
 from ..errors import Violation
 
 TEXT_SIZE_MAX = 256
-"""Characters in any text of a record."""
+"""The maximum length of any text in a record, in characters."""
 ITEM_COUNT_MAX = 1000
-"""Items in any array of a record: as many as a quorum set may name nodes."""
+"""The maximum number of items in any array of a record: as many as a quorum set may name nodes."""
 SIGNATURE_SIZE_MAX = 8192
-"""Bytes; ML-DSA-87 signatures have 4,627."""
+"""The maximum size of a signature, in bytes. ML-DSA-87 signatures have 4,627."""
 INTEGER_MAX = 2**63 - 1
 """The largest integer in a record."""
 Positive = Annotated[int, range(1, INTEGER_MAX + 1)]
 """An integer from 1."""
 
 NODES_REMEMBERED_MAX = 4096
-"""Names that need not be checked again; a ledger names the same few in every block."""
+"""The size of the cache of validated node names; a ledger has the same few in every block."""
 
 T = TypeVar("T")
 
@@ -73,12 +73,12 @@ def at(name: str, error: SchemaViolation) -> Violation:
 
 def integer(limits: range) -> Codec[int]:
     """An integer within limits."""
-    least = limits[0]
-    most = limits[-1]
+    lowest = limits[0]
+    highest = limits[-1]
 
     def read(value: Any) -> int:
-        if type(value) is not int or not least <= value <= most:
-            raise schema_violation(f"an integer of {least} to {most}", value)
+        if type(value) is not int or not lowest <= value <= highest:
+            raise schema_violation(f"an integer of {lowest} to {highest}", value)
         return value
 
     return Codec(read)
@@ -86,12 +86,12 @@ def integer(limits: range) -> Codec[int]:
 
 def text(sizes: range) -> Codec[str]:
     """A text with a length within limits."""
-    least = sizes[0]
-    most = sizes[-1]
+    size_min = sizes[0]
+    size_max = sizes[-1]
 
     def read(value: Any) -> str:
-        if type(value) is not str or not least <= len(value) <= most:
-            raise schema_violation(f"a text of {least} to {most} characters", value)
+        if type(value) is not str or not size_min <= len(value) <= size_max:
+            raise schema_violation(f"a text of {size_min} to {size_max} characters", value)
         return value
 
     return Codec(read)
@@ -99,12 +99,12 @@ def text(sizes: range) -> Codec[str]:
 
 def octets(sizes: range) -> Codec[bytes]:
     """A byte string with a length within limits."""
-    least = sizes[0]
-    most = sizes[-1]
+    size_min = sizes[0]
+    size_max = sizes[-1]
 
     def read(value: Any) -> bytes:
-        if type(value) is not bytes or not least <= len(value) <= most:
-            raise schema_violation(f"{least} to {most} bytes", value)
+        if type(value) is not bytes or not size_min <= len(value) <= size_max:
+            raise schema_violation(f"{size_min} to {size_max} bytes", value)
         return value
 
     return Codec(read)

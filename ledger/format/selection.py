@@ -1,6 +1,8 @@
 """The rules for comparing updates: how many a round needs, and which of them are left out.
 
-`ledger.selection` applies them. Source: docs/spec/ledger-format.md, selection.
+*Selection* is loss-based filtering: each update has a cost on the shared validation set, and the
+costliest are left out. `ledger.selection` applies these rules. Source: docs/spec/ledger-format.md,
+selection.
 """
 
 from dataclasses import dataclass
@@ -13,7 +15,7 @@ MILLION: Final = 1_000_000
 
 @dataclass(frozen=True, slots=True)
 class ComparisonRule:
-    """What the genesis fixes if updates are filtered, ranked or combined by a rule."""
+    """The genesis parameters that apply if updates are filtered, ranked or robustly aggregated."""
 
     authors_min: Annotated[Positive, "authors"]
     """The fewest updates with which the scenario's rules withstand the attackers they expect."""
@@ -23,10 +25,10 @@ class ComparisonRule:
 
 @dataclass(frozen=True, slots=True)
 class SelectionRule:
-    """What the genesis fixes about selection."""
+    """The genesis parameters of loss-based filtering."""
 
     leave_out: Positive | None
-    """The most updates that are left out, f; None for fewer than a third of the contributors."""
+    """f: the maximum number of updates that are left out; None for `count_tolerated`."""
     decay_ppm: Annotated[int, "decay"]
     """The weight of the penalty on the model's squared norm in a cost, in millionths."""
     tolerance: int
@@ -47,10 +49,10 @@ class SelectionRule:
 
 
 def count_tolerated(contributor_count: int) -> int:
-    """The most hospitals that are fewer than a third."""
+    """The number of tolerated attackers: the largest that is below a third of the contributors."""
     return (contributor_count - 1) // 3
 
 
 def count_faulty(leave_out: int | None, contributor_count: int) -> int:
-    """The number f: `leave_out` if it is given, otherwise the most that are less than a third."""
+    """The number f of expected attackers: `leave_out` if it is given, else `count_tolerated`."""
     return leave_out or count_tolerated(contributor_count)

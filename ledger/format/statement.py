@@ -20,7 +20,7 @@ from .seal import VerdictSeal
 
 
 def _check_claim(statement: Statement) -> None:
-    """Refuse a view change that has only one of a prepared view and a prepared value.
+    """Reject a view change that has only one of a prepared view and a prepared value.
 
     It is signed as if it had neither, so one signature would fit two different statements.
     """

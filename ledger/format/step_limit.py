@@ -10,14 +10,14 @@ from .scalars import Positive
 
 @dataclass(frozen=True, slots=True)
 class StepLimit:
-    """The longest step that votes accept in the first round, and how that limit falls."""
+    """The longest step that validators accept in the first round, and how that limit decays."""
 
     weights: Positive
-    """The Euclidean length for the trained weights, in millionths."""
+    """The limit on the Euclidean length of the change to the trained weights, in millionths."""
     statistics: Positive
-    """The length for the running statistics, which can change much more than weights."""
+    """The limit for the running statistics, which can change much more than the weights."""
     falls_over: Positive | None = None
-    """The number of rounds over which both lengths fall evenly; None if they stay."""
+    """The number of rounds over which both limits decay linearly; None if they are constant."""
 
     def in_round(self, number: int) -> tuple[int, int]:
         """The lengths for weights and for statistics in a round, which counts from 1."""

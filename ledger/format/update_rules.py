@@ -14,9 +14,9 @@ from .scalars import Positive
 _MILLION: Final = 1_000_000
 
 STEPS_MAX: Final = 1000
-"""The most steps from the ceiling of an adaptive bound to its floor."""
+"""The maximum number of steps from the ceiling of an adaptive bound to its floor."""
 DIRECTION_NORM_MAX: Final = 2048
-"""The largest norm of the integers of a direction, up to format 5."""
+"""The largest norm of a direction's integers, in the proof editions that truncate it to int8."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class AdaptiveRule:
     """
 
     step_count: Annotated[int, "steps", range(1, STEPS_MAX + 1)]
-    """The last step: the floor."""
+    """The number of the last step, at which the bound reaches its floor."""
     factor_ppm: Annotated[int, "factor", range(_MILLION + 1, 10 * _MILLION + 1)]
     """The ratio of the bounds of two neighbouring steps, in millionths."""
     quantile_ppm: Annotated[int, "quantile", range(1, _MILLION)]
@@ -52,7 +52,7 @@ class SearchRule:
     """When and how the coalition searches for a poisoner: see `ledger.poisoner_search`."""
 
     after: Positive
-    """Rejected models in a row that start a search."""
+    """The number of consecutive rejected models that starts a search."""
     round_count: Annotated[Positive, "rounds"]
     """Rounds for which a suspect is suspended, or direction proofs are required."""
     tolerance_ppm: Annotated[int, "tolerance", range(_MILLION + 1)]

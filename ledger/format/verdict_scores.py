@@ -7,17 +7,20 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 GLOBAL_MIN: Final = "global-min"
-"""The least score on G that the signer accepts."""
+"""The name of the lowest score on the shared validation set G that a verdict's signer accepts."""
 LOCAL_MIN: Final = "local-min"
-"""The least score on its L that the signer accepts."""
+"""The name of the lowest score on its local validation set L that a verdict's signer accepts."""
 THRESHOLDS: Final[Mapping[str, str]] = {"global": GLOBAL_MIN, "local": LOCAL_MIN}
 """The name of the threshold of each score."""
 
 
 def measure_shortfall(scores: Iterable[tuple[str, int]]) -> int:
     """The most by which a verdict's score misses its threshold, in millionths; 0 if none does."""
-    stated = dict(scores)
-    gaps = (stated.get(least, 0) - stated.get(name, 0) for name, least in THRESHOLDS.items())
+    by_name = dict(scores)
+    gaps = (
+        by_name.get(threshold_name, 0) - by_name.get(name, 0)
+        for name, threshold_name in THRESHOLDS.items()
+    )
     return max(0, *gaps)
 
 

@@ -43,7 +43,7 @@ class VerifierKey:
 
     @property
     def key_id(self) -> bytes:
-        """The 4 bytes that identify it in signatures."""
+        """The 4 bytes that identify the key in signature lines."""
         return key_id(self.name, self.public_key)
 
 
@@ -73,7 +73,7 @@ def parse_vkey(text: str) -> VerifierKey:
     parts = text.split("+", 2)
     if len(parts) != 3:
         raise CheckpointError("a verifier key: name+key id+key", quote_untrusted(text))
-    name, stated, encoded = parts
+    name, id_text, encoded = parts
     typed = parse_base64(encoded, "a verifier key")
     algorithm = next(
         (known for known, number in _TYPES.items() if typed[:1] == bytes([number])), None
@@ -85,9 +85,9 @@ def parse_vkey(text: str) -> VerifierKey:
         key = VerifierKey(name, PublicKey(algorithm, typed[1:]))
     except SignatureError as error:
         raise CheckpointError(f"a public key of {algorithm}", error.found) from None
-    if stated != key.key_id.hex():
+    if id_text != key.key_id.hex():
         raise CheckpointError(
-            f"the key id {key.key_id.hex()} of {quote_untrusted(name)}", quote_untrusted(stated)
+            f"the key id {key.key_id.hex()} of {quote_untrusted(name)}", quote_untrusted(id_text)
         )
     return key
 

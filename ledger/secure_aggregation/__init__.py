@@ -10,6 +10,11 @@
     dispute           identifies who corrupted a sum
     forwarding        passes on the values that others have revealed
 
+An *author* is a hospital whose update is in the sum. It hides the update under a self mask (from
+its *own seed*) and one mask shared with each other member, and commits to all of them in a
+*pledge*. A *collection* is the block that fixes the round's masked updates. An *epoch* is the
+lifetime of the members' pairwise keys. Start with `masking`, then read `unmasking` and `dispute`.
+
 Nothing here uses the network; `simulation.coalition` sends the messages. Source:
 docs/spec/secure-aggregation.md.
 """

@@ -47,7 +47,7 @@ from .unmasking_state import CollectedSum
 _ANSWER = codec(Answer)
 
 Seeds = Mapping[PairName, SeedOpening]
-"""By pair, the seed that both have for the slot."""
+"""By pair of members, the seed that the two share in this slot."""
 
 
 def _encode_claims(claims: Mapping[str, Values]) -> tuple[tuple[NodeId, bytes], ...]:
@@ -96,7 +96,7 @@ class Dispute:
     def hear(self, message: AnswerMessage) -> None:
         """Add an author's answer, whose signature was checked. Only the first answer counts.
 
-        A late answer counts too. Otherwise a liar could time its answer so that some hospitals wait
+        A late answer counts too. Otherwise an attacker could time its answer so that some wait
         for a seed which its honest partner, having refused the answer, never reveals.
 
         Raises:
@@ -127,10 +127,10 @@ class Dispute:
         self._vectors.setdefault(author, vectors)
 
     def take(self, pair: PairName, opening: SeedOpening) -> bool:
-        """Add the seed of two authors; it counts if it is due, whenever it arrives.
+        """Add the seed of two authors. It counts once it is due, even if it arrived earlier.
 
         Returns:
-            Whether it is due, or may still become due.
+            Whether the seed is due, or may still become due.
         """
         self._seeds[pair] = opening
         return pair in self.due or not self._revealed
@@ -199,8 +199,8 @@ class Dispute:
                 own_seed=own[author],
             )
         for claim in culprits.claims:
-            liar, author, partner = map(NodeId, claim)
-            message = self._answers[liar]
+            claimant, author, partner = map(NodeId, claim)
+            message = self._answers[claimant]
             pair = pair_of(author, partner)
             opening = outside[pair] if pair in outside else self._seeds[pair]
             yield FalseClaim(
@@ -226,14 +226,14 @@ class Dispute:
             )
 
     def _assign_blame(self, outside: Seeds) -> Blame:
-        """Judge the revealed values. A seed between two authors is used only if it is due."""
+        """Find culprits from the revealed values. A seed of two authors is used only if due."""
         due_seeds = {pair: opening for pair, opening in self._seeds.items() if pair in self.due}
         seeds = {pair: opening.seed for pair, opening in {**outside, **due_seeds}.items()}
         return blame(self._revealed, self._sum.masked, seeds)
 
     @property
     def responses(self) -> Mapping[str, bytes]:
-        """The masked y of each author that has revealed it."""
+        """By author, the revealed masked form of y, the random vector of its norm proof."""
         return {str(author): vectors.response for author, vectors in self._vectors.items()}
 
     def draw(self, responses: Mapping[str, bytes]) -> tuple[PairName, ...]:

@@ -18,7 +18,7 @@ from .messages import AnswerMessage, SeedMessage
 from .unmasking import CollectionUnmasking
 
 Revelation: TypeAlias = SeedMessage | AnswerMessage
-"""A message of an unmasking."""
+"""A message that reveals seeds, shares, vectors or an answer while a sum is unmasked."""
 
 
 class Forwarding:
@@ -35,8 +35,8 @@ class Forwarding:
         """Whether a message can add anything."""
         if isinstance(message, SeedMessage):
             return any(value not in self._values for value in _split(message))
-        is_proven_liar = message.author in self._unmasking.dispute.equivocators
-        return message.answer not in self._answers and not is_proven_liar
+        has_equivocated = message.author in self._unmasking.dispute.equivocators
+        return message.answer not in self._answers and not has_equivocated
 
     def take(self, message: Revelation, *, sent_in: int = 0) -> None:
         """Give a message to the unmasking, and keep the values that it accepts.

@@ -1,4 +1,4 @@
-"""The key exchange of an epoch: each member publishes a card, and extends it in three steps.
+"""The key exchange of an epoch: each member publishes a signed *card*, built up in three steps.
 
     1  a fresh key, to encrypt messages to its owner
     2  encrypted to each other member: their shared root, drawn by the lower name, and the
@@ -51,7 +51,7 @@ class CardSummary:
     slot: int
     node: NodeId
     part: Digest
-    """SHA-256 of the owner's part of the files key."""
+    """The SHA-256 of the owner's contribution (*part*) to the key that encrypts files."""
     held: Annotated[Mapping[NodeId, tuple[Digest, Digest]], range(MEMBERS_MAX + 1)]
     """By member: the commitment to the seeds of the pair, and the SHA-256 of that member's part."""
     secrets: Digest
@@ -63,7 +63,7 @@ class SignedCard:
     """A card as it travels with the proposal of an epoch."""
 
     node: NodeId
-    """Its signer."""
+    """The card's signer."""
     summary: CardSummary
     signature: bytes
 
@@ -80,11 +80,11 @@ class KeyCard:
     slot: int
     """The slot in which the keys are to be agreed on."""
     node: NodeId
-    """Its owner."""
+    """The card's owner."""
     key: bytes
     """The X-Wing public key that others encrypt to."""
     part: Digest
-    """SHA-256 of its part of the files key."""
+    """The SHA-256 of the owner's contribution (*part*) to the key that encrypts files."""
     sealed: tuple[tuple[NodeId, bytes], ...] = ()
     """The encrypted secrets for each member."""
     held: tuple[tuple[NodeId, Digest, Digest], ...] = ()
@@ -92,7 +92,7 @@ class KeyCard:
 
     @property
     def summary(self) -> CardSummary:
-        """The form in which it is signed."""
+        """The form in which the card is signed."""
         ciphertexts: list[Value] = [[node, ciphertext] for node, ciphertext in self.sealed]
         secrets = digest(_CARD_SECRETS_LABEL, [self.key, ciphertexts])
         held = {node: (pair, part) for node, pair, part in self.held}
@@ -107,14 +107,14 @@ class KeyMessage(WireMessage):
 
     card: KeyCard
     signature: bytes
-    """Its owner's signature."""
+    """The signature of the card's owner."""
 
     purpose = Purpose.KEYS
     discloses = Disclosure.KEY_CARD
 
     @property
     def slot(self) -> int:
-        """The slot that it is for."""
+        """The slot in which the keys are to be agreed on."""
         return self.card.slot
 
     @property
@@ -138,9 +138,9 @@ class ReceivedKeys:
     slot: int
     """The slot in which the keys are to be agreed on."""
     roots: Mapping[NodeId, bytes] = field(repr=False)
-    """By member, the root that both have."""
+    """By member, the secret root that it shares with this hospital."""
     parts: Mapping[NodeId, bytes] = field(repr=False)
-    """By member, its part of the files key; its own is among them."""
+    """By member, its part of the key that encrypts files, including this hospital's own."""
 
 
 class KeyExchange:
@@ -187,7 +187,7 @@ class KeyExchange:
         return members <= self._cards.keys()
 
     def holds(self, members: Set[NodeId]) -> bool:
-        """Whether it has received the secrets of these members."""
+        """Whether this hospital has received the secrets of these members."""
         return members <= self._roots.keys()
 
     def card(self) -> KeyCard:
@@ -232,7 +232,7 @@ class KeyExchange:
         return True
 
     def _check_entries(self, card: KeyCard) -> None:
-        """Refuse a card with more or longer entries than an honest one can have.
+        """Reject a card with more or longer entries than an honest one can have.
 
         A large card would block the uplinks of those who forward it. A repeated commitment leaves
         the signature valid, so anybody could make an early card pass for a later one.

@@ -25,9 +25,9 @@ class EpochKeys:
     node: NodeId
     """The hospital."""
     since: Positive
-    """The first slot for which they are valid."""
+    """The first slot for which the keys are valid."""
     slot_count: Positive
-    """The number of slots for which they are valid."""
+    """The number of slots for which the keys are valid."""
     own: Secret = field(repr=False)
     """The secret root from which this hospital's own seed of each slot derives."""
     pairs: Annotated[Mapping[NodeId, Secret], range(1, MEMBERS_MAX)] = field(repr=False)
@@ -44,7 +44,7 @@ class EpochKeys:
         return derive_secret(self.own, _DEALING_LABEL, slot)
 
     def pair_seeds(self, slot: int) -> Mapping[NodeId, bytes]:
-        """By partner, the seed that both have for a slot."""
+        """By partner, the seed that it shares with this hospital in a slot."""
         number = slot - self.since
         return {
             partner: slot_seeds(root, self.slot_count)[number]

@@ -48,7 +48,7 @@ from ..state import ChainState, epoch_of
 from .keys import EpochKeys
 
 Committer = Callable[[Params, Ints, bytes], Opening]
-"""`commit`, or what a cheat does in its place."""
+"""A function that commits to an update: `commit`, or a simulated attacker's replacement for it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,9 +56,9 @@ class MaskedContribution:
     """A masked update, with the data that its author keeps until its round is closed."""
 
     slot: int
-    """The slot of the collection that it is for."""
+    """The slot of the collection that the update is for."""
     entry: UpdateEntry
-    """Its entry on the ledger."""
+    """The update's entry on the ledger."""
     proof: bytes = field(repr=False)
     """The proof file."""
     pledge: bytes = field(repr=False)
@@ -77,7 +77,7 @@ class UpdateContext:
     parent: Digest
     """Core hash of the previous block."""
     base: Digest
-    """Tensor digest of the model that it was trained from."""
+    """The tensor digest of the model that the update was trained from."""
     direction: bytes | None = field(default=None, repr=False)
     """The direction that the update must not oppose, as in a proof file; None without one."""
 
@@ -94,7 +94,7 @@ def mask_update(
 ) -> MaskedContribution:
     """Mask an update and prove its norm.
 
-    An update that breaks the rule has no proof. Only a simulated cheater passes one, and its masked
+    An update that breaks the rule has no proof. Only a simulated attacker passes one; its masked
     update then comes with the proof of a zero update.
 
     Args:
@@ -132,7 +132,7 @@ def mask_update(
 
     try:
         proof = make_proof_file(opening)
-    except ProofError:  # too long: only a cheat gets here, and proves something else
+    except ProofError:  # too long: only an attacker gets here, and proves something else
         proof = make_proof_file(commit(params, 0 * values, secrets[0]))
     entry = replace(entry, proof=sha256(proof))
     return MaskedContribution(slot, entry, proof, pledge, payload, response)

@@ -33,7 +33,7 @@ class DisputeVectors:
     """The vectors that an author reveals in a dispute."""
 
     payload: bytes = field(repr=False)
-    """The masked vector that it submitted to the leader."""
+    """The masked vector that the author submitted to the leader."""
     response: bytes = field(repr=False)
     """The random vector y that hides the update in the norm proof, itself masked."""
 
@@ -50,13 +50,13 @@ class SeedMessage(WireMessage):
     author: NodeId
     """The hospital that revealed the values; others may forward them."""
     own_seed: bytes = b""
-    """Its own seed; empty if it reveals those of others."""
+    """The seed of the author's self mask; empty if the message reveals only other values."""
     pairs: tuple[tuple[NodeId, SeedOpening], ...] = ()
-    """By partner, the seed that both have."""
+    """By partner, the seed that the author shares with it."""
     shares: tuple[tuple[NodeId, int, bytes], ...] = ()
-    """Its shares of the secrets of unresponsive authors: author, number of the secret, share."""
+    """The author's shares of unresponsive authors' seeds, each as (dealer, seed index, share)."""
     vectors: DisputeVectors | None = None
-    """Its own masked update, once all authors have answered about their masks."""
+    """The author's masked update, revealed once all authors have answered about their masks."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.SEEDS
@@ -83,14 +83,14 @@ class AnswerMessage(WireMessage):
     answer: Answer
     """The claims."""
     signature: bytes
-    """Its signature over the answer."""
+    """The author's signature over the answer."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.NOTHING
 
     @property
     def author(self) -> NodeId:
-        """Its signer."""
+        """The signer of the answer."""
         return self.answer.node
 
     @property

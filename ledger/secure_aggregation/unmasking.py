@@ -54,7 +54,7 @@ class CollectionUnmasking:
     # Values that this hospital reveals
 
     def seeds(self) -> SeedMessage | None:
-        """The seeds that it reveals; None if its update is not in the sum."""
+        """The seeds that this hospital reveals; None if its update is not in the sum."""
         slot = self.summed.slot
         keys = self._keys
         if keys is None or keys.node not in self.summed.authors:
@@ -78,26 +78,26 @@ class CollectionUnmasking:
         return SeedMessage(slot + 1, node, pairs=pairs)
 
     def shares(self) -> SeedMessage | None:
-        """Its shares of the missing seeds of unresponsive authors; None if there are none."""
+        """This hospital's shares of unresponsive authors' missing seeds; None without any."""
         revealed: list[tuple[NodeId, int, bytes]] = []
         keys = self._keys
         slot = self.summed.slot
         if keys is None:
             return None
         for author in self.summed.authors:
-            closed = [
+            missing_numbers = [
                 number
                 for number in self._due_seed_numbers(author)
                 if not self._is_open(author, number)
             ]
-            if not closed or author == keys.node:
+            if not missing_numbers or author == keys.node:
                 continue
             try:
                 body = read_packet(self.summed.pledge(author), author, keys, slot)
             except MaskingError:
                 continue  # its author has dealt no valid share to this hospital
             shares = shares_in(body)
-            revealed += [(author, number, shares[number]) for number in closed]
+            revealed += [(author, number, shares[number]) for number in missing_numbers]
         message = SeedMessage(slot + 1, keys.node, shares=tuple(revealed))
         return message if revealed else None
 
@@ -205,13 +205,15 @@ class CollectionUnmasking:
         done = self.total is not None or self.failed
         if done or len(self._own) < len(self.summed.authors) or self.closed:
             return
-        absent = {
-            (str(author), str(gone)): self._pairs[pair_of(author, gone)].seed
+        outside_seeds = {
+            (str(author), str(non_author)): self._pairs[pair_of(author, non_author)].seed
             for author in self.summed.authors
-            for gone in self.summed.outside
+            for non_author in self.summed.outside
         }
         params = derive_proof_params(self.summed.norm)
-        total = encode_payload(remove_mask(params, self.summed.masked, self._own.values(), absent))
+        total = encode_payload(
+            remove_mask(params, self.summed.masked, self._own.values(), outside_seeds)
+        )
         try:
             check_total(self.summed.norm, self.summed.files.commitments, total)
         except Violation:

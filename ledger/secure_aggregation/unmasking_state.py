@@ -19,11 +19,11 @@ class CollectedSum:
     """A collection with its public data."""
 
     block: Block
-    """Its block, for evidence."""
+    """The collection's block, which evidence must include."""
     collection: OpenCollection
-    """Its content."""
+    """The collection's content and its position on the chain."""
     files: CollectionFiles
-    """Its off-chain files."""
+    """The collection's off-chain files."""
     norm: NormRule
     """The rule of the norm proofs."""
     epoch: Epoch
@@ -31,7 +31,7 @@ class CollectedSum:
 
     @property
     def members(self) -> tuple[NodeId, ...]:
-        """The members that have these keys, sorted."""
+        """The members that hold the epoch's keys, sorted."""
         return self.epoch.candidate.members
 
     @property

@@ -1,6 +1,7 @@
-"""The file that says how much of an unfinished run is on the disk for certain.
+"""Reads and writes ``barrier.json``, which records the last resume point of an unfinished run.
 
-A run replaces it at each barrier, after it has flushed its ledgers.
+A run replaces the file at each resume point (*barrier*), after it has flushed its ledgers. The file
+therefore says how much of the run is certainly on disk.
 """
 
 import json
@@ -21,7 +22,7 @@ class Barrier:
     """A point between two blocks from which a run can be resumed."""
 
     height: int
-    """The height of all awaited replicas."""
+    """The height of all the replicas that the run waited for at this point."""
     time_us: int
     """The simulated time."""
     trace_bytes: int

@@ -23,7 +23,8 @@ from ..errors import BlobError, StoreError
 from .durability import open_regular, read_regular, replace_file, without_leftover
 
 BLOB_SIZE_MAX = 1024 * 1024 * 1024
-"""Bytes of the largest blob that is read: twice the largest model that is learned."""
+"""The maximum size of a blob that is read, in bytes: twice the largest model that can be
+trained."""
 
 _CHUNK_SIZE = 1024 * 1024
 
@@ -31,11 +32,11 @@ _CHUNK_SIZE = 1024 * 1024
 KEY_FILE = "files.key"
 """The keys of an encrypted store, next to its directory: 32 bytes each."""
 KEY_COUNT_MAX = 100_000
-"""The most keys that a store may have."""
+"""The maximum number of keys that a store may have."""
 ENCRYPTED_MARKER = "sealed"
-"""A file in the directory of an encrypted store."""
+"""The name of the file whose presence marks a store as encrypted."""
 MARKER_CONTENT = b"These files are encrypted.\n"
-"""It is never read, but some transfers drop an empty file."""
+"""The content of the marker file. It is never read, but some transfers drop empty files."""
 
 
 class BlobStore:
@@ -51,12 +52,12 @@ class BlobStore:
         self._directory = directory
         self._root = directory / "sha256"
         self.encrypted = os.path.lexists(directory / ENCRYPTED_MARKER) or self._has_lost_marker()
-        """Whether reading it needs a key."""
+        """Whether reading the store needs a key."""
         self._keys = _read_keys(directory) if self.encrypted and with_key else ()
         self._key = self._keys[-1] if self._keys else None
 
     def _has_lost_marker(self) -> bool:
-        """Whether keys lie beside the store and open its first file; stray keys do not."""
+        """Whether a key file next to the store decrypts its first blob; stray keys don't."""
         keys = _read_keys(self._directory)
         path = next(self.files(), None) if keys else None
         if path is None or (name := named_digest(path)) is None:
@@ -69,7 +70,7 @@ class BlobStore:
 
     @property
     def locked(self) -> bool:
-        """Whether it is encrypted, and its keys are missing."""
+        """Whether the store is encrypted, and its keys are missing."""
         return self.encrypted and self._key is None
 
     def use_key(self, key: bytes) -> None:
@@ -237,8 +238,8 @@ def named_digest(path: Path) -> Digest | None:
         digest = bytes.fromhex(path.name)
     except ValueError:
         return None
-    sound = len(digest) == DIGEST_SIZE and path.parent.name == path.name[:2]
-    if sound and path.name == digest.hex():
+    is_well_placed = len(digest) == DIGEST_SIZE and path.parent.name == path.name[:2]
+    if is_well_placed and path.name == digest.hex():
         return Digest(digest)
     return None
 

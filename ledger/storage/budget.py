@@ -112,4 +112,6 @@ def _encode_bitmap(numbers: Set[int]) -> bytes:
 
 
 def _decode_bitmap(bitmap: bytes) -> list[int]:
-    return [8 * at + bit for at, byte in enumerate(bitmap) for bit in range(8) if byte >> bit & 1]
+    return [
+        8 * index + bit for index, byte in enumerate(bitmap) for bit in range(8) if byte >> bit & 1
+    ]

@@ -47,7 +47,7 @@ def key_by_folder(stated: Mapping[str, _Value], folders: Collection[str]) -> dic
     """Replace the replica names that key a JSON result with the names of their folders.
 
     Results say ``aux`` for the folder ``aux_``. A key stays as it is if it has no folder, or if it
-    already names one, as in the results of release 0.5.
+    already names one, as in the results of some stored runs.
     """
     folder_of = {unescape(folder): folder for folder in folders if folder not in stated}
     return {
@@ -62,7 +62,7 @@ def is_replica_name(folder: str) -> bool:
 
 
 def find_folder(parent: Path, instance: str) -> Path:
-    """An instance's folder in a stored run. Releases up to 0.4 did not escape any name."""
+    """An instance's folder in a stored run, whether or not that run escaped device names."""
     escaped = parent / replica_name(instance)
     plain = parent / instance.replace("/", _INSTANCE)
     is_plain = plain != escaped and not escaped.exists() and plain.is_dir()

@@ -24,7 +24,7 @@ class StoredRecord:
 
     file: Path
     offset: int
-    """The offset of the record in it, in bytes."""
+    """The offset of the record in the file, in bytes."""
     payload: bytes
     """The payload, its checksum verified."""
 
@@ -37,7 +37,7 @@ class TornTail:
     offset: int
     """The offset of the unfinished record."""
     size_bytes: int
-    """Its number of bytes."""
+    """The number of bytes of the unfinished record."""
     damaged: bool = False
     """Whether the bytes are no prefix of a valid record, as when unwritten sectors read as 0."""
 

@@ -1,6 +1,7 @@
 """A hospital's log of the updates that it signed.
 
-An update that has its signature on the ledger and is not in this log shows that its key has leaked.
+An update on the ledger that has the hospital's signature but is not in this log shows that the
+hospital's key has leaked.
 Source: docs/spec/ledger-format.md.
 """
 

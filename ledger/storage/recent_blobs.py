@@ -12,9 +12,9 @@ from tclearn.crypto.digest import Digest
 from .stores import Blobs
 
 RECENT_SIZE_MAX: Final = 32 * 2**20
-"""The most bytes that are kept in memory."""
+"""The maximum number of bytes that are kept in memory."""
 RECENT_COUNT_MAX: Final = 512
-"""The most files that are kept in memory."""
+"""The maximum number of files that are kept in memory."""
 
 
 class RecentFiles:

@@ -32,7 +32,7 @@ class RecordList:
 
     round_number: int
     records: tuple[tuple[Digest, str], ...]
-    """The digest and the patient's id of each."""
+    """The digest and the patient id of each record."""
     salts: bytes
     """`SALT_SIZE` bytes for each record."""
     withdrawn: Mapping[str, int]
@@ -70,22 +70,23 @@ def read_record_list(file: Path) -> RecordList:
             (Digest(bytes.fromhex(record)), patient.encode().decode())
             for record, patient in document["records"]
         )
-        listed = RecordList(
+        record_list = RecordList(
             document["round"], records, bytes.fromhex(document["salts"]), document["withdrawn"]
         )
-        sound = (
+        is_valid = (
             document["format"] == _FORMAT
             and all(
-                type(number) is int for number in (listed.round_number, *listed.withdrawn.values())
+                type(number) is int
+                for number in (record_list.round_number, *record_list.withdrawn.values())
             )
             # Otherwise bytes could move between salt, digest and id without changing a leaf.
             and all(len(record) == DIGEST_SIZE for record, _ in records)
-            and len(listed.salts) == SALT_SIZE * len(records)
+            and len(record_list.salts) == SALT_SIZE * len(records)
         )
     except OSError as error:
         raise StoreError(f"cannot read {file.name}: {error.strerror}") from None
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
-        sound = False
-    if not sound:
+        is_valid = False
+    if not is_valid:
         raise StoreError(f"{file.name} is damaged")
-    return listed
+    return record_list

@@ -30,11 +30,13 @@ class SaltSecrets:
     own_blocks: Digest
     """The secret that salts the hospital's blocks of data. It is kept, as their roots are fixed."""
     global_blocks: Digest
-    """The secret that salts the blocks of G. All hospitals share it, to vote on equal roots."""
+    """The secret that salts the blocks of the shared validation set G. All hospitals have it, so
+    that they vote on equal roots."""
     current: Digest
     """The secret that salts the records of the last round in `roots`. It reveals no earlier one."""
     roots: Mapping[int, Digest]
-    """By round, the root that the hospital committed to. A replay lacks the erased secrets."""
+    """By round, the root that the hospital committed to. A replay needs these, because the secrets
+    of earlier rounds are erased."""
 
 
 def encode_salt_secrets(secrets: SaltSecrets) -> bytes:
@@ -63,12 +65,12 @@ def read_salt_secrets(file: Path) -> SaltSecrets:
             current=_digest(document["current"]),
             roots={int(number): _digest(root) for number, root in document["roots"].items()},
         )
-        sound = document["format"] == _FORMAT
+        is_valid = document["format"] == _FORMAT
     except OSError as error:
         raise StoreError(f"cannot read {file}: {error.strerror}") from None
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
-        sound = False
-    if not sound:
+        is_valid = False
+    if not is_valid:
         raise StoreError(f"{file} is damaged")
     return secrets
 

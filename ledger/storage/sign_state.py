@@ -40,7 +40,7 @@ from .journal import CONTENT_SIZE_MAX, Journal, decode_journal_record
 from .stores import MemoryJournal
 
 ENTRY_COUNT_MAX = 10_000
-"""The most statements, or origins, in a guard; decided slots must be forgotten."""
+"""The maximum number of statements or logs in a guard; decided slots must be forgotten."""
 
 _PREIMAGE_LABEL = "tclearn/signstate/v1"
 _SIGN_FORMAT = "tclearn/signstate/v1"
@@ -81,7 +81,7 @@ class _Proposed:
 
     slot: int
     proposal: Annotated[bytes, range(1, CONTENT_SIZE_MAX + 1)]
-    """Its encoding by the signer; opaque here."""
+    """The proposal as the signer encoded it; opaque here."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ class _Justification:
     slot: int
     name: str
     justification: Annotated[bytes, range(1, CONTENT_SIZE_MAX + 1)]
-    """Their encoding by the signer; opaque here."""
+    """The statements as the signer encoded them; opaque here."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +116,7 @@ class ConflictError(LedgerError):
 
 
 class Guard:
-    """The base of all guards: they lock a file until they are closed."""
+    """The base of all write-ahead guards. A guard locks its journal until it is closed."""
 
     def __init__(self, path: Path | MemoryJournal, kind: str, *, durable: bool) -> None:
         self._journal: Journal | MemoryJournal
@@ -358,7 +358,9 @@ class SignState(Guard):
         self.forget_justifications(slot - 1)
         self._signed = {key: signed for key, signed in self._signed.items() if key[0] >= slot}
         self._statements = {
-            when: statements for when, statements in self._statements.items() if when >= slot
+            statement_slot: statements
+            for statement_slot, statements in self._statements.items()
+            if statement_slot >= slot
         }
         self._proposed = {
             proposed: written
@@ -402,7 +404,7 @@ class SignState(Guard):
             self._signed[signed.slot, signed.kind] = signed
 
     def _check_order(self, slot: int) -> None:
-        """Refuse a stored record of a slot that an earlier record has declared forgotten."""
+        """Reject a stored record of a slot that an earlier record has declared forgotten."""
         integer(range(self._floor, INTEGER_MAX + 1)).read_as("slot", slot)
 
     def _restore_statement(self, entry: _SignedStatement) -> None:

@@ -28,15 +28,15 @@ from ..format.verifier_key import VerifierKey, format_vkey, parse_vkey
 from ..state import ChainState
 
 POLICY_SIZE_MAX: Final = 8 * 1024 * 1024
-"""The most bytes of a policy."""
+"""The maximum size of a policy, in bytes."""
 LINES_MAX: Final = 10_000
-"""The most lines of a policy."""
+"""The maximum number of lines in a policy."""
 LOGS_MAX: Final = 1000
-"""The most logs of a policy; C2SP requires at least 32 of each kind."""
+"""The maximum number of logs in a policy; C2SP requires support for at least 32 of each kind."""
 WITNESSES_MAX: Final = 1000
-"""The most witnesses of a policy."""
+"""The maximum number of witnesses in a policy."""
 GROUPS_MAX: Final = 1000
-"""The most groups of a policy."""
+"""The maximum number of groups in a policy."""
 
 _NONE: Final = "none"
 _DEFAULT_QUORUM: Final = "more-than-two-thirds"
@@ -56,9 +56,9 @@ class Log:
     """A log whose checkpoints are accepted."""
 
     key: VerifierKey
-    """Its key; the name is the origin of its checkpoints."""
+    """The log's key, whose name is the origin of its checkpoints."""
     url: str = ""
-    """Its address, for readers; empty if the policy has none."""
+    """The log's address, for readers; empty if the policy has none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,11 +66,11 @@ class Witness:
     """A party whose cosignature counts."""
 
     name: str
-    """Its name in the policy."""
+    """The witness's name in the policy."""
     key: VerifierKey
-    """Its key; the name is the one in its cosignatures."""
+    """The witness's key, whose name is the one in its cosignatures."""
     url: str = ""
-    """Its address, for readers; empty if the policy has none."""
+    """The witness's address, for readers; empty if the policy has none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +78,7 @@ class WitnessGroup:
     """A threshold over witnesses and groups."""
 
     name: str
-    """Its name in the policy."""
+    """The group's name in the policy."""
     threshold: int
     """The number of members that must cosign."""
     members: tuple[str, ...]

@@ -43,11 +43,11 @@ from ..storage.segments import read_records
 from .policy import Policy, check_policy
 
 HASHES_MAX: Final = 64
-"""The most hashes in a proof: the height of a tree of 2**64 leaves."""
+"""The maximum number of hashes in a proof: the height of a tree of 2**64 leaves."""
 EXTRA_SIZE_MAX: Final = 65536
-"""The most bytes of extra data."""
+"""The maximum size of the extra data, in bytes."""
 PROOF_SIZE_MAX: Final = NOTE_SIZE_MAX + 2 * EXTRA_SIZE_MAX
-"""The most bytes of a proof file."""
+"""The maximum size of a proof file, in bytes."""
 
 _FORMAT: Final = "c2sp.org/tlog-proof@v1"
 _EXTRA: Final = "extra "
@@ -85,7 +85,7 @@ class LogProofFile:
     proof: tuple[Digest, ...]
     """The hashes from the sibling of the leaf up to the child of the root."""
     note: Note
-    """The checkpoint whose root they lead to, with its signatures."""
+    """The checkpoint whose root the hashes lead to, with its signatures."""
     extra: bytes = b""
     """Arbitrary data from the prover; it is not authenticated."""
 

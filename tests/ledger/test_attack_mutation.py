@@ -38,8 +38,8 @@ EQUIVALENT: Mapping[str, str] = {
     "ledger/format/codec:read: raise schema_violation(repr(only), value[key])": (
         "whoever reads a map with a fixed key has looked at it before: the version, or the kind"
     ),
-    "ledger/format/codec:read: if type(value) is not list"
-    " or not least <= len(value) <= len(readers) without type(value) is not list": (
+    "ledger/format/codec:read: if type(value) is not list or not required_count <= len(value) "
+    "<= len(readers) without type(value) is not list": (
         "what has a length and is no list holds only text (a map, a text) or only integers (bytes);"
         " every row has a field that is neither, whose own check gives the same finding"
     ),
@@ -68,8 +68,8 @@ EQUIVALENT: Mapping[str, str] = {
     "ledger/audit/replica:_check_seal: self._settle(PENDING_COUNT_MAX)": (
         "bounds the memory; what is pending is settled at the end as well, in the same order"
     ),
-    "ledger/seal_verification:_check_justified: [seal.node for seal in block.seal.verdicts "
-    "if seal.accept is not rejected and seal.candidate == judged and (seal.node in "
+    "ledger/seal_verification:_check_justified: [seal.node for seal in block.seal.verdicts if "
+    "seal.accept is not rejected and seal.candidate == candidate and (seal.node in "
     "context.members.nodes)] without seal.node in context.members.nodes": (
         "who stands in no quorum set counts in none"
     ),

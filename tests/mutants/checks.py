@@ -108,18 +108,18 @@ CHECKS = (
         "tests/ledger/audit/test_owners.py::test_a_stray_replica_of_another_run_is_nobodys_copy",
     ),
     Check(
-        "ledger/audit/target:_select_own: own.add(max(counts, key=lambda genesis: "
-        "(counts[genesis], genesis in own)))",
+        "ledger/audit/target:_select_own: run_geneses.add(max(counts, key=lambda genesis: "
+        "(counts[genesis], genesis in run_geneses)))",
         "tests/ledger/audit/test_owners.py::test_a_run_is_valid_if_all_its_folders_are_renamed",
     ),
     Check(
-        "ledger/audit/target:_select_own: [path for path in names if geneses[path] in own] "
-        "without geneses[path] in own",
+        "ledger/audit/target:_select_own: [path for path in names if geneses[path] in "
+        "run_geneses] without geneses[path] in run_geneses",
         "tests/ledger/audit/test_owners.py::test_a_stray_replica_of_another_run_is_nobodys_copy",
     ),
     Check(
-        "ledger/audit/twins:match_twins: {path: name for path, name in "
-        "target.duplicates.items() if path not in taken} without path not in taken",
+        "ledger/audit/twins:match_twins: {path: name for path, name in target.duplicates.items() "
+        "if path not in assigned} without path not in assigned",
         "tests/ledger/audit/test_owners.py::"
         "test_twins_that_lost_their_names_are_not_called_altered",
     ),
@@ -138,9 +138,9 @@ CHECKS = (
         "test_a_second_copy_does_not_stand_in_for_a_missing_twin",
     ),
     Check(
-        "ledger/audit/twins:_find_second_log: (each for each in folders if not "
-        "shares_checkpoint(each, target.folders[name])) without not shares_checkpoint(each, "
-        "target.folders[name])",
+        "ledger/audit/twins:_find_second_log: (candidate for candidate in folders if not "
+        "shares_checkpoint(candidate, target.folders[name])) without not "
+        "shares_checkpoint(candidate, target.folders[name])",
         "tests/ledger/audit/test_owners.py::"
         "test_a_second_copy_does_not_stand_in_for_a_missing_twin",
     ),
@@ -313,7 +313,7 @@ CHECKS = (
         "tests/simulation/coalition/test_search.py::test_the_audit_finds_a_false_count",
     ),
     Check(
-        "ledger/audit/proofs:_verify_commitment: check_direction(entry, file, place.direction)",
+        "ledger/audit/proofs:_verify_commitment: check_direction(entry, file, context.direction)",
         "tests/simulation/coalition/test_search.py::"
         "test_hospitals_and_the_audit_find_a_false_direction",
     ),
@@ -408,8 +408,9 @@ CHECKS = (
         "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",
     ),
     Check(
-        "ledger/audit/consent:check_consent: result.findings.append(Finding("
-        "Code.WITHDRAWN_COMMITTED, *place, expected, str(count)))",
+        "ledger/audit/consent:check_consent: "
+        "result.findings.append(Finding(Code.WITHDRAWN_COMMITTED, *location, expected, "
+        "str(count)))",
         "tests/simulation/coalition/test_records.py::"
         "test_the_audit_counts_only_in_lists_that_open_the_ledger",
     ),
@@ -434,8 +435,8 @@ CHECKS = (
         "test_each_change_must_leave_slices_of_two_thirds",
     ),
     Check(
-        "ledger/audit/consent:check_consent: "
-        "result.findings.append(Finding(Code.RECORDS_DIFFER, *place, expected, root.hex()))",
+        "ledger/audit/consent:check_consent: result.findings.append(Finding(Code.RECORDS_DIFFER, "
+        "*location, expected, root.hex()))",
         "tests/simulation/coalition/test_records.py::"
         "test_the_audit_counts_only_in_lists_that_open_the_ledger",
     ),
@@ -486,8 +487,8 @@ CHECKS = (
         "tests/cli/test_audit_answers.py::test_rejected_and_withdrawn_updates_are_not_in_the_model",
     ),
     Check(
-        "ledger/audit/causes:list_causes: [cause for cause in Cause if cause in found] without "
-        "cause in found",
+        "ledger/audit/causes:list_causes: [cause for cause in Cause if cause in causes] without "
+        "cause in causes",
         "tests/ledger/audit/test_damage.py::"
         "test_a_cut_is_blamed_on_the_anchor_only_if_no_own_checkpoint_shows_it",
     ),
@@ -526,8 +527,8 @@ CHECKS = (
         "test_a_replica_alone_is_not_asked_for_the_evidence_of_the_run",
     ),
     Check(
-        "ledger/audit/consent:_read_commitments: yield from ((author, _Commitment(*when, "
-        "data.root)) for author, data in stated)",
+        "ledger/audit/consent:_read_commitments: yield from ((author, "
+        "_Commitment(*round_and_height, data.root)) for author, data in statements)",
         "tests/ledger/audit/test_consent.py::test_a_missing_list_is_asked_for",
     ),
     Check(
@@ -541,11 +542,12 @@ CHECKS = (
         "tests/ledger/audit/test_consent.py::test_a_list_counts_only_for_its_own_root_and_round",
     ),
     Check(
-        "ledger/audit/consent:check_consent: closed.setdefault(str(error), []).append(node)",
+        "ledger/audit/consent:check_consent: unopened_by_reason.setdefault(str(error), "
+        "[]).append(node)",
         "tests/ledger/audit/test_consent.py::test_a_missing_list_is_asked_for",
     ),
     Check(
-        "ledger/audit/consent:check_consent: opened.append(listed)",
+        "ledger/audit/consent:check_consent: opened.append(record_list)",
         "tests/ledger/audit/test_consent.py::test_a_list_counts_only_for_its_own_root_and_round",
     ),
     Check(
@@ -609,8 +611,9 @@ CHECKS = (
         "test_a_broken_ledger_is_judged_with_the_mark_of_the_release_alone",
     ),
     Check(
-        "ledger/audit/witnesses:_compare_roots: [witness for witness, head in noted.items() if "
-        "roots[head.size] and head.root not in roots[head.size]] without roots[head.size]",
+        "ledger/audit/witnesses:_compare_roots: [witness for witness, head in "
+        "cosigned_by_witness.items() if roots[head.size] and head.root not in roots[head.size]] "
+        "without roots[head.size]",
         "tests/ledger/audit/test_witnesses.py::"
         "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
     ),
@@ -626,14 +629,14 @@ CHECKS = (
         "tests/ledger/audit/test_witnesses.py::test_a_rewrite_needs_the_word_of_more_than_half",
     ),
     Check(
-        "ledger/audit/witnesses:_report_withheld: {witness.owner: head.size for witness, head "
-        "in noted.items() if head.size > size} without head.size > size",
+        "ledger/audit/witnesses:_report_withheld: {witness.owner: head.size for witness, head in "
+        "cosigned_by_witness.items() if head.size > size} without head.size > size",
         "tests/ledger/audit/test_witnesses.py::"
         "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
     ),
     Check(
         "ledger/audit/witnesses:compare_with_witnesses: yield from _compare_roots(logs, state, "
-        "noted)",
+        "cosigned_by_witness)",
         "tests/ledger/audit/test_witnesses.py::test_a_rewrite_needs_the_word_of_more_than_half",
     ),
     Check(
@@ -714,7 +717,7 @@ CHECKS = (
         "test_the_folder_of_checkpoints_is_not_listed_as_a_file_of_the_ledger",
     ),
     Check(
-        "ledger/audit/causes:list_causes: found.add(Cause.MISCONDUCT)",
+        "ledger/audit/causes:list_causes: causes.add(Cause.MISCONDUCT)",
         "tests/ledger/audit/test_convictions.py::"
         "test_a_fork_that_convicts_its_signers_is_also_misconduct",
     ),
@@ -801,8 +804,8 @@ CHECKS = (
         "test_without_its_file_evidence_excludes_only_who_trusts_the_voters",
     ),
     Check(
-        "ledger/audit/onchain_evidence:named: (name for of_record in exhibits for name, is_ours"
-        " in of_record if is_ours) without is_ours",
+        "ledger/audit/onchain_evidence:named: (name for record_exhibits in exhibits for name, "
+        "is_in_run in record_exhibits if is_in_run) without is_in_run",
         "tests/ledger/audit/test_damage.py::"
         "test_an_altered_file_is_found_although_only_a_kept_copy_names_it",
     ),
@@ -864,17 +867,16 @@ CHECKS = (
         "tests/ledger/audit/test_summary.py::test_the_stated_head_of_the_run_is_that_of_a_replica",
     ),
     Check(
-        "ledger/audit/witnesses:_compare_roots: [witness for witness, head in noted.items() if "
-        "roots[head.size] and head.root not in roots[head.size]] without head.root not in "
-        "roots[head.size]",
+        "ledger/audit/witnesses:_compare_roots: [witness for witness, head in "
+        "cosigned_by_witness.items() if roots[head.size] and head.root not in roots[head.size]] "
+        "without head.root not in roots[head.size]",
         "tests/ledger/audit/test_witnesses.py::"
         "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
     ),
     Check(
-        "ledger/audit/witnesses:_report_unread_journals: yield f'The newest checkpoint of "
-        "{owner} is not cosigned by {_join({witness.owner for witness in unheard})}, whose "
-        "journals cannot be read here. They may have been slow or unwilling, or the log was "
-        "rewritten.'",
+        "ledger/audit/witnesses:_report_unread_journals: yield f'The newest checkpoint of {owner} "
+        "is not cosigned by {_join({witness.owner for witness in silent})}, whose journals "
+        "cannot be read here. They may have been slow or unwilling, or the log was rewritten.'",
         "tests/ledger/audit/test_witnesses.py::"
         "test_silent_witnesses_raise_a_doubt_if_they_outnumber_the_cosigners",
     ),
@@ -890,7 +892,8 @@ CHECKS = (
         "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
     ),
     Check(
-        "ledger/audit/witnesses:compare_with_witnesses: yield from _report_withheld(logs, noted)",
+        "ledger/audit/witnesses:compare_with_witnesses: yield from _report_withheld(logs, "
+        "cosigned_by_witness)",
         "tests/ledger/audit/test_witnesses.py::"
         "test_a_journal_shows_that_the_newest_checkpoint_was_removed",
     ),

@@ -59,7 +59,7 @@ def carries(value: Digest, changes: Iterable[Sequence[ViewChange]]) -> bool | No
     """
     by_node = list(changes)
     # Whichever view change of a node the primary received, it claimed no less than the lowest.
-    forced = last_prepared(min(of_node, key=rank) for of_node in by_node)
+    forced = last_prepared(min(node_changes, key=rank) for node_changes in by_node)
     claims = filter(None, map(claim_of, chain.from_iterable(by_node)))
     allowed = [claim for claim in claims if forced is None or claim >= forced]
     if any(claimed == value for _, claimed in allowed):
@@ -78,23 +78,23 @@ def find_defect(statement: PbftStatement) -> str | None:
     """Why no correct node signs this statement in any state; None if one may."""
     match statement:
         case ViewPrepare() | ViewCommit():
-            least = 0
+            lowest_view = 0
         case PrePrepare(view=view):
             if view != 0:
                 return f"expected a new view to open view {view}, found a pre-prepare"
-            least = 0
+            lowest_view = 0
         case ViewChange(view=view, prepared_view=prepared, prepared_value=value):
             if (prepared is None) != (value is None):
                 return "expected a prepared view and its value together, found one of them"
             if prepared is not None and not 0 <= prepared < view:
                 return f"expected a prepared view below {view}, found {prepared}"
-            least = 1
+            lowest_view = 1
         case NewView(changes=changes):
             if not is_list_of_nodes(changes):
                 return "expected the senders of view changes sorted and without duplicates"
-            least = 1
-    if statement.view < least:
-        return f"expected a view from {least} on, found {statement.view}"
+            lowest_view = 1
+    if statement.view < lowest_view:
+        return f"expected a view from {lowest_view} on, found {statement.view}"
     return None
 
 

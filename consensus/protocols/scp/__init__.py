@@ -6,7 +6,7 @@
     leaders     whose nominations a node follows
     nomination  from justified values to one composite candidate
     balloting   from a candidate to the decision
-    node        one node's side of a slot: an agreement, see `consensus.messages`
+    node        the state machine that joins both parts; a `consensus.messages.Agreement`
 
 Source: Mazières, The Stellar Consensus Protocol (2015); draft-mazieres-dinrg-scp-05; the rules that
 the papers leave open follow stellar-core ``src/scp``.

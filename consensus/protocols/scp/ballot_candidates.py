@@ -18,7 +18,7 @@ BallotGroup = Group[BallotStatement, Pledge]
 def find_prepare_candidates(
     tally: BallotTally, tops: Sequence[Ballot], useful: Callable[[Ballot], bool]
 ) -> Sequence[Ballot]:
-    """The useful ballots that ``tops`` may let this node prepare, highest first.
+    """The ballots up to one of `tops` that this node might newly prepare, highest first.
 
     Args:
         tops: The upper limits. A candidate has the value of a top, and no higher counter.

@@ -47,7 +47,7 @@ Snapshot = tuple[tuple[Hashable, ...], frozenset[tuple[NodeId, BallotStatement]]
 """The values of `_STATE`, and the latest statement of each node."""
 _STATE = (
     *("phase", "composite", "b", "p", "p_prime", "h", "c", "z"),
-    *("_own", "_last_sent", "_moved", "_heard", "_timer_runs", "_announced"),
+    *("_own", "_last_sent", "_moved", "_quorum_at_counter", "_timer_runs", "_announced"),
 )
 """The mutable state of the ballots, besides the tally."""
 
@@ -83,12 +83,13 @@ class Balloting:
         self._own: BallotStatement | None = None
         """This node's newest statement, which may not be sent yet."""
         self._last_sent: BallotStatement | None = None
-        """The last statement given to the shell. While `_own` is another object, that is due."""
+        """The last statement given to the shell. If `_own` is another object, it is still to be
+        sent."""
         self._depth = 0
         """The number of nested calls of `_advance`."""
         self._moved = False
         """Whether b has changed since step 9 was last tried."""
-        self._heard = False
+        self._quorum_at_counter = False
         """Whether a quorum has reached the counter of b."""
         self._timer_runs = False
         """Whether the shell holds a ballot timer; between steps, only for the counter of b."""
@@ -364,8 +365,8 @@ class Balloting:
         if not self._blocked_above(counter):
             return False
         # The set of nodes ahead shrinks only at a counter that some node has stated.
-        stated = {group.meaning.counter for group in self.tally.groups.values()}
-        for target in sorted(stated):
+        counters = {group.meaning.counter for group in self.tally.groups.values()}
+        for target in sorted(counters):
             if target > counter and not self._blocked_above(target):
                 return self._bump(target)
         return False
@@ -375,7 +376,7 @@ class Balloting:
         ahead = self.tally.senders(lambda pledge: pledge.counter > counter)
         return self.tally.blocks(ahead)
 
-    # Moving b, and saying so.
+    # Moving b, and announcing the new state.
 
     def _bump(self, counter: int) -> bool:
         """Move b to a higher counter, and return whether it moved.
@@ -405,7 +406,9 @@ class Balloting:
 
     def _move_to(self, ballot: Ballot) -> None:
         if self.b is None or self.b.counter != ballot.counter:
-            self._heard = False  # each counter waits for its own quorum before its timer starts
+            self._quorum_at_counter = (
+                False  # each counter waits for its own quorum before its timer starts
+            )
         self.b = ballot
         self._moved = True
         # A statement gives h and c the value of b, so they cannot stay when that changes.
@@ -414,7 +417,7 @@ class Balloting:
             self.c = None
 
     def _restate(self) -> None:
-        """Count the statement that the new state makes, and apply the rules to it."""
+        """Build this node's statement from its new state, record it, and apply the rules to it."""
         self.tally.changed()
         check_invariants(self.phase, self.b, self.p, self.p_prime, self.h, self.c)
         statement = build_statement(
@@ -452,14 +455,14 @@ class Balloting:
         """
         if self.decided or self.b is None:
             return self.stop()
-        if self._heard:
+        if self._quorum_at_counter:
             return ()
         counter = self.b.counter
         # CONFIRM and EXTERNALIZE count whatever their counter: they vote for (inf, x).
         arrived = self.tally.senders(lambda pledge: pledge.votes_prepare.counter >= counter)
         if not self.tally.convinces(arrived):
             return self.stop()  # the timer of a lower counter may still run
-        self._heard = True
+        self._quorum_at_counter = True
         self._timer_runs = True
         delay = self._timeouts.ballot_delay_us(counter)
         return (SetTimer(self._slot, BALLOT_TIMER, delay),)

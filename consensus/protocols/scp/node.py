@@ -38,7 +38,7 @@ from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
 from .voting import Group, ParsedT, StatementT, Tally
 
 LEARNED_MAX = 4096
-"""The most quorum sets that a node keeps besides the declared ones."""
+"""The maximum number of quorum sets that a node keeps in addition to the declared ones."""
 
 
 @dataclass(slots=True, eq=False)
@@ -64,7 +64,7 @@ Snapshot = tuple[
 
 
 class ScpNode:
-    """One node's side of SCP: an agreement, see `consensus.messages`."""
+    """One SCP node. Satisfies `consensus.messages.Agreement`."""
 
     def __init__(
         self,

@@ -34,7 +34,7 @@ _STATEMENTS_MAX = 1024
 """The size of the caches of nominations: most nodes make and receive the same ones."""
 
 Combine = Callable[[frozenset[Digest]], Digest]
-"""Makes one value of the confirmed candidates; the same at every node."""
+"""Combines the confirmed candidates into one value. It must be the same at every node."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -120,7 +120,7 @@ class Nomination:
         self._votes: set[Digest] = set()
         """X: values that this node votes to nominate."""
         self._accepted: set[Digest] = set()
-        """Y: values that it accepts as nominated."""
+        """Y: values that this node accepts as nominated."""
         self._round = 0
         """The current round; 0 until a value is justified."""
         self._stopped = False
@@ -130,7 +130,8 @@ class Nomination:
         self._own: Nominate | None = None
         """This node's newest statement, which may not be sent yet."""
         self._last_sent: Nominate | None = None
-        """The last statement given to the shell. While `_own` is another object, that is due."""
+        """The last statement given to the shell. If `_own` is another object, it is still to be
+        sent."""
 
     def justify(self, value: Digest) -> tuple[Output, ...]:
         """A value may be voted for from now on; the first one opens the first round."""
@@ -201,14 +202,16 @@ class Nomination:
 
     def restore(self, snapshot: Snapshot, bits: Mapping[NodeId, int]) -> None:
         """Return to the state of a snapshot; the nomination must be new, and of the same slot."""
-        leaders, candidates, justified, votes, accepted, progress, stated, statements = snapshot
+        leaders, candidates, justified, votes, accepted, progress, own_statements, statements = (
+            snapshot
+        )
         self.leaders = set(leaders)
         self.candidates = set(candidates)
         self._justified = dict.fromkeys(justified)
         self._votes = set(votes)
         self._accepted = set(accepted)
         self._round, self._stopped, self._timer_runs = progress
-        self._own, self._last_sent = stated
+        self._own, self._last_sent = own_statements
         self.tally.restore(statements, bits)
 
     def stop(self) -> tuple[Output, ...]:
@@ -271,15 +274,15 @@ class Nomination:
             self._votes.add(max(new, key=self._value_priority))
 
     def _value_priority(self, value: Digest) -> tuple[int, Digest]:
-        lot = leaders.draw(self._slot, self._previous, leaders.Tag.VALUE, self._round, value)
-        return lot, value
+        priority = leaders.draw(self._slot, self._previous, leaders.Tag.VALUE, self._round, value)
+        return priority, value
 
-    def _promote(self, heard: ParsedNomination) -> None:
+    def _promote(self, parsed: ParsedNomination) -> None:
         """Accept and confirm the values that a new statement may have completed."""
-        self._accept(heard.votes)
+        self._accept(parsed.votes)
         # This node votes for all that it accepts, but a statement need not.
-        if not heard.accepted <= heard.votes:
-            self._accept(heard.accepted)
+        if not parsed.accepted <= parsed.votes:
+            self._accept(parsed.accepted)
         for value in self._accepted - self.candidates:
             if self._confirms(value):
                 self.candidates.add(value)
@@ -295,7 +298,7 @@ class Nomination:
 
     def _accepts(self, value: Digest) -> bool:
         return self.tally.accepts(
-            lambda named: value in named.votes, lambda named: value in named.accepted
+            lambda parsed: value in parsed.votes, lambda parsed: value in parsed.accepted
         )
 
     def _confirms(self, value: Digest) -> bool:

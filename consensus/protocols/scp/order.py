@@ -65,9 +65,9 @@ def _prepare_defect(statement: Prepare) -> str | None:
     prime = statement.prepared_prime
     low = statement.commit_counter
     high = statement.high_counter
-    for stated in (ballot, prepared, prime):
-        if stated is not None and not _is_ballot(stated):
-            return _describe_bad_ballot(stated)
+    for checked_ballot in (ballot, prepared, prime):
+        if checked_ballot is not None and not _is_ballot(checked_ballot):
+            return _describe_bad_ballot(checked_ballot)
     if prepared is not None and prime is not None and not aborts(prepared, prime):
         return "expected p' below p and incompatible with it"
     # A ballot is accepted as prepared before it is confirmed. The counter 0 stands for none.
@@ -121,7 +121,7 @@ def is_newer(old: ScpStatement, new: ScpStatement) -> bool:
         return False  # nomination and balloting run side by side
     if type(old) is not type(new):
         return _RANK[type(old)] < _RANK[type(new)]
-    return _place(old) < _place(new)
+    return _sort_key(old) < _sort_key(new)
 
 
 @lru_cache(_MOVES_MAX)
@@ -137,11 +137,11 @@ def _grows(old: Nominate, new: Nominate) -> bool:
     return set(old.votes) <= set(new.votes) and set(old.accepted) <= set(new.accepted)
 
 
-_Place = tuple[Ballot, Ballot, Ballot, int]
+_SortKey = tuple[Ballot, Ballot, Ballot, int]
 """The sort key of a ballot statement: b, p, p' and the counter of h."""
 
 
-def _place(statement: BallotStatement) -> _Place:
+def _sort_key(statement: BallotStatement) -> _SortKey:
     """The position of a statement among those of its type; CONFIRM implicitly has no p'."""
     match statement:
         case Prepare():

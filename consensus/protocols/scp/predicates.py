@@ -43,7 +43,10 @@ def aborts(high: Ballot | None, low: Ballot) -> bool:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Pledge:
-    """A parsed ballot statement. A range is (lowest, highest), both included."""
+    """A parsed ballot statement: what its sender votes for and accepts.
+
+    A range of counters is (lowest, highest), both included.
+    """
 
     value: Digest
     """The value of the ballots whose commit the statement concerns."""
@@ -58,37 +61,39 @@ class Pledge:
     accepts_commit: tuple[int, int] | None
     """Accepts the commit of these counters with ``value``."""
     ballots: tuple[Ballot, ...]
-    """The ballots that it votes to prepare or accepts as prepared, unique and highest first."""
+    """The ballots that the sender votes to prepare or accepts as prepared, unique and highest
+    first."""
     boundaries: tuple[int, ...]
     """Counters at which the set of nodes behind a commit may change."""
     terms: Set[Hashable] = field(init=False)
-    """What it makes a node ask about: each of ``ballots``, and each (value, boundary)."""
+    """The subjects of the quorum queries that this statement can cause: each of ``ballots``, and
+    each (value, boundary)."""
 
     def __post_init__(self) -> None:
         commits = ((self.value, counter) for counter in self.boundaries)
         object.__setattr__(self, "terms", frozenset((*self.ballots, *commits)))
 
     def prepares(self, ballot: Ballot) -> bool:
-        """Whether it votes to prepare ``ballot``."""
+        """Whether the statement votes to prepare ``ballot``."""
         vote = self.votes_prepare
         return ballot.value == vote.value and ballot.counter <= vote.counter
 
     def prepared(self, ballot: Ballot) -> bool:
-        """Whether it accepts ``ballot`` as prepared."""
+        """Whether the statement accepts ``ballot`` as prepared."""
         for accepted in self.accepts_prepared:
             if ballot.value == accepted.value and ballot.counter <= accepted.counter:
                 return True
         return False
 
     def commits(self, value: Digest, low: int, high: int) -> bool:
-        """Whether it votes to commit ``low`` .. ``high`` with ``value``."""
+        """Whether the statement votes to commit the counters ``low`` to ``high`` with ``value``."""
         votes = self.votes_commit
         if votes is None or self.value != value:
             return False
         return votes[0] <= low and high <= votes[1]
 
     def committed(self, value: Digest, low: int, high: int) -> bool:
-        """Whether it accepts the commit of ``low`` .. ``high`` with ``value``."""
+        """Whether the statement accepts the commit of ``low`` to ``high`` with ``value``."""
         accepts = self.accepts_commit
         if accepts is None or self.value != value:
             return False
@@ -113,7 +118,7 @@ def read(statement: BallotStatement) -> Pledge:
 
 @lru_cache(_READ_MAX)
 def parse_cached(statement: BallotStatement) -> Pledge:
-    """The pledge of a statement, cached."""
+    """Parse a ballot statement, and cache the result."""
     match statement:
         case Prepare():
             return _read_prepare(statement)

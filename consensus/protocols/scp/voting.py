@@ -1,7 +1,7 @@
 """Federated voting over the latest statement of each node.
 
 Most nodes send the same statement. Equal statements are therefore grouped, with a bit mask of their
-senders, and a predicate is evaluated once per group. The tests have a plain twin of this module.
+senders, and a predicate is evaluated once per group. The tests compare it with a naive version.
 
 A *query* asks whether the senders of some statements contain a quorum or a v-blocking set. Most
 messages change no answer, so the owner of a tally, `Nomination` or `Balloting`, skips them:
@@ -38,7 +38,7 @@ class ParsedStatement(Protocol):
 
     @property
     def terms(self) -> Set[Hashable]:
-        """What a node may ask about while it holds this statement, such as the ballots in it."""
+        """The subjects of the quorum queries that this statement can cause, such as its ballots."""
         ...
 
 
@@ -57,17 +57,19 @@ class Group(Generic[StatementT, ParsedT]):
     """Nodes whose latest statements are equal."""
 
     statement: StatementT
-    """Their latest statement."""
+    """The latest statement of these nodes."""
     meaning: ParsedT
     """The statement, parsed once."""
     claim: Digest | None
-    """The quorum set that it claims; None for the {sender} of EXTERNALIZE."""
+    """The digest of the quorum set that the statement claims; None for EXTERNALIZE, which counts
+    with the quorum set {sender}."""
     heard: StatementT
     """The copy of `statement` that arrived last. `Tally.group` finds it by `id`, for speed."""
     members: int = 0
-    """The bits of the nodes."""
+    """The bit mask of the nodes in this group."""
     follows: "set[Group[StatementT, ParsedT] | None]" = field(default_factory=set)
-    """The groups that this one was found to follow legally; None stands for no statement yet."""
+    """The groups whose statement this one is known to follow legally, so that the step need not be
+    checked again. None stands for a sender without an earlier statement."""
     quiet_version: int = -1
     """The version of the tally in which all queries about this statement were false."""
     quiet_until: int = 0
@@ -98,19 +100,19 @@ class Tally(Generic[StatementT, ParsedT]):
         self._claims: dict[Digest | None, int] = {}
         """The bits of the nodes that claim each quorum set."""
         self._heard: dict[int, Group[StatementT, ParsedT]] = {}
-        """The groups by the identity of their `heard`, which spares hashing a statement."""
+        """The groups by the `id` of their `Group.heard`, which avoids hashing a statement."""
         # The remaining fields only serve to skip queries: see `rest`.
         self._one_by_one = names_each_once(own)
         """Whether one more node lowers the shortfall of a query by at most one."""
         self._version = 0
-        """Rises whenever the owner may have new queries."""
+        """A counter that rises whenever the owner may have new queries."""
         self._recorded = 0
         """The number of statements recorded so far."""
-        self._watched = -1
+        self._watched_version = -1
         """The version at the last `watch`."""
         self._unanswered = 0
-        """The queries since `watch` that were not found to be false."""
-        self._lacking = _MANY
+        """The number of queries since `watch` that were not found to be false."""
+        self._least_shortfall = _MANY
         """The smallest shortfall of the false queries since `watch`."""
 
     def group(self, statement: StatementT) -> Group[StatementT, ParsedT]:
@@ -211,26 +213,26 @@ class Tally(Generic[StatementT, ParsedT]):
     def blocks(self, members: int) -> bool:
         """Whether ``members`` hits every slice of this node."""
         own = self._own
-        lacking = own.blocking - (own.validators & members).bit_count()
-        if lacking > 0:
+        shortfall = own.blocking - (own.validators & members).bit_count()
+        if shortfall > 0:
             for inner in own.inner_sets:
                 if is_blocking(inner, members):
-                    lacking -= 1
-        if lacking > 0:
-            return self._note_shortfall(lacking)
+                    shortfall -= 1
+        if shortfall > 0:
+            return self._note_shortfall(shortfall)
         return True
 
     def convinces(self, members: int) -> bool:
         """Whether ``members`` contains a quorum, by the claims made, that satisfies this node."""
         own = self._own
-        lacking = own.threshold - (own.validators & members).bit_count()
-        if lacking > 0:
+        shortfall = own.threshold - (own.validators & members).bit_count()
+        if shortfall > 0:
             for inner in own.inner_sets:
                 if is_slice(inner, members):
-                    lacking -= 1
+                    shortfall -= 1
             # The quorum is a subset of the members: if they contain no slice, it has none.
-            if lacking > 0:
-                return self._note_shortfall(lacking)
+            if shortfall > 0:
+                return self._note_shortfall(shortfall)
         # A slice of this node is not enough: in a quorum, every member has a slice too.
         claims = []
         for claim, nodes in self._claims.items():
@@ -244,13 +246,13 @@ class Tally(Generic[StatementT, ParsedT]):
         # A single further node may satisfy the members that lack a slice.
         return self._note_shortfall(1)
 
-    # Asking no more often than needed.
+    # Skipping queries whose answer cannot have changed.
 
-    def _note_shortfall(self, lacking: int) -> bool:
+    def _note_shortfall(self, shortfall: int) -> bool:
         """Return False for a query, and note the least number of nodes that it lacked."""
         self._unanswered -= 1
-        if lacking < self._lacking:
-            self._lacking = lacking
+        if shortfall < self._least_shortfall:
+            self._least_shortfall = shortfall
         return False
 
     def changed(self) -> None:
@@ -259,9 +261,9 @@ class Tally(Generic[StatementT, ParsedT]):
 
     def watch(self) -> None:
         """Start to observe the queries that a new statement causes, until `rest`."""
-        self._watched = self._version
+        self._watched_version = self._version
         self._unanswered = 0
-        self._lacking = _MANY
+        self._least_shortfall = _MANY
 
     def rest(self, group: Group[StatementT, ParsedT]) -> None:
         """If all queries were false, note how long they stay false for statements of this group.
@@ -269,10 +271,10 @@ class Tally(Generic[StatementT, ParsedT]):
         Each message adds at most one node to any set of senders, and removing a node makes no query
         true.
         """
-        if self._version == self._watched and not self._unanswered:
+        if self._version == self._watched_version and not self._unanswered:
             group.quiet_version = self._version
             # A node that the quorum set names twice may make up more than one of the shortfall.
-            messages_needed = self._lacking if self._one_by_one else 1
+            messages_needed = self._least_shortfall if self._one_by_one else 1
             group.quiet_until = self._recorded + messages_needed - 1
 
 

@@ -24,7 +24,7 @@ from .quorums import Classes, shrink_quorum
 from .symmetry import SetFamily, class_thresholds, collect_family, prefix
 
 _WORK_MAX = 400_000
-"""The most levels of quorum sets examined to find any blocking set, about half a second."""
+"""The maximum number of quorum set levels that `_Search.any_mask` examines: about half a second."""
 
 
 def minimal_blocking_sets(fbas: Fbas, deadline: Deadline = never) -> SetFamily:
@@ -108,11 +108,11 @@ class _Search:
                 room = size_max - chosen.bit_count()
                 if self._lower_bound(quorum, surviving, decided, room) > room:
                     continue
-            place = next(place for place, part in enumerate(parts) if part & quorum & ~decided)
-            part = parts[place]
+            index = next(index for index, part in enumerate(parts) if part & quorum & ~decided)
+            part = parts[index]
             stack.extend(
                 (chosen | take, decided | part)
-                for take in self.blockers.takes[place]
+                for take in self.blockers.takes[index]
                 if size_max is None or (chosen | take).bit_count() <= size_max
             )
 
@@ -154,8 +154,8 @@ class _Search:
         """
         blocking = self.trust.members
         tries = _WORK_MAX // max(1, weight(self.trust))
-        for place in islice(bits(self.trust.members), tries):
-            smaller = blocking & ~(1 << place)
+        for index in islice(bits(self.trust.members), tries):
+            smaller = blocking & ~(1 << index)
             if not closure(self.trust, self.trust.members & ~smaller):
                 blocking = smaller
         return blocking

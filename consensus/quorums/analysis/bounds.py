@@ -23,7 +23,7 @@ def each_once(level: Level) -> bool:
 
 
 def plain_demands(trust: TrustStructure) -> tuple[tuple[Level, int], ...]:
-    """The quorum sets that name no node twice, each with the nodes that declare it."""
+    """The quorum sets that name no node twice, each with the mask of the nodes that declare it."""
     return tuple((level, owners) for level, owners in trust.demands if each_once(level))
 
 

@@ -1,4 +1,4 @@
-"""The solver CP-SAT of OR-tools: the only module that imports it.
+"""Wraps the CP-SAT solver of OR-tools. No other module imports it.
 
 If many sets are nearly minimal, CP-SAT finds a small one quickly. The SAT solver, which counts up
 from zero, then has less to prove. CP-SAT can also prove minimality alone.
@@ -16,7 +16,7 @@ MODULE: Final = "ortools"
 """The import name of OR-tools."""
 
 GAIN: Final = "finds small splitting sets when the smallest one has many nodes"
-"""The benefit of installing it."""
+"""The benefit of OR-tools, as the end of the advice to install it."""
 
 _SLICE_FIRST: Final = 1.0
 """Deterministic time (roughly seconds) until the first check of the deadline; it then doubles."""

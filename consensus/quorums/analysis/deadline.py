@@ -9,7 +9,7 @@ from collections.abc import Callable
 from .errors import UndecidedError
 
 Deadline = Callable[[], bool]
-"""True when the time is up; it may also raise, which ends the search as well."""
+"""Returns True when the time is up. It may also raise, which ends the search as well."""
 
 
 def never() -> bool:

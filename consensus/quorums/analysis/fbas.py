@@ -1,5 +1,6 @@
 """A network's quorum sets as bit masks, and the operations that all analyses share.
 
+A *level* is a quorum set or one of its inner sets, and its *owners* are the nodes that declare it.
 A node is a bit, in the order of the caller's mapping. The validators of a level are a mask, so a
 population count tells how many of them a set contains. A validator that a level names twice counts
 twice, and is therefore in a second mask too. Two rules say what an incomplete network means. They
@@ -53,7 +54,8 @@ class TrustStructure:
     members: int
     """The members of the network."""
     demands: tuple[tuple[Level, int], ...]
-    """Each distinct satisfiable quorum set, with the nodes that declare it."""
+    """Each distinct satisfiable quorum set, with the mask of the nodes that declare it (its
+    owners)."""
 
 
 @dataclass(frozen=True, slots=True, init=False)
@@ -63,7 +65,7 @@ class Fbas:
     nodes: tuple[NodeId, ...]
     """The names; bit i of a mask is node number i."""
     trust: TrustStructure
-    """The quorum sets in masks; its members may be fewer than the names."""
+    """The quorum sets as masks. After `restrict_fbas`, it may have fewer members than `nodes`."""
 
     def __init__(self, quorum_sets: Mapping[NodeId, QuorumSet | None]) -> None:
         nodes = tuple(quorum_sets)
@@ -75,7 +77,7 @@ class Fbas:
         Raises:
             QuorumSetError: One of them is not a node.
         """
-        node_bits = {node: 1 << place for place, node in enumerate(self.nodes)}
+        node_bits = {node: 1 << index for index, node in enumerate(self.nodes)}
         mask = 0
         for name in names:
             if name not in node_bits:
@@ -85,7 +87,7 @@ class Fbas:
 
     def names(self, mask: int) -> frozenset[NodeId]:
         """The nodes of a mask."""
-        return frozenset(self.nodes[place] for place in bits(mask))
+        return frozenset(self.nodes[index] for index in bits(mask))
 
     @property
     def members(self) -> frozenset[NodeId]:
@@ -112,7 +114,7 @@ def _compile(
     nodes: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet | None]
 ) -> TrustStructure:
     """Compile the quorum sets, and group the nodes that declare equivalent ones."""
-    node_bits = {node: 1 << place for place, node in enumerate(nodes)}
+    node_bits = {node: 1 << index for index, node in enumerate(nodes)}
 
     # Many nodes share one object. It is found by identity: hashing a large quorum set is slow.
     levels_by_id: dict[int, Level] = {}
@@ -142,9 +144,9 @@ def _compile_level(quorum_set: QuorumSet, node_bits: Mapping[NodeId, int], depth
             continue
         bit = node_bits[validator]
         # Each occurrence of a validator goes into the first layer that lacks it.
-        for place, layer in enumerate(layers):
+        for index, layer in enumerate(layers):
             if not layer & bit:
-                layers[place] |= bit
+                layers[index] |= bit
                 break
         else:
             layers.append(bit)
@@ -248,16 +250,16 @@ def _closure_by_dependents(trust: TrustStructure, pool: int, helpers: int) -> in
     dependents: dict[int, list[tuple[Level, int]]] = {}
     lost = 0
     for level, owners in trust.demands:
-        for place in bits(named_nodes(level)):
-            dependents.setdefault(place, []).append((level, owners))
+        for index in bits(named_nodes(level)):
+            dependents.setdefault(index, []).append((level, owners))
         if not is_satisfied(level, pool | helpers):
             lost |= owners & pool
     while lost:
         pool &= ~lost
         removed = lost
         lost = 0
-        for place in bits(removed):
-            for level, owners in dependents.get(place, ()):
+        for index in bits(removed):
+            for level, owners in dependents.get(index, ()):
                 if owners & pool & ~lost and not is_satisfied(level, pool | helpers):
                     lost |= owners & pool
     return pool

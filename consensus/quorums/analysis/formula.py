@@ -66,23 +66,23 @@ class Clauses:
         are built from the last literal to the first, so that only the needed variables exist.
         """
         row = {threshold: wanted}
-        for place in range(len(literals) - 1, -1, -1):
-            literal = literals[place]
+        for index in range(len(literals) - 1, -1, -1):
+            literal = literals[index]
             next_row: dict[int, int] = {}
             for count, cell in row.items():
-                without_last = self._cell(next_row, count, place)
+                without_last = self._cell(next_row, count, index)
                 self.items.append([-cell, literal, *without_last])
                 if count > 1:
-                    one_fewer = self._cell(next_row, count - 1, place)
+                    one_fewer = self._cell(next_row, count - 1, index)
                     self.items.append([-cell, *without_last, *one_fewer])
             row = next_row
 
-    def _cell(self, row: dict[int, int], count: int, place: int) -> list[int]:
-        """The variable for "``count`` of the first ``place`` literals", added to ``row`` if new.
+    def _cell(self, row: dict[int, int], count: int, index: int) -> list[int]:
+        """The variable for "``count`` of the first ``index`` literals", added to ``row`` if new.
 
         It comes in a list, to be spliced into a clause. The list is empty for an impossible count.
         """
-        if count > place:
+        if count > index:
             return []
         if count not in row:
             row[count] = self.variable()
@@ -97,13 +97,13 @@ class Clauses:
         for literal in literals:
             next_row = [self.variable() for _ in range(min(len(row) + 1, count_max + 1))]
             # More than k are true if more than k were before, or if this literal adds one to k.
-            for place, cell in enumerate(next_row):
-                if place < len(row):
-                    self.items.append([-row[place], cell])
-                if place == 0:
+            for index, cell in enumerate(next_row):
+                if index < len(row):
+                    self.items.append([-row[index], cell])
+                if index == 0:
                     self.items.append([-literal, cell])
                 else:
-                    self.items.append([-literal, -row[place - 1], cell])
+                    self.items.append([-literal, -row[index - 1], cell])
             row = next_row
         return row
 
@@ -148,8 +148,8 @@ def split_formula(trust: TrustStructure, *, lies: bool) -> Split:
     second = tuple(clauses.unary(part.bit_count()) for part in parts)
     liars = tuple(clauses.unary((part & may_lie).bit_count()) for part in parts)
 
-    for first_count, second_count, liar_count in zip(first, second, liars, strict=True):
-        _require_room(clauses, first_count, second_count, liar_count)
+    for first_count, second_count, byzantine_count in zip(first, second, liars, strict=True):
+        _require_room(clauses, first_count, second_count, byzantine_count)
     _order_quorums(clauses, first, second)
     for side in (first, second):
         _require_quorum(clauses, trust, parts, side, liars)
@@ -160,8 +160,8 @@ def _require_room(clauses: Clauses, one: Unary, other: Unary, both: Unary) -> No
     """Require of one class that the nodes in both quorums are Byzantine: p + s - d <= n."""
     size = len(one)
     # A Byzantine node supports both quorums: d <= p and d <= s.
-    for place, liar in enumerate(both):
-        clauses.add([-liar, one[place]], [-liar, other[place]])
+    for index, is_byzantine in enumerate(both):
+        clauses.add([-is_byzantine, one[index]], [-is_byzantine, other[index]])
     # Counts that exceed the class together need that many Byzantine nodes, or are forbidden.
     for in_one in range(1, size + 1):
         for in_other in range(size - in_one + 1, size + 1):
@@ -199,25 +199,27 @@ def _require_quorum(
     """Require that one side has an honest member, and a slice of each honest member."""
     conditions_by_level: dict[Level, list[int]] = {}
     honest_members: Clause = []
-    for part, supporters, lying in zip(parts, side, liars, strict=True):
+    for part, supporters, byzantine_count in zip(parts, side, liars, strict=True):
         level = level_of(trust, part)
         conditions = None
         if level != NEVER:
             conditions = _encode_level(clauses, level, parts, side, conditions_by_level)
 
-        for place, supports in enumerate(supporters):
-            unless_lying = lying[place : place + 1]  # empty if the class has no Byzantine nodes
+        for index, supports in enumerate(supporters):
+            unless_byzantine = byzantine_count[
+                index : index + 1
+            ]  # empty if the class has no Byzantine nodes
             if conditions is None:
                 # Nothing satisfies this node, so it supports a quorum only by lying.
-                clauses.add([-supports, *unless_lying])
+                clauses.add([-supports, *unless_byzantine])
                 continue
             for condition in conditions:
-                clauses.add([-supports, *unless_lying, condition])
+                clauses.add([-supports, *unless_byzantine, condition])
 
             is_honest_member = clauses.variable()
             clauses.add([-is_honest_member, supports])
-            if lying:
-                clauses.add([-is_honest_member, -lying[place]])
+            if byzantine_count:
+                clauses.add([-is_honest_member, -byzantine_count[index]])
             honest_members.append(is_honest_member)
     clauses.add(honest_members)
 

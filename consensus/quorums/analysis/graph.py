@@ -44,8 +44,8 @@ def _components(trust: TrustStructure) -> list[int]:
     successors: dict[int, int] = {}
     for level, owners in trust.demands:
         targets = named_nodes(level)
-        for place in bits(owners):
-            successors[place] = targets
+        for index in bits(owners):
+            successors[index] = targets
     return _tarjan(successors)
 
 

@@ -76,9 +76,9 @@ def can_split(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = never) -
 def _mask_groups(fbas: Fbas, groups: Mapping[NodeId, str]) -> dict[str, int]:
     """The nodes of each group as a mask."""
     masks: dict[str, int] = {}
-    for place, node in enumerate(fbas.nodes):
-        if fbas.trust.members >> place & 1:
-            masks[groups[node]] = masks.get(groups[node], 0) | 1 << place
+    for index, node in enumerate(fbas.nodes):
+        if fbas.trust.members >> index & 1:
+            masks[groups[node]] = masks.get(groups[node], 0) | 1 << index
     return masks
 
 
@@ -126,17 +126,19 @@ class _Search:
         return mask
 
     def _orbit(self, counts: tuple[int, ...]) -> Orbit:
-        taken = zip(counts, self._classes, strict=False)
+        class_counts = zip(counts, self._classes, strict=False)
         return Orbit(
-            tuple(Choice(count, tuple(map(NodeId, names))) for count, names in taken if count)
+            tuple(
+                Choice(count, tuple(map(NodeId, names))) for count, names in class_counts if count
+            )
         )
 
 
 def _one_less(counts: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
     """Every way to leave one group out."""
-    for place, count in enumerate(counts):
+    for index, count in enumerate(counts):
         if count:
-            yield (*counts[:place], count - 1, *counts[place + 1 :])
+            yield (*counts[:index], count - 1, *counts[index + 1 :])
 
 
 def _classes(
@@ -144,10 +146,10 @@ def _classes(
 ) -> tuple[tuple[str, ...], ...]:
     """The groups divided into classes of interchangeable ones, the largest groups first."""
     classes: list[list[str]] = []
-    late = False
+    has_expired = False
     for name in sorted(masks, key=lambda name: (-masks[name].bit_count(), name)):
-        late = late or deadline()
-        if late:
+        has_expired = has_expired or deadline()
+        if has_expired:
             # Classes only speed up the search, so the remaining groups need not be compared.
             classes.append([name])
             continue

@@ -26,11 +26,11 @@ def minimum_blocking_by_sat(fbas: Fbas, best: int, deadline: Deadline) -> Minimu
     classes = Classes.of(trust)
     clauses = Clauses()
     # The solver chooses how many nodes of each class fail. `more_than` limits their total.
-    taken = [clauses.unary(part.bit_count()) for part in classes.parts]
+    failed_counts = [clauses.unary(part.bit_count()) for part in classes.parts]
     more_than = clauses.at_most(
-        [variable for number in taken for variable in number], best.bit_count()
+        [variable for number in failed_counts for variable in number], best.bit_count()
     )
-    times_hit = [0] * len(taken)
+    times_hit = [0] * len(failed_counts)
     lower = 0
     with Sat(clauses.items) as solver:
         try:
@@ -40,7 +40,7 @@ def minimum_blocking_by_sat(fbas: Fbas, best: int, deadline: Deadline) -> Minimu
                     lower += 1  # so few nodes cannot even hit the known quorums
                     continue
                 hit = 0
-                for part, number in zip(classes.parts, taken, strict=True):
+                for part, number in zip(classes.parts, failed_counts, strict=True):
                     hit |= prefix(part, value(number, model))
 
                 # Extend the set until it blocks, so that one solver call yields many quorums.
@@ -48,18 +48,18 @@ def minimum_blocking_by_sat(fbas: Fbas, best: int, deadline: Deadline) -> Minimu
                     needed = _counts_that_hit(classes, shrink_quorum(trust, classes, surviving))
                     hits_quorum = [
                         number[least - 1]
-                        for number, least in zip(taken, needed, strict=True)
+                        for number, least in zip(failed_counts, needed, strict=True)
                         if least
                     ]
                     solver.add([hits_quorum])
                     # Hit it in the cheapest class; of those, in the one hit least often so far.
-                    _, _, place = min(
-                        (least, times_hit[place], place)
-                        for place, least in enumerate(needed)
+                    _, _, index = min(
+                        (least, times_hit[index], index)
+                        for index, least in enumerate(needed)
                         if least
                     )
-                    times_hit[place] += 1
-                    hit |= prefix(classes.parts[place], needed[place])
+                    times_hit[index] += 1
+                    hit |= prefix(classes.parts[index], needed[index])
                 best = min(best, hit, key=int.bit_count)
         except UndecidedError:
             pass  # the bounds found so far hold

@@ -35,11 +35,11 @@ def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = nev
         UndecidedError: The deadline expired.
     """
     trust = fbas.trust
-    gone = fbas.mask(nodes)
-    rest = trust.members & ~gone
+    deleted = fbas.mask(nodes)
+    rest = trust.members & ~deleted
     if closure(trust, rest) != rest:
         return False  # the other nodes are not a quorum
-    return disjoint_quorums_despite(fbas, fbas.names(gone), deadline) is None
+    return disjoint_quorums_despite(fbas, fbas.names(deleted), deadline) is None
 
 
 def disjoint_quorums_despite(
@@ -51,8 +51,8 @@ def disjoint_quorums_despite(
         QuorumSetError: A faulty node is not in the network.
         UndecidedError: The deadline expired.
     """
-    gone = fbas.mask(faulty)
-    pair = disjoint_masks(delete(fbas.trust, gone, gone), deadline)
+    deleted = fbas.mask(faulty)
+    pair = disjoint_masks(delete(fbas.trust, deleted, deleted), deadline)
     return None if pair is None else (fbas.names(pair[0]), fbas.names(pair[1]))
 
 
@@ -72,8 +72,8 @@ def _safe_quorums(trust: TrustStructure, faulty: int, deadline: Deadline) -> Ite
         if not pool or pool in seen:
             continue
         seen.add(pool)
-        liars = trust.members & ~pool
-        pair = disjoint_masks(delete(trust, liars, liars), deadline)
+        byzantine = trust.members & ~pool
+        pair = disjoint_masks(delete(trust, byzantine, byzantine), deadline)
         if pair is None:
             yield pool
         else:

@@ -97,9 +97,9 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
             return shrink_quorum(trust, classes, inside), shrink_quorum(trust, classes, rest)
         if chosen.bit_count() + missing_nodes_bound(plain, chosen) > size_max:
             continue  # this would be the larger quorum; another branch finds the smaller one
-        place = next_class(trust, classes, chosen, available, decided)
-        if place is not None:
-            stack.extend(decisions(classes, place, chosen, available, decided))
+        class_index = next_class(trust, classes, chosen, available, decided)
+        if class_index is not None:
+            stack.extend(decisions(classes, class_index, chosen, available, decided))
     return None
 
 
@@ -130,8 +130,8 @@ def disjoint_by_sat(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     one = 0
     other = 0
     for part, in_first, in_second in zip(split.parts, first, second, strict=True):
-        taken = prefix(part, value(in_first, model))
-        one |= taken
-        other |= prefix(part & ~taken, value(in_second, model))
+        first_nodes = prefix(part, value(in_first, model))
+        one |= first_nodes
+        other |= prefix(part & ~first_nodes, value(in_second, model))
     classes = Classes.of(trust)
     return shrink_quorum(trust, classes, one), shrink_quorum(trust, classes, other)

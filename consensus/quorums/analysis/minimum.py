@@ -30,7 +30,7 @@ class Minimum:
 
 
 NONE = Minimum(None, None)
-"""There is no such set, and this is proved."""
+"""The result when it is proved that no set of the kind exists."""
 
 
 def find_minimum(

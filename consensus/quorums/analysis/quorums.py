@@ -81,7 +81,7 @@ def minimum_quorum(fbas: Fbas, deadline: Deadline = never) -> Minimum:
 
     if not searches:
         return NONE
-    takes = [of_class for _, classes in searches for of_class in classes.takes]
+    takes = [class_takes for _, classes in searches for class_takes in classes.takes]
     return find_minimum(fbas, takes, up_to, any_quorum)
 
 
@@ -111,17 +111,17 @@ def minimal_quorum_masks(
             if inside == chosen and is_minimal(trust, classes, chosen):
                 yield chosen
             continue
-        place = next_class(trust, classes, chosen, available, decided)
-        if place is not None:
-            stack.extend(decisions(classes, place, chosen, available, decided))
+        class_index = next_class(trust, classes, chosen, available, decided)
+        if class_index is not None:
+            stack.extend(decisions(classes, class_index, chosen, available, decided))
 
 
 def decisions(
-    classes: Classes, place: int, chosen: int, available: int, decided: int
+    classes: Classes, class_index: int, chosen: int, available: int, decided: int
 ) -> Iterator[tuple[int, int, int]]:
-    """Every way to decide the class at ``place``: the new chosen, available and decided nodes."""
-    part = classes.parts[place]
-    for take in classes.takes[place]:
+    """Yield the search state (chosen, available, decided) for each choice from one class."""
+    part = classes.parts[class_index]
+    for take in classes.takes[class_index]:
         if not take & ~available:
             yield chosen | take, (available & ~part) | take, decided | part
 
@@ -168,11 +168,15 @@ def next_class(
         (named_nodes(level), (owners & available).bit_count()) for level, owners in trust.demands
     ]
 
-    def times_named(place: int) -> int:
-        return sum(owner_count for named, owner_count in naming if named & classes.parts[place])
+    def times_named(class_index: int) -> int:
+        return sum(
+            owner_count for named, owner_count in naming if named & classes.parts[class_index]
+        )
 
-    undecided_places = [place for place, part in enumerate(classes.parts) if part & undecided]
-    return max(undecided_places, key=times_named)
+    undecided_indices = [
+        class_index for class_index, part in enumerate(classes.parts) if part & undecided
+    ]
+    return max(undecided_indices, key=times_named)
 
 
 def _useful_nodes(level: Level, chosen: int, undecided: int) -> int:
@@ -192,4 +196,4 @@ def _useful_nodes(level: Level, chosen: int, undecided: int) -> int:
 def _class_of(classes: Classes, mask: int) -> int:
     """The index of the class that has the first node of a mask."""
     low = lowest_bit(mask)
-    return next(place for place, part in enumerate(classes.parts) if part & low)
+    return next(class_index for class_index, part in enumerate(classes.parts) if part & low)

@@ -1,4 +1,4 @@
-"""The SAT solver CaDiCaL, by python-sat: the only module that imports it.
+"""Wraps the CaDiCaL SAT solver of python-sat. No other module imports it.
 
 It proves quorum intersection almost at once in large networks without symmetry, where the search in
 Python takes minutes.
@@ -15,7 +15,7 @@ MODULE: Final = "pysat"
 """The import name of python-sat."""
 
 GAIN: Final = "analyses large networks without symmetry in seconds"
-"""The benefit of installing it."""
+"""The benefit of python-sat, as the end of the advice to install it."""
 
 _SLICE: Final = 2000
 """Conflicts between two checks of the deadline, about 20 ms."""

@@ -89,32 +89,32 @@ def minimum_splitting_set(
     return by_engine(engine, by_python, by_solver, deadline, _PATIENCE)
 
 
-def splits(trust: TrustStructure, liars: int, deadline: Deadline = never) -> bool:
+def splits(trust: TrustStructure, byzantine: int, deadline: Deadline = never) -> bool:
     """Whether exactly these nodes, deleted, leave two disjoint quorums.
 
     Raises:
         UndecidedError: The deadline expired.
     """
-    return disjoint_masks(delete(trust, liars, liars), deadline) is not None
+    return disjoint_masks(delete(trust, byzantine, byzantine), deadline) is not None
 
 
-def contains_splitting(trust: TrustStructure, liars: int, deadline: Deadline = never) -> bool:
+def contains_splitting(trust: TrustStructure, byzantine: int, deadline: Deadline = never) -> bool:
     """Whether a subset of these nodes is a splitting set.
 
     Raises:
         UndecidedError: The deadline expired.
     """
-    if splits(trust, liars, deadline):
+    if splits(trust, byzantine, deadline):
         return True
 
     # The set may have absorbed one quorum or both. Sparing one node of each restores them.
     parts = find_symmetry_classes(trust)
-    for spared in sorted(lowest_bit(part & liars) for part in parts):
-        if spared and splits(trust, liars & ~spared, deadline):
+    for spared in sorted(lowest_bit(part & byzantine) for part in parts):
+        if spared and splits(trust, byzantine & ~spared, deadline):
             return True
     for first, second in combinations_with_replacement(parts, 2):
-        spared = _pick_pair(first & liars, second & liars)
-        if spared and splits(trust, liars & ~spared, deadline):
+        spared = _pick_pair(first & byzantine, second & byzantine)
+        if spared and splits(trust, byzantine & ~spared, deadline):
             return True
     return False
 
@@ -153,12 +153,12 @@ def _minimal_splitting_masks(
             continue
         if not contains_splitting(trust, chosen | (candidates & ~decided), deadline):
             continue  # not even all undecided nodes would be enough
-        place = next(
-            (place for place, part in enumerate(classes.parts) if not part & decided), None
+        index = next(
+            (index for index, part in enumerate(classes.parts) if not part & decided), None
         )
-        if place is not None:
-            part = classes.parts[place]
-            stack.extend((chosen | take, decided | part) for take in classes.takes[place])
+        if index is not None:
+            part = classes.parts[index]
+            stack.extend((chosen | take, decided | part) for take in classes.takes[index])
 
 
 def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
@@ -169,32 +169,34 @@ def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
     """
     work = weight(trust) * trust.members.bit_count()
     until = after(min(_STEPS_MAX, _WORK_MAX // max(1, work)))
-    liars: int | None = None
+    byzantine: int | None = None
     try:
         for first, second in combinations_with_replacement(find_symmetry_classes(trust), 2):
             check(until)
             spared = _pick_pair(first, second)
             if spared and splits(trust, trust.members & ~spared, until):
-                liars = trust.members & ~spared
+                byzantine = trust.members & ~spared
                 break
-        if liars is None:
+        if byzantine is None:
             return None
         for part in reversed(classes.parts):
-            for place in bits(part & liars):
+            for index in bits(part & byzantine):
                 check(until)
-                if splits(trust, liars & ~(1 << place), until):
-                    liars &= ~(1 << place)
+                if splits(trust, byzantine & ~(1 << index), until):
+                    byzantine &= ~(1 << index)
     except UndecidedError:
         pass  # the set found so far splits, although it may not be minimal
-    return liars
+    return byzantine
 
 
-def _is_minimal(trust: TrustStructure, classes: Classes, liars: int, deadline: Deadline) -> bool:
+def _is_minimal(
+    trust: TrustStructure, classes: Classes, byzantine: int, deadline: Deadline
+) -> bool:
     """Whether removing one node of any class leaves no splitting set."""
     return not any(
-        contains_splitting(trust, liars & ~lowest_bit(part & liars), deadline)
+        contains_splitting(trust, byzantine & ~lowest_bit(part & byzantine), deadline)
         for part in classes.parts
-        if part & liars
+        if part & byzantine
     )
 
 

@@ -17,7 +17,7 @@ from .minimum import NONE, Minimum
 from .sat import Sat
 from .symmetry import prefix
 
-_LIARS_MANY = 4
+_CP_SAT_FROM_SIZE = 4
 """Once the lower bound reaches this many Byzantine nodes, CP-SAT looks for an upper bound."""
 
 
@@ -31,7 +31,7 @@ def splitting_by_sat(trust: TrustStructure, deadline: Deadline) -> Iterator[int]
     with Sat(split.clauses.items) as solver:
         model = solver.model((), deadline)
         while model is not None:
-            counts = _shrink(solver, split, _liar_counts(split, model), deadline)
+            counts = _shrink(solver, split, _byzantine_counts(split, model), deadline)
             yield _mask_from_counts(split, counts)
             # No other set with at least these counts of each class is minimal.
             fewer_in_some_class = [
@@ -55,7 +55,7 @@ def minimum_splitting_by_sat(fbas: Fbas, deadline: Deadline) -> Minimum:
             model = solver.model((), deadline)
             if model is None:
                 return NONE
-            counts = _liar_counts(split, model)
+            counts = _byzantine_counts(split, model)
             best = _mask_from_counts(split, counts)  # in case the deadline ends the shrinking
             best = _mask_from_counts(split, _shrink(solver, split, counts, deadline))
 
@@ -64,11 +64,11 @@ def minimum_splitting_by_sat(fbas: Fbas, deadline: Deadline) -> Minimum:
             more_than = clauses.at_most(liars, best.bit_count())
             solver.add(clauses.items[clause_count:])
             while size < best.bit_count():
-                if size == _LIARS_MANY and is_installed(cp.MODULE):
+                if size == _CP_SAT_FROM_SIZE and is_installed(cp.MODULE):
                     best = _improve(split, liars, best, deadline)
                 model = solver.model([-more_than[size]], deadline)
                 if model is not None:
-                    best = _mask_from_counts(split, _liar_counts(split, model))
+                    best = _mask_from_counts(split, _byzantine_counts(split, model))
                     break
                 size += 1
         except UndecidedError:
@@ -87,7 +87,7 @@ def minimum_splitting_by_cp(fbas: Fbas, deadline: Deadline) -> Minimum:
         if optimum.closed:
             return NONE
         return Minimum(None, optimum.lower)
-    best = _mask_from_counts(split, _liar_counts(split, optimum.model))
+    best = _mask_from_counts(split, _byzantine_counts(split, optimum.model))
     return Minimum(fbas.names(best), optimum.lower)
 
 
@@ -100,19 +100,19 @@ def _improve(split: Split, liars: list[int], best: int, deadline: Deadline) -> i
     optimum = cp.minimise_true(split.clauses.items, liars, lambda: is_slice_over() or deadline())
     if optimum.model is None:
         return best
-    found = _mask_from_counts(split, _liar_counts(split, optimum.model))
-    return min(best, found, key=int.bit_count)
+    cp_set = _mask_from_counts(split, _byzantine_counts(split, optimum.model))
+    return min(best, cp_set, key=int.bit_count)
 
 
 def _shrink(solver: Sat, split: Split, counts: list[int], deadline: Deadline) -> list[int]:
     """Reduce the Byzantine nodes of every class, until none can be spared."""
-    for place in range(len(counts)):
-        while counts[place]:
-            fewer = [*counts[:place], counts[place] - 1, *counts[place + 1 :]]
+    for index in range(len(counts)):
+        while counts[index]:
+            fewer = [*counts[:index], counts[index] - 1, *counts[index + 1 :]]
             model = solver.model(_at_most(split, fewer), deadline)
             if model is None:
                 break
-            counts = _liar_counts(split, model)
+            counts = _byzantine_counts(split, model)
     return counts
 
 
@@ -125,7 +125,7 @@ def _at_most(split: Split, counts: list[int]) -> list[int]:
     ]
 
 
-def _liar_counts(split: Split, model: frozenset[int]) -> list[int]:
+def _byzantine_counts(split: Split, model: frozenset[int]) -> list[int]:
     """The number of Byzantine nodes of each class in a model."""
     return [value(number, model) for number in split.liars]
 

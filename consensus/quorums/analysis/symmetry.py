@@ -112,13 +112,13 @@ def find_symmetry_classes(trust: TrustStructure) -> tuple[int, ...]:
     Two nodes share a class if they declare the same quorum set, and each level names them equally
     often. Each class is a mask.
     """
-    marks: dict[int, list[int]] = {place: [] for place in bits(trust.members)}
+    signatures: dict[int, list[int]] = {index: [] for index in bits(trust.members)}
     for number, mask in enumerate(_masks(trust)):
-        for place in bits(mask & trust.members):
-            marks[place].append(number)
+        for index in bits(mask & trust.members):
+            signatures[index].append(number)
     classes: dict[tuple[int, ...], int] = {}
-    for place, signature in marks.items():
-        classes[tuple(signature)] = classes.get(tuple(signature), 0) | 1 << place
+    for index, signature in signatures.items():
+        classes[tuple(signature)] = classes.get(tuple(signature), 0) | 1 << index
     return tuple(sorted(classes.values(), key=lowest_bit))
 
 
@@ -154,7 +154,7 @@ def orbit_of(fbas: Fbas, classes: tuple[int, ...], mask: int) -> Orbit:
     choices = []
     for part in classes:
         if part & mask:
-            names = tuple(fbas.nodes[place] for place in bits(part))
+            names = tuple(fbas.nodes[index] for index in bits(part))
             choices.append(Choice((part & mask).bit_count(), names))
     return Orbit(tuple(choices))
 

@@ -63,7 +63,7 @@ def detect_format(core: Mapping[str, Any], writer: str | None = None) -> Format:
 
 
 def is_released(unreleased: str | None) -> bool:
-    """Whether a genesis with this mark is of a released format, which this tclearn can judge."""
+    """Whether a genesis with this mark is of a released format, which this tclearn can audit."""
     return unreleased in (None, RELEASE_MARK)
 
 
@@ -90,9 +90,9 @@ def _describe_writer(number: object, writer: str | None) -> str:
 
 def find_writer(seal: Any) -> str | None:
     """The version of tclearn in the launch of a decoded seal; later formats keep it there."""
-    place = seal
+    value = seal
     for name in ("launch", "environment", "tclearn"):
-        place = place.get(name) if type(place) is dict else None
-    if type(place) is str and place.isprintable():
-        return place[:40]
+        value = value.get(name) if type(value) is dict else None
+    if type(value) is str and value.isprintable():
+        return value[:40]
     return None

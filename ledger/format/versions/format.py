@@ -38,13 +38,13 @@ class Format:
     has_launch: bool = True
     """Whether the genesis seal has a launch; otherwise the genesis has the environment."""
     has_restarts: bool = True
-    """Whether hospitals sign under a new nonce after each barrier."""
+    """Whether hospitals sign under a new nonce after each resume point."""
     verdicts_state_thresholds: bool = True
     """Whether a verdict on a model signs the thresholds that it applied."""
     score_count_max: int = SCORE_COUNT_MAX
-    """Scores that one verdict may state."""
+    """The maximum number of scores in one verdict."""
     keys_records: bool = True
-    """Whether record digests are keyed, so that a hospital's list of records confirms no guess."""
+    """Whether record digests are keyed, so that a list of them cannot confirm a guessed record."""
     withholds_quality: bool = True
     """Whether the data blocks of a run with differential privacy state no quality."""
     lists_submitted: bool = True

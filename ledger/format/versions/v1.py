@@ -1,10 +1,10 @@
-"""Format 1, which tclearn 0.1.0 wrote at commit 3c210e3.
+"""Format 1, which tclearn 0.1.0 wrote at commit 3c210e3, and how it differs from format 4.
 
 environment       one digest, and no map of names
 data              nobody commits to a number of rows
 norm              proofs of the first edition, of updates that are named by another digest
-heads of logs     signed as ``tclearn.invalid/NODE``, on every chain
-notices           signed without their slot; none changes who decides
+checkpoints       signed as ``tclearn.invalid/NODE``, on every chain
+notices           signed without their slot; none changes the deciding members
 leaders           in the order of their names as texts: h10 comes before h2
 """
 

@@ -8,19 +8,19 @@ from .v5 import FORMAT_5
 
 
 def _upgrade(core: Map) -> Map:
-    """Refuse a record that uses a later feature, which 0.1.0 could not read."""
+    """Reject a record that uses a later feature, which 0.1.0 could not read."""
     body = core.get("body")
     if type(body) is dict:
         norm = body.get("norm")
-        later = body.keys() & {"unreleased"}
+        newer_features = body.keys() & {"unreleased"}
         if type(norm) is dict:
-            later |= norm.keys() & {"adaptive", "search"}
+            newer_features |= norm.keys() & {"adaptive", "search"}
         if type(data := body.get("data")) is dict:
-            later |= data.keys() & {"blocks"}
+            newer_features |= data.keys() & {"blocks"}
         if body.get("protocol") == "own":
-            later.add("protocol own")
-        if later:
-            raise schema_violation("a genesis without features of format 5", min(later))
+            newer_features.add("protocol own")
+        if newer_features:
+            raise schema_violation("a genesis without features of format 5", min(newer_features))
         if type(candidate := body.get("candidate")) is dict and "recall" in candidate:
             raise schema_violation("a rollback without features of format 5", "recall")
     return FORMAT_5.as_now(core)

@@ -1,4 +1,4 @@
-"""Format 5, which tclearn 0.2.0 wrote at commit 2fae1ed4.
+"""Format 5, which tclearn 0.2.0 wrote at commit 2fae1ed4, and how it differs from format 6.
 
 launch            none: signatures cover the chain id, which covers sources and environment
 semantics         always 1
@@ -23,19 +23,19 @@ last draft. It means format 5 for ever; any other value is that of an earlier dr
 
 
 def _upgrade(core: Map) -> Map:
-    """Refuse a genesis that 0.2.0 could not read, and state what its format implies."""
+    """Reject a genesis that 0.2.0 could not read, and fill in the values that format 5 implies."""
     body = FORMAT_6.as_now(core).get("body")
     if type(body) is not dict or "nodes" not in body:
         return core
-    later = body.keys() & {"semantics", "frozen", "witnesses"}
+    newer_features = body.keys() & {"semantics", "frozen", "witnesses"}
     if type(data := body.get("data")) is dict and type(blocks := data.get("blocks")) is dict:
-        later |= blocks.keys() & {"withdrawals", "sets"}
+        newer_features |= blocks.keys() & {"withdrawals", "sets"}
     if type(norm := body.get("norm")) is dict:
-        later |= norm.keys() & {"layers"}
+        newer_features |= norm.keys() & {"layers"}
         # The edition comes first, so that the one set by the upgrade of format 1 overrides it.
         body = {**body, "norm": {"edition": Implied(2), **norm}}
-    if later:
-        raise schema_violation("a genesis without features of format 6", min(later))
+    if newer_features:
+        raise schema_violation("a genesis without features of format 6", min(newer_features))
     return {**core, "body": {**body, "semantics": 1}}
 
 

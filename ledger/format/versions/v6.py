@@ -1,8 +1,10 @@
 """Format 6, which tclearn 0.3.0 wrote at commit 76695823.
 
-selection         none
-candidates        name only the updates that were aggregated
-restarts          none: all continuations of a resumed run sign under its launch id
+It differs from format 7 as follows:
+
+- The genesis has no `selection` rule (loss-based filtering).
+- A candidate names only the updates that were aggregated.
+- There are no restart nonces: all continuations of a resumed run sign under its launch id.
 """
 
 from dataclasses import replace
@@ -13,15 +15,15 @@ from .v7 import FORMAT_7
 
 
 def _upgrade(core: Map) -> Map:
-    """Refuse a record that uses a later feature, which 0.3.0 could not read."""
+    """Reject a record that uses a later feature, which 0.3.0 could not read."""
     body = FORMAT_7.as_now(core).get("body")
     if type(body) is not dict:
         return core
-    later = body.keys() & {"selection"}
+    newer_features = body.keys() & {"selection"}
     if type(candidate := body.get("candidate")) is dict:
-        later |= candidate.keys() & {"left_out", "submitted"}
-    if later:
-        raise schema_violation("a record without features of format 7", min(later))
+        newer_features |= candidate.keys() & {"left_out", "submitted"}
+    if newer_features:
+        raise schema_violation("a record without features of format 7", min(newer_features))
     return core
 
 

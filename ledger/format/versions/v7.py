@@ -1,8 +1,11 @@
 """Format 7, which tclearn 0.4.0 wrote at commit 6faf8ad3.
 
-selection         clips no update, and leaves out the costliest whatever their costs
-comparison        none: only selection demands a number of updates
-run.json          counts a rejected end as a rejected round
+It differs from format 8 as follows:
+
+- Loss-based filtering (`selection`) clips no update, and leaves out the costliest updates even if
+  their costs are not positive.
+- The genesis has no `comparison` rule, so only `selection` requires a minimum number of updates.
+- ``run.json`` counts a rejected proposal to end the run as a rejected round.
 """
 
 from dataclasses import replace
@@ -13,15 +16,15 @@ from .v8 import FORMAT_8
 
 
 def _upgrade(core: Map) -> Map:
-    """Refuse a record that uses a later feature, which 0.4.0 could not read."""
+    """Reject a record that uses a later feature, which 0.4.0 could not read."""
     body = core.get("body")
     if type(body) is not dict:
         return core
-    later = body.keys() & {"comparison"}
+    newer_features = body.keys() & {"comparison"}
     if type(selection := body.get("selection")) is dict:
-        later |= selection.keys() & {"clips"}
-    if later:
-        raise schema_violation("a record without features of format 8", min(later))
+        newer_features |= selection.keys() & {"clips"}
+    if newer_features:
+        raise schema_violation("a record without features of format 8", min(newer_features))
     return FORMAT_8.as_now(core)
 
 

@@ -1,7 +1,10 @@
 """Format 8, which tclearn 0.5.0 wrote at commit ed90b2c8.
 
-guide             none: updates keep their own lengths
-step_limit        none: the genesis does not limit the step to a candidate
+It differs from format 9 as follows:
+
+- The genesis has no `guide`, so updates keep their own lengths.
+- The genesis has no `step_limit`, so it does not limit the step to a candidate.
+- ``run.json`` may count blocks that end no round as rejected rounds.
 """
 
 from dataclasses import replace
@@ -12,15 +15,15 @@ from .v9 import FORMAT_9
 
 
 def _upgrade(core: Map) -> Map:
-    """Refuse a record that uses a later feature, which 0.5.0 could not read."""
+    """Reject a record that uses a later feature, which 0.5.0 could not read."""
     body = core.get("body")
     if type(body) is not dict:
         return core
-    later = body.keys() & {"guide", "step_limit"}
+    newer_features = body.keys() & {"guide", "step_limit"}
     if type(candidate := body.get("candidate")) is dict:
-        later |= candidate.keys() & {"guide"}
-    if later:
-        raise schema_violation("a record without features of format 9", min(later))
+        newer_features |= candidate.keys() & {"guide"}
+    if newer_features:
+        raise schema_violation("a record without features of format 9", min(newer_features))
     return core
 
 

@@ -2,8 +2,8 @@
 
 It differs from format 10 in two rules:
 
-leaders           change with every slot, also within a masked round
-epochs            outlast lost rounds, unless a collection ended without its model
+- The leader changes with every slot, even within a masked round.
+- A lost round does not make new keys due, unless a collection ended without its model.
 """
 
 from dataclasses import replace
