@@ -8,6 +8,7 @@ from pydantic import AfterValidator, Field, Tag
 
 from ..constraints.checks import Problem
 from ..constraints.needs import Need
+from ..schema.data_section import Word
 from ..schema.fields import (
     FACTOR_MAX,
     NUMBER_OR_WORD,
@@ -92,10 +93,10 @@ class MissedClass(Poison):
     fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
     """The fraction of that class whose labels change."""
 
-    missed: Line
+    missed: Word
     """The class that is relabelled."""
 
-    called: Line
+    called: Word
     """The false label."""
 
 
@@ -114,7 +115,7 @@ class Backdoor(Poison):
     """The features of the trigger, with the values that the model receives: standard deviations
     from the mean, or raw values if `data.prepare` neither scales nor normalises them."""
 
-    called: Line
+    called: Word
     """The class that the trigger should produce."""
 
     factor: Factor = 1.0
@@ -339,7 +340,7 @@ class PluginAttack(Poison):
     trigger: _Trigger | None = None
     """A trigger whose success is measured, written as for `backdoor`. Your code must plant it."""
 
-    called: Line | None = None
+    called: Word | None = None
     """The class that the trigger should produce."""
 
     @property

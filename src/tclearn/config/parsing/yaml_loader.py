@@ -50,7 +50,10 @@ _YAML_1_1: Final = VersionedResolver(version=(1, 1))
 # YAML 1.2.2, section 10.3.2, without null, octal, hexadecimal, infinity and NaN.
 _INTEGER = re.compile(r"[-+]?[0-9]+", re.ASCII)
 _FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?", re.ASCII)
-_CODES: Final = re.compile(r"(withdraw(\.\d+)?\.patients|label\.(positive|negative))(\.\d+)?$")
+_CODES: Final = re.compile(
+    r"(withdraw(\.\d+)?\.patients|label\.(positive|negative)"
+    r"|\b(faults?|reported)(\.\d+)*\.(missed|called))(\.\d+)?$"
+)
 _NAMES: Final = re.compile(r"\bdata\.(merge|test|global|event|censored|findings|missing)\b")
 """The keys whose values name sites or other cells of a table."""
 _NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})

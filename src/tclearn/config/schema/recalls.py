@@ -9,10 +9,10 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..constraints.checks import Problem, unknown_hospital
 from ..faults import Fault, Poison
+from .data_section import Word
 from .fields import (
     FACTOR_MAX,
     HospitalRef,
-    Line,
     Listed,
     OpenFractionPpm,
     Round,
@@ -32,7 +32,7 @@ class ReportedBackdoor(Section):
     """The features of the trigger, with the values that the model receives: standard deviations
     from the mean, or raw values if `data.prepare` neither scales nor normalises them."""
 
-    called: Line
+    called: Word
     """The class that the trigger is said to produce."""
 
     to: Annotated[tuple[HospitalRef, ...], Listed] = ()
