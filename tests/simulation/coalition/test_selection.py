@@ -394,6 +394,8 @@ def test_an_attacker_that_chooses_what_it_hides_does_more_harm():
         (["hospitals=3"], "needs 4 hospitals to leave out one, found 3; give 'leave_out: 1'"),
         (["selection.leave_out=2"], "leaving out 2 needs 5 hospitals, found 4"),
         (["training.fraction=50 %"], "draws 2 of 4 hospitals, and selection needs 3"),
+        (["training.fraction=50 %"], "set 'selection: none'"),
+        (["hospitals=20", "training.fraction=60 %"], "set 'selection.leave_out: 5'"),
         (["protection.aggregation=masking"], "'selection: none' removes it"),
     ],
 )

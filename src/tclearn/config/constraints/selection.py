@@ -30,7 +30,10 @@ def problems_in_selection(
         yield ("selection", "leave_out"), what
     elif drawn < needed:
         what = f"draws {drawn} of {hospital_count} hospitals"
-        yield ("training", "fraction"), f"{what}, and selection needs {needed} to leave out {count}"
+        what += f", and selection needs {needed} to leave out {count}"
+        possible = (drawn - 1) // 2
+        remedy = f"set 'selection.leave_out: {possible}'" if possible else "set 'selection: none'"
+        yield ("training", "fraction"), f"{what}; draw more, or {remedy}"
 
 
 def with_selection_defaults(tree: object) -> object:
