@@ -129,9 +129,11 @@ def read_npz(
         parts += file_parts
         if len(files) > 1:
             places += [np.full(len(part.labels), site) for part in file_parts]
-        elif _in_all(file_parts, "sites"):
+        elif file_parts[0].sites is not None or _in_all(file_parts, "sites"):
             places += [part.sites for part in file_parts if part.sites is not None]
     sites = _read_sites(parts[0].path, places, merge or {}, semantics) if places else None
+    if sites is not None and len(files) == 1:
+        sites = _add_held_out_sites(sites, parts)
     return replace(_join_parts(name, parts, sites, semantics), remarks=tuple(remarks))
 
 
@@ -166,6 +168,18 @@ def _read_sites(
     if not semantics.checks_merges_of_arrays:
         merge = {new: [old for old in olds if old in sites.texts] for new, olds in merge.items()}
     return name_sites(sites, merge, semantics, of_table=False)
+
+
+def _add_held_out_sites(sites: Names, parts: Sequence[_Part]) -> Names:
+    """Give G or T a site of its own, named like its array, if the file has no sites for it."""
+    codes, texts = sites.codes, sites.texts
+    start = 0
+    for part in parts:
+        if part.sites is None:
+            codes = np.insert(codes, start, np.full(len(part.labels), len(texts)))
+            texts += (part.name,)
+        start += len(part.labels)
+    return replace(sites, codes=codes, texts=texts)
 
 
 def _in_all(parts: Sequence[_Part], what: Literal["sites", "patients", "targets"]) -> bool:

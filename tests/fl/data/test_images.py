@@ -41,6 +41,35 @@ def test_the_classes_are_those_that_occur(
     ]
 
 
+@pytest.mark.parametrize("with_sites", [(), ("val",), ("test",)])
+def test_only_the_training_rows_need_sites(tmp_path, with_sites):
+    rng = np.random.default_rng(0)
+    arrays = {}
+    for part, count in (("train", 240), ("val", 24), ("test", 36)):
+        arrays |= {f"x_{part}": rng.normal(size=(count, 3)), f"y_{part}": np.arange(count) % 2}
+        arrays[f"{part}_sites"] = 1 + np.arange(count) * 12 // count
+    complete = read_files({"": saved(tmp_path, **arrays)}, None)
+    lacking = [part for part in ("val", "test") if part not in with_sites]
+    for part in lacking:
+        del arrays[f"{part}_sites"]
+    dataset = read_files({"": saved(tmp_path, **arrays)}, None)
+
+    assert dataset.hospital_sites == complete.hospital_sites == tuple(map(str, range(1, 13)))
+    names = np.array(dataset.site_names)[dataset.sites]
+    for part, rows in (("val", slice(240, 264)), ("test", slice(264, 300))):
+        expected = f"x_{part}" if part in lacking else arrays[f"{part}_sites"].astype(str)
+        assert (names[rows] == expected).all()
+    division = divide(dataset, 12, BySite(), Fractions(200_000, 0, 200_000), seed=1)
+    assert [rows.train.tolist() for rows in division.hospitals] == [
+        list(range(start, start + 20)) for start in range(0, 240, 20)
+    ]
+
+    del arrays["train_sites"]
+    if with_sites:
+        with pytest.raises(DataError, match="x_train has no array of sites"):
+            read_files({"": saved(tmp_path, **arrays)}, None)
+
+
 def test_images_know_their_sites_and_patients(tmp_path: Path) -> None:
     images = CHANCE.integers(0, 255, (120, 6, 6), dtype=np.uint8)
     about = {"labels": np.arange(120) // 3 % 2, "patients": np.arange(120) // 3}
