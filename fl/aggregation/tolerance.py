@@ -22,6 +22,11 @@ _ROWS_MIN: Final[Mapping[object, tuple[int, int]]] = {
 UNWEIGHTED_RULES: Final = ("mean", "geometric-median", "centred-clipping")
 """The built-in rules that do not report the weight of each update."""
 
+_IGNORING_FAULTY: Final = frozenset(
+    {"mean", "median", "geometric-median", "centred-clipping", "trust-root", "clip", "bucketing"}
+)
+"""The rules that give the same result for every f."""
+
 
 class RuleTolerance(NamedTuple):
     """What one rule of a chain tolerates if all updates arrive."""
@@ -40,6 +45,11 @@ class RuleTolerance(NamedTuple):
             f"{self.rule} gets {self.row_count} of the {count_rows_min(self.rule, declared)} rows "
             f"that declared_faulty {declared} needs, and tolerates {self.faulty}"
         )
+
+
+def uses_faulty(rule: str) -> bool:
+    """Whether the result of a rule depends on f. A custom rule is given f, so it may."""
+    return rule not in _IGNORING_FAULTY
 
 
 def count_rows_min(rule: object, faulty: int) -> int:

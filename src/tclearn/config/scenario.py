@@ -276,7 +276,13 @@ class Scenario(SectionWithTimeouts):
     @property
     def weights(self) -> Literal["rows", "equal"]:
         """The weight of an update in an aggregate. Defences ignore the rows that authors claim."""
-        return "rows" if self.proof is None and not self.shows_updates else "equal"
+        return "rows" if self.equalising_section is None else "equal"
+
+    @property
+    def equalising_section(self) -> str | None:
+        """The name of the first section that gives all updates the same weight, if there is one."""
+        names = "proof", "combination", "selection", "admission"
+        return next((name for name in names if getattr(self, name) is not None), None)
 
     @property
     def keeps_blocks(self) -> bool:

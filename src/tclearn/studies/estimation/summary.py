@@ -26,6 +26,7 @@ from ..storage.store import StudyDirectory
 from .brackets import count_probe, threshold_result
 from .circumstances import add_circumstances, add_placement
 from .comparisons import Comparisons
+from .deciding_notes import DecidingNotes
 from .defeats import add_defeats
 from .estimates import Rows, cell_result
 from .findings import judge_claims
@@ -66,6 +67,7 @@ def summarise_rows(
     failures: list[str] = []
     metrics = CellMetrics()
     tallies = PropertyTallies()
+    deciding = DecidingNotes()
     full_run_counts: Counter[str] = Counter()
     planned_cells = (
         [] if plan.searches else [cell for family in plan.families for cell in family.cells()]
@@ -95,6 +97,7 @@ def summarise_rows(
             )
             breaches += find_breaches(cell, rows)
             tallies.add(cell, rows)
+            deciding.add(cell, rows)
             digest = digest_results(rows, family.question, plan.study.fidelity)
             first_id = first_cells.setdefault(digest, cell.id)
             if first_id != cell.id:
@@ -147,7 +150,7 @@ def summarise_rows(
     notes = [*plan.notes, *note_unchanging_axes(facts)]
     notes += [*tallies.notes(), *_note_idle(idle_remarks, idle_kinds, plan)]
     notes += [*_describe_full_runs(full_run_counts), *_note_untrained(facts), *metrics.notes()]
-    notes += _note_random_poisoners(facts, plan)
+    notes += [*deciding.notes(facts), *_note_random_poisoners(facts, plan)]
     if failures:
         notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
     if notes:

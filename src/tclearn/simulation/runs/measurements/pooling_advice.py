@@ -16,6 +16,7 @@ from tclearn.formatting.humanize import percent
 from ...coalition.baselines import list_run_learners
 from ...coalition.bootstrap import Coalition
 from ...coalition.evaluation import score_on_test
+from .deciding_settings import describe_equal_weights
 
 _FEW_STEPS: Final = 2
 """A single step closed no more of the gap, in twice the rounds, and has no momentum. Three steps
@@ -38,9 +39,9 @@ def advise(
     """Name a cause of at least half of the gap between two scores on T, and its remedy."""
     steps = scenario.training.steps
     if steps is None or steps * scenario.rounds > _STEPS_MAX:
-        return _list_suspects(scenario)
+        return _list_suspects(scenario, coalition)
     if not _has_control(scenario, coalition):
-        return _list_suspects(scenario)
+        return _list_suspects(scenario, coalition)
 
     half_gap_ppm = (pooled_ppm - joint_ppm) // 2
     control_ppm = _score_control(coalition, scenario.rounds)
@@ -108,13 +109,14 @@ def _advise_on_averaging(scenario: Scenario, steps: int, control: str) -> str:
     return f"no setting is known to close the gap, although {control}"
 
 
-def _list_suspects(scenario: Scenario) -> str:
+def _list_suspects(scenario: Scenario, coalition: Coalition) -> str:
     """Name the settings that may be to blame in a run without a control."""
     if scenario.privacy is not None:
         return "the likely cause is the coalition's settings, such as the noise of privacy"
     defence = "" if scenario.selection is None else "selection, "
+    weights = "the equal weights, " if describe_equal_weights(scenario, coalition.cohort) else ""
     return (
-        "no remedy was measured for such a run; possible causes are too few rounds, "
+        f"no remedy was measured for such a run; possible causes are {weights}too few rounds, "
         f"training.learning_rate, client drift between non-IID sites, {defence}and that "
         "pooling also trains on L"
     )

@@ -26,10 +26,24 @@ def list_honest_rounds(outcome: Outcome) -> list[RoundRow]:
     ]
 
 
+def count_candidates(outcome: Outcome) -> int:
+    """Return the number of blocks that judge a model."""
+    return sum(row.global_score is not None for row in outcome.rounds)
+
+
+def is_voted_down(row: RoundRow) -> bool:
+    """Whether a block's model was lost to verdicts, and not to an outage or a timeout."""
+    return (
+        row.type is RecordType.REJECTED
+        and row.global_score is not None
+        and bool(row.reject_reasons)
+        and (row.loss is None or row.loss.cause in (Cause.REJECTED, Cause.SPLIT_VERDICTS))
+    )
+
+
 def rejects_most_rounds(outcome: Outcome) -> bool:
     """Whether most of a run's candidates were honest, and were rejected all the same."""
-    candidate_count = sum(row.global_score is not None for row in outcome.rounds)
-    return 2 * len(_list_rejected(outcome)) > candidate_count
+    return 2 * len(_list_rejected(outcome)) > count_candidates(outcome)
 
 
 def warn_of_rejected_rounds(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
@@ -55,14 +69,8 @@ def advise_on_noise(scenario: Scenario) -> str | None:
 
 
 def _list_rejected(outcome: Outcome) -> list[RoundRow]:
-    """The honest rounds that were lost to verdicts, and not to an outage or a timeout."""
-    return [
-        row
-        for row in list_honest_rounds(outcome)
-        if row.type is RecordType.REJECTED
-        and row.reject_reasons
-        and (row.loss is None or row.loss.cause in (Cause.REJECTED, Cause.SPLIT_VERDICTS))
-    ]
+    """The honest rounds that were lost to verdicts."""
+    return list(filter(is_voted_down, list_honest_rounds(outcome)))
 
 
 def _explain(scenario: Scenario, reason: str) -> str:

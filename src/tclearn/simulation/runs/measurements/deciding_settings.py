@@ -1,0 +1,68 @@
+"""Finds the settings that decide a run's result although its user may never have chosen them.
+
+Runs print each finding with its figures. Studies store its key with each replication, and print one
+line for all the cells that it concerns.
+"""
+
+from collections import Counter
+from statistics import fmean, harmonic_mean
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.fl.aggregation.tolerance import uses_faulty
+from tclearn.fl.data import Cohort
+from tclearn.formatting.humanize import plural
+
+from ...coalition.learning.training.update_log import UpdateOutcome
+from ...coalition.outcome import Outcome
+from ..stored.deciding import Deciding
+from .rejected_rounds import count_candidates, is_voted_down
+
+_EFFECTIVE_SHARE_MIN: Final = 0.5
+"""Hospitals differ much in size if equal weights make use of less than this share of their rows."""
+
+
+def find_deciding_settings(
+    scenario: Scenario, cohort: Cohort, outcome: Outcome
+) -> dict[Deciding, str]:
+    """Return the findings that apply to a run, each with a sentence that gives its figures."""
+    sentences = {
+        Deciding.POISONERS: _describe_poisoners(scenario, outcome),
+        Deciding.WEIGHTS: describe_equal_weights(scenario, cohort),
+        Deciding.REJECTIONS: _describe_rejections(scenario, outcome),
+    }
+    return {finding: sentence for finding, sentence in sentences.items() if sentence}
+
+
+def _describe_poisoners(scenario: Scenario, outcome: Outcome) -> str:
+    """Say if a rule got more poisoned updates in one round than it was told to expect."""
+    section = scenario.combination
+    if section is None or not any(map(uses_faulty, section.rules)):
+        return ""
+    combined = (row for row in outcome.updates if row.fate is not UpdateOutcome.LEFT_OUT)
+    count = max(Counter(row.slot for row in combined if row.origin.poisoned).values(), default=0)
+    if count <= section.declared_faulty:
+        return ""
+    poisoners = plural(count, "hospital")
+    return f"{poisoners} sent poison, but combination.declared_faulty is {section.declared_faulty}"
+
+
+def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
+    """Say if a defence gives equal weights to hospitals of very different sizes; else empty."""
+    if scenario.training.scheme != "fedavg" or scenario.equalising_section is None:
+        return ""
+    # An equally weighted mean is as noisy as if every hospital had the harmonic mean of the sizes.
+    sizes = [len(share.train) for share in cohort.shares]
+    if harmonic_mean(sizes) >= _EFFECTIVE_SHARE_MIN * fmean(sizes):
+        return ""
+    rows = f"{min(sizes):,} to {max(sizes):,} rows"
+    return f"'{scenario.equalising_section}' gives equal weights to hospitals of {rows}"
+
+
+def _describe_rejections(scenario: Scenario, outcome: Outcome) -> str:
+    """Say if the checks of `validation` rejected most candidates, whether poisoned or not."""
+    if not scenario.validation.checks or any(fault.byzantine for fault in scenario.faults):
+        return ""  # malformed models and lying voters cause rejections with any setting
+    count = sum(map(is_voted_down, outcome.rounds))
+    total = count_candidates(outcome)
+    return f"validation rejected {count} of {plural(total, 'model')}" if 2 * count > total else ""

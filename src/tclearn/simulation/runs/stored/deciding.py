@@ -1,0 +1,14 @@
+"""The ways in which a setting can decide a result, by the names that a study's rows store."""
+
+from enum import StrEnum
+
+
+class Deciding(StrEnum):
+    """A way in which a setting decides a result; `measurements.deciding_settings` finds them."""
+
+    POISONERS = "poisoners"
+    """A rule gets more poisoned updates than `combination.declared_faulty`."""
+    WEIGHTS = "weights"
+    """A defence gives equal weights to hospitals of very different sizes."""
+    REJECTIONS = "rejections"
+    """The checks of `validation` reject most models."""

@@ -1,0 +1,44 @@
+"""The notes on settings that decided the results of a study's cells, one line for each setting."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.simulation.runs.stored.deciding import Deciding
+
+from ..definition.family import Cell
+from ..measures import find_measure
+from ..measures.rows import DECIDING
+from ..presentation.captions import capitalise, name_ties
+from ..results_schema import StudyFacts
+from .estimates import Rows
+
+_WORDS: Final = {
+    Deciding.POISONERS: "poisoners outnumber combination.declared_faulty",
+    Deciding.WEIGHTS: "hospitals of very different sizes get equal weights",
+    Deciding.REJECTIONS: "validation rejected most models",
+}
+
+
+class DecidingNotes:
+    """Collects the cells in which a setting decided at least half of the runs."""
+
+    def __init__(self) -> None:
+        self._cell_ids: dict[Deciding, set[str]] = {finding: set() for finding in Deciding}
+
+    def add(self, cell: Cell, rows: Rows) -> None:
+        """Take in the runs of a cell."""
+        measure = find_measure(cell.question.of)
+        for finding, cell_ids in self._cell_ids.items():
+            # Weights and rejections distort scores; a wrong f also changes whom a rule drops.
+            is_affected = measure.learning if finding is Deciding.POISONERS else measure.measured_on
+            count = sum(finding in row.get(DECIDING, ()) for row in rows)
+            if is_affected and count and 2 * count >= len(rows):
+                cell_ids.add(cell.id)
+
+    def notes(self, results: StudyFacts) -> Iterator[str]:
+        """Yield a sentence for each finding, with the cells that it concerns."""
+        points = [cell.axes for cell in results.cells]
+        for finding, cell_ids in self._cell_ids.items():
+            if concerned := [cell.axes for cell in results.cells if cell.id in cell_ids]:
+                place = name_ties(concerned, points, results.unit)
+                yield capitalise(_WORDS[finding]) + (f" with {place}" if place else "")

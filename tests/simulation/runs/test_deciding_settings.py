@@ -1,0 +1,184 @@
+"""Runs and studies name a setting that decided their result, and are silent otherwise."""
+
+import csv
+
+import numpy as np
+import pytest
+import torch
+
+import tclearn
+from tclearn.fl.aggregation.chain import RULES, RuleInputs
+from tclearn.fl.aggregation.tolerance import uses_faulty
+from tclearn.loading.scenario import load, parse
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.exact_learning import learn
+from tclearn.simulation.runs.measurements.deciding_settings import find_deciding_settings
+from tclearn.simulation.runs.measurements.warnings import list_warnings
+from tclearn.simulation.runs.stored.deciding import Deciding
+from tclearn.studies.running import run_study
+from tests.support import program
+from tests.support.studies import Here, planned
+
+pytestmark = pytest.mark.slow
+
+SCENARIO = """
+hospitals: 7
+rounds: 3
+model: logistic
+training: {scheme: fedavg, steps: 5, baselines: none}
+validation: none
+"""
+TRIMMED = "combination.rules=[trimmed-mean]"
+VOTE = "validation={epsilon_global: 2 %}"
+BY_SITE = "hospitals=by-site", "data.source=sites.npz"
+
+
+@pytest.fixture(autouse=True)
+def _in_own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def flip(hospitals, more=""):
+    return f"{{kind: poison, hospital: {hospitals}, attack: sign-flip, factor: 10, {more}}}"
+
+
+TWO = f"faults=[{flip([6, 7])}]"
+
+
+def write_sites(sizes):
+    features = np.random.default_rng(0).normal(size=(sum(sizes), 4))
+    sites = np.repeat(np.arange(len(sizes)), sizes)
+    np.savez("sites.npz", features=features, labels=features[:, 0] > 0, sites=sites)
+
+
+def train(*settings):
+    scenario = parse(f"scenario: s{SCENARIO}", "s.yaml", overrides=settings)
+    coalition = bootstrap(scenario)
+    return scenario, coalition, learn(scenario, coalition)
+
+
+def find(*settings):
+    scenario, coalition, outcome = train(*settings)
+    return set(find_deciding_settings(scenario, coalition.cohort, outcome))
+
+
+@pytest.mark.parametrize(
+    ("settings", "applies"),
+    [
+        ([TWO, TRIMMED], True),
+        ([TWO, "combination={}"], True),
+        ([TWO, "combination.rules=[multi-krum]"], True),
+        ([TWO, "combination.rules=[nearest-neighbour-mixing, median]"], True),
+        ([TWO, TRIMMED, "combination.declared_faulty=2"], False),
+        ([TWO, "combination.rules=[clip, median]"], False),
+        ([TWO], False),
+        ([TWO, TRIMMED, "admission={}"], False),  # the poison never reaches the rule
+        ([f"faults=[{flip(6, 'until_round: 1')}, {flip(7, 'from_round: 2')}]", TRIMMED], False),
+        ([TRIMMED, "combination.declared_faulty=0"], False),
+    ],
+)
+def test_poisoners_are_named_if_a_rule_gets_more_than_it_expects(settings, applies):
+    assert find(*settings) == ({Deciding.POISONERS} if applies else set())
+
+
+@pytest.mark.parametrize("name", RULES)
+def test_a_rule_is_said_to_use_f_exactly_if_f_changes_its_result(name):
+    def depends_on_f(updates):
+        first, second = (RULES[name].run(updates, RuleInputs(f, root=updates[0])) for f in (0, 2))
+        return not torch.equal(first, second)
+
+    rounds = torch.randn(20, 11, 3, generator=torch.Generator().manual_seed(0))
+    assert uses_faulty(name) == any(map(depends_on_f, rounds))
+
+
+@pytest.mark.parametrize(
+    ("sizes", "settings", "applies"),
+    [
+        ([900, 40, 40, 40], ["selection={}"], True),
+        ([900, 40, 40, 40], ["admission={}"], True),
+        ([400, 400, 400, 30], ["combination.rules=[median]"], True),
+        ([900, 40, 40, 40], [], False),
+        ([300, 260, 130, 100], ["selection={}"], False),
+        ([100, 100, 100, 100], ["selection={}"], False),
+    ],
+)
+def test_equal_weights_are_named_if_the_hospitals_differ_much_in_size(sizes, settings, applies):
+    write_sites(sizes)
+    assert find(*BY_SITE, *settings) == ({Deciding.WEIGHTS} if applies else set())
+
+
+@pytest.mark.parametrize(
+    ("settings", "applies"),
+    [
+        ([TWO, VOTE], True),
+        ([f"faults=[{flip([6, 7], 'from_round: 3')}]", VOTE], False),
+        ([TWO], False),
+        (["faults=[{kind: poison, hospital: 7, attack: nan}]"], False),
+        (["faults=[{kind: bias, hospital: [5, 6, 7], verdict: reject}]", VOTE], False),
+        ([VOTE], False),
+    ],
+)
+def test_validation_is_named_if_its_checks_reject_most_models(settings, applies):
+    assert find(*settings) == ({Deciding.REJECTIONS} if applies else set())
+
+
+@pytest.mark.parametrize("cause", [TWO, "training.learning_rate=30"])
+def test_a_run_warns_of_its_rejections_once(cause):
+    strict = "validation={epsilon_global: 0 %, epsilon_local: 0 %, score: likelihood}"
+    scenario, coalition, outcome = train(cause, strict, "rounds=8")
+    assert Deciding.REJECTIONS in find_deciding_settings(scenario, coalition.cohort, outcome)
+    assert sum("reject" in each for each in list_warnings(scenario, coalition, outcome)) == 1
+
+
+def test_the_quickstart_has_no_deciding_setting():
+    scenario = load("quickstart")
+    coalition = bootstrap(scenario)
+    assert not find_deciding_settings(scenario, coalition.cohort, learn(scenario, coalition))
+
+
+def test_a_run_prints_each_finding_on_one_line(tmp_path):
+    write_sites([900, 40, 40, 40, 40])
+    (tmp_path / "s.yaml").write_text(f"scenario: s{SCENARIO}")
+    settings = *BY_SITE, TRIMMED, f"faults=[{flip([4, 5])}]", VOTE
+    options = (word for setting in settings for word in ("--set", setting))
+    done = program.tclearn("run", "s.yaml", "--out", "run", *options, cwd=tmp_path)
+    warnings = tclearn.load_run(tmp_path / "run").facts.warnings[:3]
+    for warning, key in zip(
+        warnings, ("declared_faulty", "combination", "validation"), strict=True
+    ):
+        assert key in warning
+        assert len(f"warning    {warning}") <= 80
+        assert warning in done.stdout
+
+
+def run_notes(folder, *settings):
+    text = "study: s\nquestion: {kind: mean, of: test_score}\nreplications: 2\nscenario:"
+    text += SCENARIO.replace("\n", "\n  ")
+    results = run_study(planned(text, *settings), folder / "out", engine=Here())
+    with (results.path / "results.csv").open() as file:
+        assert "deciding_settings" not in next(csv.reader(file))
+    return results.facts.notes
+
+
+ATTACK = "faulty={count: [0, 1, 2], fault: {kind: poison, attack: sign-flip, factor: 10}}"
+
+
+def test_a_study_names_the_cells_with_undeclared_poisoners(tmp_path):
+    rules = "{median: {combination.rules: [median]}, trimmed: {combination.rules: [trimmed-mean]}}"
+    (note,) = run_notes(tmp_path, ATTACK, f"sweep={{rule: {rules}}}")
+    assert "declared_faulty" in note
+    assert note.endswith("rule 'trimmed', 2 faulty hospitals")
+
+
+def test_a_study_names_the_cells_with_equal_weights(tmp_path):
+    write_sites([900, 40, 40, 40])
+    (note,) = run_notes(tmp_path, *BY_SITE, "sweep={defence: {plain: {}, filter: {selection: {}}}}")
+    assert "equal weights" in note
+    assert note.endswith("defence 'filter'")
+
+
+@pytest.mark.parametrize(("of", "count"), [("test_score", 1), ("accepted_rate", 0)])
+def test_a_study_of_scores_names_the_cells_that_validation_decided(tmp_path, of, count):
+    notes = run_notes(tmp_path, ATTACK, VOTE, "faulty.count=[0, 2]", f"question.of={of}")
+    places = [note.partition(" with ")[2] for note in notes if "Validation" in note]
+    assert places == ["2 faulty hospitals"] * count
