@@ -9,6 +9,7 @@ from tclearn.consensus.leaders import may_lead
 from tclearn.crypto.keys import signature
 from tclearn.ledger.format import statement as stored_statement
 from tclearn.loading.scenario import parse
+from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.coalition.hospital.checkpoints import CosigningExchange
 from tclearn.simulation.coalition.run import _FollowedNode, simulate
 from tclearn.simulation.coalition.state.evidence_pool import EvidencePool
@@ -113,7 +114,7 @@ class LightStorm(Storm):
             declared_quorum_sets(scenario.protocol, scenario.hospitals),
             self.weather.protocol_name,
             network=scenario.network,
-            faults=scenario.faults,
+            faults=expand_faults(scenario).faults,
             seed=self.weather.seed,
             slots=self._slot_count,
             time_limit_us=self.length_us
@@ -137,7 +138,7 @@ class LightStorm(Storm):
         weather = self.weather
         faults = [{"kind": "bias", "hospital": liar, "verdict": "accept"} for liar in self.liars]
         if self.has("scheduled"):
-            faults += draw_schedule(weather)
+            faults += draw_schedule(weather, self._slot_count)
         keys = {"scenario": "storm", "hospitals": len(weather.hospitals), "faults": faults}
         if weather.features & BAD_LINKS.keys():
             keys["network"] = draw_network(weather)

@@ -3,6 +3,8 @@
 from itertools import combinations
 from random import Random
 
+from .trust import find_intact
+
 SLOT_MS = 200
 """About the length of a slot in which nothing times out."""
 FAST_NETWORK = {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}}
@@ -33,8 +35,10 @@ def draw_network(weather):
     return network
 
 
-def draw_schedule(weather):
+def draw_schedule(weather, round_count):
     """Crashes and partitions, of which only those of the faulty hospitals last."""
+    if "rounds" in weather.features:
+        yield from _draw_outage_in_rounds(weather, round_count)
     rng = Random(repr((weather.seed, "schedule")))
     correct = [name for name in weather.founders if name not in weather.faulty]
 
@@ -59,3 +63,27 @@ def draw_schedule(weather):
         parted = rng.sample(weather.founders, rng.randint(2, len(weather.founders)))
         size = rng.randrange(1, len(parted))
         yield draw_partition(parted[:size], parted[size:])
+
+
+def _draw_outage_in_rounds(weather, round_count):
+    """An outage of one or two hospitals that leaves a quorum, so that its last round can end."""
+    rng = Random(repr((weather.seed, "rounds")))
+    correct = [name for name in weather.hospitals if name not in weather.faulty]
+    groups = [*combinations(correct, 1), *combinations(correct, 2)]
+    rng.shuffle(groups)
+    sets = weather.quorum_sets
+    absent = next((group for group in groups if find_intact(sets, {*group, *weather.faulty})), None)
+    if absent is None:
+        return
+
+    others = [name for name in weather.hospitals if name not in absent]
+    drops = "loss" in weather.features
+    faults = (
+        {"kind": "silence", "hospital": absent},
+        {"kind": "firewall", "senders": absent, "receivers": others, "drop": drops},
+        {"kind": "partition", "groups": [*([name] for name in absent), others], "drop": drops},
+        {"kind": "delay", "hospital": absent, "extra": "8 s"},
+    )
+    (fault,) = rng.choices(faults, (5, 1, 1, 1))
+    first, last = sorted(rng.randint(1, round_count) for _ in range(2))
+    yield fault | {"from_round": first, "until_round": last}

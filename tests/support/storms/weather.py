@@ -155,13 +155,15 @@ def draw_weather(seed):
 
 
 def draw_trust_weather(seed, protocol=None):
-    """A storm in a drawn network of trust."""
+    """A storm in a drawn network of trust. The feature `rounds` adds an outage in rounds."""
     weather = draw_weather(seed)
     rng = Random(repr((seed, "protocol")))
     protocol = (
         protocol or rng.choices(("scp", "pbft", "majority", weather.protocol), (7, 1, 1, 1))[0]
     )
     features = weather.features - {"masks", "stranded"}
+    if rng.random() < (0.7 if "scheduled" in features else 0.2):
+        features |= {"scheduled", "rounds"}
     first_slot = min(weather.first_slot, 3)
     return Weather(seed, protocol, "drawn", first_slot, weather.first_liar, features)
 
@@ -213,7 +215,7 @@ def found(weather):
     coalition = _found(json.dumps(keys))
     keys["network"] = draw_network(weather)
     if "scheduled" in weather.features:
-        keys["faults"] += draw_schedule(weather)
+        keys["faults"] += draw_schedule(weather, rounds)
     return parse(json.dumps(keys), "storm.yaml"), coalition
 
 

@@ -75,6 +75,13 @@ class Broadcaster:
         """Whether the host withholds a message that it is about to send in this slot."""
         return self._interposer is not None and self._interposer.withholds(slot)
 
+    def mute_without_slot(self, own_slot: int) -> bool:
+        """Whether the host withholds a message that has no slot, such as a checkpoint."""
+        faults = self._context.message_faults
+        if faults is not None and faults.has_silence_ended(self._instance, own_slot):
+            return False
+        return self.mute(own_slot)
+
     def say(
         self,
         statement: Statement,

@@ -1,6 +1,13 @@
-"""Places each message in the windows of the network's faults, and reports it to their log."""
+"""Decides in which round the faults see a message, and reports the message to their log.
+
+A message without a slot, as in state sync, belongs to the latest slot that any host has opened.
+So every fault that is scheduled in rounds ends when the first hospital leaves its last round. By
+its own slot, a hospital that the fault has left behind might never catch up.
+"""
 
 from collections.abc import Sequence
+
+from tclearn.config.faults import Delay, Silence
 
 from .plan import RunPlan
 
@@ -12,11 +19,11 @@ class MessageFaults:
         """Take the plan of the run and, if it is resumed, the last slot before its barrier."""
         self._log = plan.log
         self._stops_all_messages = plan.timeline.semantics.outages_stop_all_messages
-        self._latest_slot = latest_slot
-        self._last_rounds = {wall.rounds.last for wall in plan.links.disturbances.firewalls}
-        """The last round of each firewall; None for one without an end."""
-        self.has_lifted_firewall = False
-        """Whether a firewall has ended with the last slot, which no later message can show."""
+        self._timeline = plan.timeline
+        self._latest_slot = max(latest_slot, 1)
+        self._last_rounds = _find_last_rounds(plan)
+        self.has_ended_with_trial = False
+        """Whether a fault has ended with a trial's last slot, which no later message can show."""
 
     def opened(self, slot: int) -> None:
         """Note that a host has opened a slot."""
@@ -26,18 +33,21 @@ class MessageFaults:
         """Note that a host of a trial has decided all slots; a full run would open the end's."""
         if next_slot - 1 in self._last_rounds and self._stops_all_messages:
             self.opened(next_slot)
-            self.has_lifted_firewall = True
+            self.has_ended_with_trial = True
+
+    def has_silence_ended(self, sender: str, own_slot: int) -> bool:
+        """Whether a host may send messages without a slot, because others have moved on."""
+        if not self._timeline.semantics.ends_faults_with_latest_round:
+            return False
+        latest_round = self._log.round_of(max(own_slot, self._latest_slot))
+        return not self._timeline.is_silent(sender, latest_round)
 
     def register(
         self, sender: str, receivers: Sequence[str], slot: int | None, time_us: int
     ) -> int | None:
-        """Report a message, and return the slot by which firewalls and delays apply to it.
-
-        A message of no slot, as in state sync, belongs to the latest slot of the coalition. With
-        its sender's slot, a hospital that was cut off could never catch up.
-        """
+        """Report a message, and return the slot by which firewalls and delays apply to it."""
         if slot is None and self._stops_all_messages:
-            slot = max(self._latest_slot, 1)
+            slot = self._latest_slot
         self._log.sent(sender, receivers, slot, time_us)
         return slot
 
@@ -46,4 +56,13 @@ def watch_messages(plan: RunPlan, latest_slot: int = 0) -> MessageFaults | None:
     """Return the `MessageFaults` of a run; None if no fault depends on them, which is faster."""
     disturbances = plan.links.disturbances
     is_needed = plan.log.watches_messages or disturbances.firewalls or disturbances.delays
-    return MessageFaults(plan, latest_slot) if is_needed else None
+    return MessageFaults(plan, latest_slot) if is_needed or _find_last_rounds(plan) else None
+
+
+def _find_last_rounds(plan: RunPlan) -> set[int]:
+    """The rounds after which a firewall, a partition, a silence or a delay ends."""
+    windows = [wall.rounds for wall in plan.links.disturbances.firewalls]
+    if plan.timeline.semantics.ends_faults_with_latest_round:
+        faults = plan.timeline.faults
+        windows += (fault.rounds for fault in faults if isinstance(fault, Silence | Delay))
+    return {window.last for window in windows if window.last is not None}

@@ -156,9 +156,9 @@ class Synchroniser:
         for statement in statements:
             # A peer that has sent its decision would answer with another copy.
             self._broadcaster.repeat(statement, spared=self.fetched_from)
-        # A firewall stops the statements of its rounds for good, but no request after its end.
+        # A fault stops the statements of its rounds for good, but no request after its end.
         faults = self._message_faults
-        if not statements or (faults is not None and faults.has_lifted_firewall):
+        if not statements or (faults is not None and faults.has_ended_with_trial):
             self.ask(slot)
         is_longest = self._pause_max_us is not None and self._pause_us >= self._pause_max_us
         self._pause_us *= 1 if self._loses_messages or is_longest else 2
@@ -235,7 +235,7 @@ class Synchroniser:
             self.serve(sender, request, own_slot)
 
     def serve(self, asker: str, request: SyncRequest, own_slot: int) -> None:
-        """Answer a request, unless this host is silent in its open slot."""
+        """Answer a request, unless this host is silent."""
         if request.is_overdue and self._broadcaster.is_attacker:
             return  # its true statements would undo its attack
         if request.node != hospital_of(asker):  # the channel authenticates the asker
@@ -244,7 +244,7 @@ class Synchroniser:
         if has_blocks and self._is_needless(self._instance, asker):
             return
         cost, answer = self._payload.serve(request, self._broadcaster.attachments)
-        if answer is None or self._broadcaster.mute(own_slot):
+        if answer is None or self._broadcaster.mute_without_slot(own_slot):
             return
         post = self._broadcaster.post
         if self._downloads is None:
