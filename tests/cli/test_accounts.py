@@ -143,13 +143,44 @@ def test_the_page_tells_of_no_crash_that_never_came(tmp_path):
 def test_a_late_hospital_is_named_and_a_longer_timeout_brings_it_in(tmp_path):
     slow = [FEDAVG, "faults=[{kind: delay, hospital: 4, extra: 4 s}]"]
     facts = run(small(*slow), tmp_path / "late").facts
-    warning = (
-        "2 of 2 updates of hospital-4 did not come in time; try a longer protocol.proposal_timeout"
-    )
-    assert warning in facts.warnings
+    (warning,) = (each for each in facts.warnings if "did not come in time" in each)
+    assert warning.startswith("2 of 2 updates of hospital-4")
     assert facts.accounts.hospitals["hospital-4"].used == 0
     cured = full_outcome(small(*slow, "protocol.proposal_timeout=20 s"))
     assert cured.accounts.hospitals["hospital-4"].used == 2
+
+
+def test_the_timeouts_in_the_warning_on_late_updates_save_every_round(tmp_path):
+    slow = [FEDAVG, "rounds=4", "faults=[{kind: delay, hospital: [3, 4], extra: 8 s}]"]
+    facts = run(small(*slow), tmp_path / "late").facts
+    (warning,) = (each for each in facts.warnings if "did not come in time" in each)
+    settings = warning.partition("; try ")[2].split(" and ")
+    assert facts.accepted < 4
+    assert full_outcome(small(*slow, *settings)).accepted_count == 4
+
+
+@pytest.mark.parametrize(("loss", "is_advised"), [("100 %", False), ("1 %", True)])
+def test_retransmission_is_advised_only_if_a_lossy_link_is_not_dead(tmp_path, loss, is_advised):
+    links = [f"[{one}, {other}, {{loss: 100 %}}]" for one in (1, 2) for other in (3, 4)]
+    links.append(f"[1, 2, {{loss: {loss}}}]")
+    network = f"network={{retransmit: never, links: [{', '.join(links)}]}}"
+    advice = advise(run(small(network), tmp_path / "run"))
+    assert any("network.retransmit" in each.options for each in advice) == is_advised
+    assert any("dead link" in each.why for each in advice)
+
+
+def test_a_leader_without_its_key_is_absent_and_not_late(tmp_path):
+    loss = "notices=[{kind: replace, hospital: 2, from_round: 2}]"
+    accounts = run(small("rounds=4", loss), tmp_path / "run").facts.accounts
+    assert [loss.cause for loss in accounts.losses] == [Cause.ABSENT_LEADER]
+    assert accounts.hospitals["hospital-2"].late == 0
+
+
+def test_the_advice_names_lost_keys_that_leave_no_quorum(tmp_path):
+    losses = ", ".join(f"{{kind: replace, hospital: {name}, from_round: 2}}" for name in (1, 2))
+    first = advise(run(small(f"notices=[{losses}]"), tmp_path / "run"))[0]
+    assert first.why.startswith("hospital-1, hospital-2 cannot vote")
+    assert not first.settings
 
 
 def test_a_joint_key_needs_one_more_hospital_and_no_longer_timeout(tmp_path):

@@ -397,7 +397,7 @@ def test_after_a_fork_readers_take_the_scored_side_and_say_so(forked):
     accepted = forked.blocks[forked.blocks["type"] == "accepted"]
     assert forked.facts.global_score.final == accepted["global_score"].iloc[-1]
     done = tclearn("ledger", "log", forked.path)
-    assert "at block 1; this output follows the branch of hospital-1" in done.stderr
+    assert "begins at block 1; this output follows the branch of hospital-1" in done.stderr
     first, second = audit_run(forked.path).branches
     assert (len(first.heights), len(second.heights), second.start) == (3, 3, 1)
 

@@ -71,6 +71,22 @@ def test_an_axis_that_acts_beside_one_value_of_another_has_changed_something():
     assert "network.retransmit changed nothing" in note
 
 
+@pytest.mark.parametrize(
+    ("settings", "is_noted"),
+    [
+        (["faults=[SILENCE, {kind: crash, hospital: 4, at: 198 ms}]"], True),
+        (["faults=[SILENCE]", "faulty={fault: {kind: crash, at: 198 ms}, count: 1}"], True),
+        (["faults=[SILENCE, {kind: crash, hospital: 4, at: 0 s}]"], False),
+        (["faults=[SILENCE, {kind: crash, hospital: 4, at: 198 ms}]", "fidelity=full"], False),
+    ],
+)
+def test_a_protocol_study_notes_a_timed_outage_with_an_outage_in_rounds(settings, is_noted):
+    silence = "{kind: silence, hospital: 2, until_round: 1}"
+    settings = [setting.replace("SILENCE", silence) for setting in settings]
+    notes = plan(load("override-lost.yaml", settings)).notes
+    assert any("timed outage" in note for note in notes) == is_noted
+
+
 def test_a_written_timeout_holds_and_auto_grows():
     def timeout_us(value):
         settings = {"protocol.proposal_timeout": value, "rounds": 1}

@@ -140,7 +140,9 @@ def test_a_poisoner_that_accepts_its_poison_is_not_called_an_honest_voter(tmp_pa
 
 def test_poison_under_a_stolen_key_is_ascribed_to_a_thief(tmp_path):
     poison = "faults: [{kind: poison, hospital: 2, attack: sign-flip, stolen_key: true}]"
-    assert "thief" in read_answers(run_small(tmp_path, poison))["attack"]
+    attack = read_answers(run_small(tmp_path, poison))["attack"]
+    assert "a thief poisoned" in attack
+    assert "hospital-2 poisoned" not in attack
 
 
 @pytest.mark.parametrize("flags", [(), ("--verbose",)])

@@ -49,6 +49,12 @@ _MORE_FEATURES = (
     "notices: [{kind: replace, hospital: hospital-2, from_round: 2}]",
     "notices: [{kind: rotate, hospital: hospital-2, from_round: 2, against: [1, 3]}]",
 )
+_PARTNERS = """protocol: {rule: quorum-sets, quorum_sets: {
+    default: {threshold: 3, validators: [1, 2, 3, 4]},
+    hospital-4: {threshold: 2, validators: [5],
+        inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]},
+    hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"""
+"""Heterogeneous quorum sets in which hospitals 4 and 5 need each other."""
 _ATTACKS = (
     "label-flip",
     "sign-flip, factor: 20",
@@ -165,6 +171,8 @@ def draw_case(seed, folder: Path):
     groups += [
         _draw_fault(rng, case, rng.choice(kinds)) for _ in range(rng.choice([0, 1, 1, 2, 2]))
     ]
+    if seed % 10 == 7:  # such a seed has five hospitals
+        groups = [[_write(read(_PARTNERS)), _draw_outage_in_rounds(rng, case)], *groups[:2]]
     for pieces in groups:
         if re.search("proof|privacy", str(pieces)) and rng.random() > _SLOW_SHARE:
             continue
@@ -210,6 +218,16 @@ def _draw_fault(rng, case, kind):
         fault["from_round"] = first
     needed = {key: value for key, value in read(settings).items() if key != "rounds"}
     return [_write(piece) for piece in (needed, {"faults": [fault]}) if piece]
+
+
+def _draw_outage_in_rounds(rng, case):
+    """One or both of the partners are silent or cut off for some rounds."""
+    absent = rng.choice([[4], [5], [4, 5]])
+    silence = {"kind": "silence", "hospital": absent}
+    firewall = {"kind": "firewall", "senders": absent, "receivers": [1, 2, 3]}
+    first, last = sorted(_draw_round(rng, case) for _ in range(2))
+    window = {"from_round": first, "until_round": last}
+    return _write({"faults": [rng.choice([silence, silence, firewall]) | window]})
 
 
 def _draw_round(rng, case):

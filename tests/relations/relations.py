@@ -26,7 +26,7 @@ from tclearn.reports.console.run_answers import describe_attack, describe_ledger
 from tclearn.reports.run.key_numbers import list_ledger_numbers
 from tclearn.reports.run.poisoning import name_or_count
 from tclearn.reports.run_charts import _current_scores
-from tclearn.simulation.adversaries.fault_model import down_hospitals
+from tclearn.simulation.adversaries.fault_model import down_hospitals, mixes_time_and_rounds
 from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Cause
 from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.consensus_only.run import run_trial
@@ -264,11 +264,16 @@ def heals(played):
     in_rounds = [fault for fault in faults if "from_round" in fault and fault["kind"] != "delay"]
     kinds = list_kinds(played)
     is_tight = "replace" in kinds or (kinds & {"join", "leave"} and len(played.case.hospitals) == 4)
-    is_tight = is_tight or played.keys.get("protocol", {}).keys() & {"quorum", "quorum_sets"}
+    protocol = played.scenario.protocol
+    is_tight = is_tight or "quorum" in played.keys.get("protocol", {})
+    # consensus.md: under heterogeneous quorum sets, only SCP lets every hospital catch up.
+    is_tight = is_tight or (
+        protocol.quorum_sets and (protocol.name != "scp" or played.has_requests)
+    )
     is_halved = any(min(map(len, fault.get("groups", [[0]]))) > 1 for fault in in_rounds)
     if len(in_rounds) > (0 if is_tight else 1) or is_halved:
         return
-    if played.scenario.protocol.name == "majority" and played.faults:
+    if protocol.name == "majority" and played.faults:
         return  # decisions.md: it has no second vote, so a split vote is never resolved
     yield "termination", played.measures["termination"], "held"
     yield "requests", played.measures.get("requests", "held"), "held"
@@ -453,6 +458,7 @@ def protocol(played):
     # A trial has no end block for liars to reject, and may be over before a timed outage begins.
     accounts = zip(played.faults, agreed.accounts, outcome.accounts.faults, strict=False)
     is_missed = any(fault.period.start_us and one != other for fault, one, other in accounts)
+    is_timed = is_timed or mixes_time_and_rounds(played.faults)
     if outcome.reason not in (BLOCKED, SPLIT) and not is_missed and not is_timed:
         yield "termination", row["termination"] == "held", played.measures["termination"] == "held"
 

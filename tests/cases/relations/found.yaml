@@ -186,3 +186,9 @@
     - "training: {scheme: fedavg}"
     - "admission: {}"
     - "faults: [{kind: poison, hospital: 1, attack: inner-product, factor: 3}]"
+- name: a trial has left the round of a silence when another hospital crashes
+  relation: protocol
+  seed: 35980664076
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "faults: [{kind: silence, hospital: 2, until_round: 1}, {kind: crash, hospital: 4, at: 198 ms}]"

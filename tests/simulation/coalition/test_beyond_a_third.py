@@ -14,6 +14,7 @@ from tclearn.simulation.runs.writing.running import run
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.beyond import DRAWN, FEDAVG, draw_case, find_flaws, load_keys, make_keys
 from tests.support.campaign import draw_seeds
+from tests.support.storms.trust import of
 
 pytestmark = pytest.mark.slow
 
@@ -52,6 +53,37 @@ def test_a_decision_without_a_block_is_named_as_the_reason(attack):
     assert "cannot be recorded" in result.facts.reason
     assert result.facts.simulated_us < 120_000_000
     assert find_excess(result).can_halt
+
+
+def test_a_befouled_hospital_with_an_honest_quorum_is_named_as_the_reason(tmp_path):
+    """Each hospital needs one member of its own organisation, and of two of the three others."""
+    organisations = [of(1, members) for members in ("a", "bd", "c", "e")]
+    quorum_sets = {
+        name: of(2, (), own, of(2, (), *(other for other in organisations if other is not own)))
+        for own in organisations
+        for name in own["validators"]
+    }
+    keys = {
+        "scenario": "drawn",
+        "hospitals": [*"abcde"],
+        "rounds": 3,
+        "model": "logistic",
+        "signature": "Ed25519",
+        "training": {"baselines": "none", "epochs": 1},
+        "protocol": {"quorum_sets": quorum_sets},
+        "faults": [{"kind": "equivocate", "hospital": ["b", "a"]}],
+    }
+    # Whether the lies succeed depends on the digests, so several seeds are tried.
+    results = (
+        run(load_keys(keys | {"seed": seed}, tmp_path), tmp_path / f"run-{seed}")
+        for seed in range(20)
+    )
+    result = next(result for result in results if "befouled" in (result.facts.reason or ""))
+    (befouled,) = find_excess(result).befouled
+    heights = {name: each.height for name, each in result.facts.accounts.hospitals.items()}
+    assert heights[befouled] < max(heights.values())
+    assert f"mislead {befouled} " in result.facts.reason
+    assert "intact" in advise(result)[0].why
 
 
 def test_hospitals_that_halt_pbft_by_false_quorum_sets_are_named(attack):

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from tclearn.config.faults import Crash, Fault, Firewall, Partition, Silence, hospital_of
 from tclearn.config.faults.windows import Span
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import abbreviate_names, seconds
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.adversaries.timeline import FaultTimeline
@@ -39,7 +40,7 @@ class Circumstances:
     round_number: int
     """The slot's round of learning, by which faults apply."""
     routes: BrokenRoutes | None = None
-    keyless: Mapping[str, int] = field(default_factory=dict)
+    keyless: Mapping[NodeId, int] = field(default_factory=dict)
     """The hospitals that lack their key, each with the round in which it was lost."""
 
     def find_absences(self, time_us: int, lane: str) -> dict[str, str]:
@@ -58,7 +59,7 @@ class Circumstances:
         # A hospital's own outage replaces that of its links.
         for hospital, round_number in self.keyless.items():
             causes[hospital] = (
-                f"unable to vote in this slot, having lost its key in round {round_number}"
+                f"unable to vote in this slot, because of a key lost in round {round_number}"
             )
         for silence in timeline.find_during(Silence, moment):
             causes[silence.hospital] = f"silent since round {silence.from_round}"

@@ -8,8 +8,10 @@ from tclearn.config.faults import Firewall, Silence
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.notices import Replace
 from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit.reference import Reference
 from tclearn.simulation.adversaries import expand_faults
+from tclearn.simulation.adversaries.fault_model import find_lost_keys
 from tclearn.simulation.engine.network import resolve_links
 from tclearn.simulation.engine.network.broken_routes import BrokenRoutes
 from tclearn.simulation.runs.errors import ReportError
@@ -62,15 +64,11 @@ class RunSlots:
         quorum_sets = self._find_quorum_sets(slot)
         return read_history(self._lines, slot, circumstances, scenario.protocol.name, quorum_sets)
 
-    def _find_keyless(self, slot: int) -> dict[str, int]:
+    def _find_keyless(self, slot: int) -> dict[NodeId, int]:
         """The hospitals whose lost key is not yet replaced in a slot, with the round of loss."""
         memberships = () if self._state is None else self._state.memberships
-        rekeyed = {members.key_lost_by for members in memberships if members.since <= slot}
-        return {
-            loss.hospital: loss.from_round
-            for loss in self._key_losses
-            if loss.from_round <= self._find_round(slot) and loss.hospital not in rekeyed
-        }
+        recorded = (members for members in memberships if members.since <= slot)
+        return find_lost_keys(self._key_losses, recorded, self._find_round(slot))
 
     def _find_round(self, slot: int) -> int:
         """The round of a slot; beyond the end of the ledger, each slot counts as a round."""

@@ -100,7 +100,7 @@ def _name_holders(count: int) -> str:
 def _name_block(core: Core) -> str:
     if isinstance(core.body, ModelCandidate):
         return f"the {core.type} model of {core.proposer}"
-    return f"a block of type {core.type}"
+    return "an empty block" if core.body is None else f"a block of type {core.type}"
 
 
 def _contrast_cores(stored: Core, original: Core, holder_count: int) -> Iterator[str]:

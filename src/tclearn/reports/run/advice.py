@@ -17,7 +17,6 @@ from tclearn.config.faults import (
     Bias,
     Collude,
     Crash,
-    Delay,
     Fault,
     Firewall,
     Frame,
@@ -29,15 +28,17 @@ from tclearn.config.faults import (
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import DURATION_MAX_US, format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.format.block import RecordType
-from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.adversaries.fault_model import find_lost_keys, lying_hospitals
 from tclearn.simulation.adversaries.reach import can_fork, collect_hospitals, is_halted_by_split
 from tclearn.simulation.coalition.accounts import Accounts, Cause, LossAccount
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.engine.timeouts import list_outage_ends
-from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.measurements.timeout_advice import suggest_timeouts
+from tclearn.simulation.runs.reading.results import RunResult, find_chain
 from tclearn.simulation.runs.stored.sentences import Obstacle, read_obstacle
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 
@@ -48,8 +49,6 @@ from .excess import Excess, describe_excess, find_excess, find_last_quorum_sets
 
 OUTAGE_US: Final = 10_000_000
 """The proposed length of an outage that the scenario never ends."""
-TIMEOUT_MIN_US: Final = 5_000_000
-"""The shortest timeout that is proposed; ten times a tiny one may still be too short."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,9 +194,10 @@ def _missing_votes(run: RunResult) -> Iterator[Advice]:
 
 
 def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
-    """Yield advice if hospitals that stop for good leave the others no quorum."""
+    """Yield advice if hospitals that stop for good, or lack their keys, leave no quorum."""
     stops = {index: each for index, each in find_acted_faults(run).items() if each.stops}
-    stopped = {node for each in stops.values() for node in each.subjects}
+    keyless = _find_keyless(run)
+    stopped = collect_hospitals(stops.values()) | keyless
     if not stopped:
         return
     sets = find_last_quorum_sets(run)
@@ -210,12 +210,23 @@ def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
         " 'tclearn quorums' shows how many hospitals may fail;"
         " 'tclearn quorums suggest' proposes quorums that tolerate more"
     )
+    if keyless:
+        why = f"{list_names(keyless)} cannot vote until a quorum has replaced each lost key; {why}"
     silent = collect_hospitals(fault for fault in stops.values() if not isinstance(fault, Crash))
-    if not greatest_quorum(frozenset(sets) - silent, sets):
+    if not greatest_quorum(frozenset(sets) - silent - keyless, sets):
         yield Advice(why, ())  # it would not suffice that the crashed ones return
         return
     remedy = f"to end the halt, limit each crash to {format_duration(OUTAGE_US)}"
     yield Advice(f"{why}; {remedy}", _list_recoveries(run, origins))
+
+
+def _find_keyless(run: RunResult) -> set[NodeId]:
+    """The hospitals whose lost key was not replaced when the run stopped."""
+    chain = find_chain(run) if run.scenario.notices else None
+    if chain is None or chain.state is None:
+        return set()
+    state = chain.state
+    return set(find_lost_keys(run.scenario.notices, state.memberships, state.round_count + 1))
 
 
 def _list_recoveries(run: RunResult, origins: Sequence[int]) -> tuple[str, ...]:
@@ -289,7 +300,8 @@ def _lasting_network_faults(run: RunResult, origins: Sequence[int]) -> Iterator[
 
 
 def _lost_messages(scenario: Scenario) -> Iterator[Advice]:
-    if scenario.network.loses:
+    routes = find_broken_routes(scenario)
+    if routes is not None and routes.needs_retransmission:
         yield Advice("lost messages are never sent again", ("network.retransmit=200 ms",))
 
 
@@ -421,17 +433,8 @@ def _wait_longer(run: RunResult, accounts: Accounts, loss: LossAccount, key: str
     end_us = run.facts.simulated_us or 0
     if routes is not None and routes.cuts_all(loss.hospitals or hospitals, hospitals, end_us):
         return [Advice(seen, ()), *_dead_links(run)]  # no timeout outwaits such a link
-    timeouts_us = {
-        "proposal_timeout": accounts.proposal_timeout_us,
-        "vote_timeout": accounts.vote_timeout_us,
-    }
-    # A delay holds up proposals and verdicts alike, so one longer timeout would expose the other.
-    delays = (fault for fault in find_acted_faults(run).values() if isinstance(fault, Delay))
-    needed_us = 10 * max((delay.extra_us for delay in delays), default=0)
-    longer_us = {name: needed_us for name, wait_us in timeouts_us.items() if wait_us < needed_us}
-    longer_us[key] = max(10 * timeouts_us[key], TIMEOUT_MIN_US, needed_us)
-    settings = (f"protocol.{name}={format_duration(us)}" for name, us in longer_us.items())
-    return [*_lost_messages(run.scenario), Advice(seen, tuple(settings))]
+    settings = suggest_timeouts(key, accounts, find_acted_faults(run).values())
+    return [*_lost_messages(run.scenario), Advice(seen, settings)]
 
 
 def _explain_rejections(run: RunResult, accounts: Accounts, loss: LossAccount) -> list[Advice]:

@@ -79,7 +79,7 @@ def explain_waits(run: RunResult, ending: RunEnding) -> tuple[str, ...]:
 
 def describe_deeds(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield a clause for each kind of attack that took place."""
-    yield from describe_attacks(run.facts, ending)
+    yield from describe_attacks(run.facts, ending, _find_robbed(run))
     for kind, names in _group_attackers(run).items():
         if kind not in ("poison", "hide"):  # `describe_attacks` tells their outcome too
             deed = _DEEDS.get(kind, f"broke the protocol ({kind})")

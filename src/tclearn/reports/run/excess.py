@@ -1,19 +1,23 @@
 """Compares the attackers of a run with the number that its coalition tolerates."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from tclearn.config.faults import Poison
+from tclearn.config.faults import Fault, Poison
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
-from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.selection import count_faulty
-from tclearn.simulation.adversaries.fault_model import stopping_hospitals
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals, stopping_hospitals
 from tclearn.simulation.adversaries.reach import (
     collect_hospitals,
     control_quorums,
     meets_every_quorum,
     obstructs,
+    tampers,
 )
+from tclearn.simulation.coalition.monitor.decisions import find_befouled
+from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.reading.results import RunResult, find_chain
 
 from ..chain.fork import list_names
@@ -29,7 +33,10 @@ class Excess:
     member_count: int
     """The number of members, with the attackers."""
     is_in_every_quorum: bool
-    """Whether every quorum needs a liar; if not, only the defences are overtaxed."""
+    """Whether every quorum needs a liar."""
+    befouled: frozenset[str]
+    """Otherwise, the hospitals that are stuck and not intact, although they have an honest quorum.
+    Without any, only the defences are overtaxed."""
     stopped: frozenset[NodeId]
     """The other members that have crashed or fallen silent for good."""
     can_halt: bool
@@ -53,22 +60,43 @@ def find_excess(run: RunResult) -> Excess | None:
     # A hospital that only poisons follows the protocol, so a quorum may need it.
     liars = collect_hospitals(fault for fault in attacks if fault.lies)
     is_in_every_quorum = can_halt or meets_every_quorum(liars, sets)
-    if not is_in_every_quorum and len(attackers) <= count_faulty(None, len(sets)):
+    befouled = frozenset() if is_in_every_quorum else _find_stuck_befouled(run, faults, sets)
+    is_few = len(attackers) <= count_faulty(None, len(sets))
+    if is_few and not is_in_every_quorum and not befouled:
         return None
     return Excess(
         attackers=attackers,
         member_count=len(sets),
         is_in_every_quorum=is_in_every_quorum,
+        befouled=befouled,
         stopped=stopping_hospitals(faults).intersection(sets) - attackers,
         can_halt=can_halt,
         can_halt_alone=meets_every_quorum(obstructors, sets),
     )
 
 
+def _find_stuck_befouled(
+    run: RunResult, faults: Sequence[Fault], sets: QuorumSets
+) -> frozenset[str]:
+    """The befouled hospitals among those with an honest quorum that a stalled run left last."""
+    accounts = run.facts.accounts
+    if run.status != Ending.STALLED or accounts is None or not any(map(tampers, faults)):
+        return frozenset()
+    correct = sets.keys() - faulty_hospitals(faults)
+    heights = {name: accounts.hospitals[name].height for name in greatest_quorum(correct, sets)}
+    last = (name for name, height in heights.items() if height == min(heights.values()))
+    return frozenset(find_befouled(sets, correct).intersection(last))
+
+
 def describe_excess(excess: Excess, *, has_fork: bool = False) -> str:
     """Say who is faulty, and which bound that exceeds. None of these bounds explains a fork."""
     faulty = excess.attackers
     bound = "its defences assume fewer than a third"
+    if excess.befouled:
+        bound = (
+            "the protocol promises progress only to intact hospitals, and thus not to"
+            f" {list_names(excess.befouled)}; 'tclearn quorums --faulty' shows who stays intact"
+        )
     if excess.is_in_every_quorum:
         faulty |= excess.stopped
         bound = "every quorum needs one of them"

@@ -1,11 +1,14 @@
 """Which hospitals are Byzantine, honest or correct under a list of faults."""
 
-from collections.abc import Sequence, Set
+from collections.abc import Iterable, Sequence, Set
 
-from tclearn.config.faults import Crash, Fault, Silence, hospital_of
+from tclearn.config.faults import Crash, Fault, Firewall, Partition, Silence, hospital_of
+from tclearn.config.faults.windows import Rounds
 from tclearn.config.networks.network import NetworkSection
+from tclearn.config.schema.notices import Notice, Replace
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.membership import Membership
 
 
 def lying_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
@@ -21,6 +24,23 @@ def stopping_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
 def crashing_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
     """Return the hospitals that crash or fall silent at any time, even if they return."""
     return frozenset(fault.hospital for fault in faults if isinstance(fault, Crash | Silence))
+
+
+def find_lost_keys(
+    notices: Iterable[Notice], memberships: Iterable[Membership], round_number: int
+) -> dict[NodeId, int]:
+    """Return the hospitals that lack their key in a round, each with the round of its loss.
+
+    `memberships` are the changes of members and keys that the ledger has recorded so far.
+    """
+    rekeyed = {members.key_lost_by for members in memberships}
+    return {
+        loss.hospital: loss.from_round
+        for loss in notices
+        if isinstance(loss, Replace)
+        and loss.from_round <= round_number
+        and loss.hospital not in rekeyed
+    }
 
 
 def is_down_throughout(fault: Fault) -> bool:
@@ -58,6 +78,15 @@ def awaited_instances(correct: Set[str], quorum_sets: QuorumSets) -> frozenset[s
     """
     live = greatest_quorum(frozenset(NodeId(each) for each in correct), quorum_sets)
     return frozenset(str(node) for node in live) or frozenset(correct)
+
+
+def mixes_time_and_rounds(faults: Sequence[Fault]) -> bool:
+    """Whether the duration of rounds decides if a timed outage overlaps an outage in rounds."""
+    outages = [
+        fault for fault in faults if isinstance(fault, Crash | Silence | Partition | Firewall)
+    ]
+    is_timed = any(fault.settled_us for fault in outages)
+    return is_timed and any(fault.rounds != Rounds(1, None) for fault in outages)
 
 
 def may_lose(network: NetworkSection, faults: Sequence[Fault]) -> bool:

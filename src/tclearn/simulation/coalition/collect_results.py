@@ -255,7 +255,8 @@ def _explain_stop(
         case Ending.STALLED | Ending.FINISHED if lies:
             return f"stalled: {lies}; no progress since {since}"
         case Ending.STALLED:
-            return f"stalled: only retransmissions remained; no progress since {since}"
+            befouled = _name_befouled(monitor)
+            return f"stalled: only retransmissions remained{befouled}; no progress since {since}"
         case Ending.FINISHED | Ending.INTERRUPTED:
             return ""
 
@@ -273,6 +274,16 @@ def _explain_lies(scenario: Scenario, monitor: RunMonitor) -> str:
         )
     if monitor.cycles.is_cycling:
         return "every quorum needs a Byzantine hospital, and new ballots only repeated earlier ones"
+    return ""
+
+
+def _name_befouled(monitor: RunMonitor) -> str:
+    """A clause on waiting hospitals that have an honest quorum, but are not intact; or nothing."""
+    if not monitor.cycles.has_liars or monitor.cycles.needs_liars:
+        return ""
+    if befouled := sort_names(monitor.awaited.waiting & monitor.awaited.find_befouled()):
+        names = abbreviate_names(befouled, _NAMES_MAX)
+        return f", and lies could mislead {names} (befouled despite an honest quorum)"
     return ""
 
 

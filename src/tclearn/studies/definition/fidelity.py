@@ -100,7 +100,7 @@ def explain_full_run(family: Family) -> str | None:
     from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 
     scenario = family.task.scenario
-    for faults in (scenario.faults, _list_faults(family)):
+    for faults in (scenario.faults, list_faults(family)):
         if any(fault.kind in FULL_RUN_FAULTS for fault in faults):
             continue  # each such replication takes a full run by itself
         if reason := unsupported_reason(scenario.model_copy(update={"faults": faults})):
@@ -146,7 +146,7 @@ def _misjudges_poison(family: Family) -> bool:
     """Agreement alone assumes that a model is its leader's work, and that it is checked."""
     scenario = family.task.scenario
     is_unlike = scenario.training.scheme == "fedavg" or not scenario.validation.checks
-    return is_unlike and any(isinstance(fault, Poison) for fault in _list_faults(family))
+    return is_unlike and any(isinstance(fault, Poison) for fault in list_faults(family))
 
 
 def _needs_trials(family: Family) -> bool:
@@ -164,7 +164,7 @@ def list_expected(study: Study) -> Iterator[str]:
                 yield side.of
 
 
-def _list_faults(family: Family) -> tuple[Fault, ...]:
+def list_faults(family: Family) -> tuple[Fault, ...]:
     """The scenario's own faults, and the study's fault if any cell has it."""
     task = family.task
     if task.fault and (task.chance or any(family.counts or ())):

@@ -34,14 +34,19 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection
 from tclearn.loading.pinned_files import note_unpinned
 from tclearn.loading.scenario import grammar as scenario_grammar
+from tclearn.simulation.adversaries.fault_model import mixes_time_and_rounds
 
 from .axes import list_settings
 from .family import Family
-from .fidelity import find_binding_key, list_possible
+from .fidelity import find_binding_key, list_faults, list_possible
 from .source import StudyFile, grammar
 
 _MIXED_REPORTS: Final = (
     "validation.report differs between cells: compare their scores on T only within one metric"
+)
+_MIXED_OUTAGES: Final = (
+    "rounds have other durations at `protocol` fidelity, so a timed outage may overlap an outage "
+    "in rounds differently than in a full run; check the halts with `fidelity: full`"
 )
 
 
@@ -113,6 +118,8 @@ class SettingNotes:
         """Return the notes, given the families of all combinations."""
         idle = {key: self._fit_remedy(cause, families) for key, cause in self._list_idle().items()}
         on_files = dict.fromkeys(self._note_files(families))
+        if not self._trains and any(map(mixes_time_and_rounds, map(list_faults, families))):
+            self._notes[_MIXED_OUTAGES] = None
         return (*self._notes, *on_files, *describe_dropped(self._losses), *describe_idle(idle))
 
     def _note_markers(self, data: DataSection) -> None:

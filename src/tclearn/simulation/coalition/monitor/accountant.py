@@ -17,6 +17,7 @@ from tclearn.ledger.format.notice import QualityNotice
 from tclearn.ledger.state import ChainState
 
 from ...adversaries.fault_log import FaultLog, Occasion
+from ...adversaries.fault_model import find_lost_keys
 from ...adversaries.reach import collect_hospitals, find_dependent, tampers
 from ..accounts import Accounts, Cause, HospitalAccount, LossAccount, ReceivedUpdates, SlotLoss
 from ..learning.training.update_log import Origin, UpdateOutcome, UpdateRow
@@ -183,9 +184,12 @@ class Accountant:
         self._open.pop(self._forgotten_slot, None)
         if after.head in self._settled:
             return self._settled[after.head]  # a resumed run reads its ledger again
-        stuck = {
+        absent = {
             NodeId(name) for name in self._without_quorum if self._heights[name] < before.height
         }
+        if self._scenario.data.behaviour.counts_lost_keys_as_absent:
+            notices = self._scenario.notices
+            absent.update(find_lost_keys(notices, before.memberships, before.round_count + 1))
         events = self._events(slot)
         if block.core.body is None and events.certified_early_us is not None:
             span = replace(
@@ -197,7 +201,7 @@ class Accountant:
             before=before,
             after=after,
             events=events,
-            absent=self._timeline.find_absent(span) | stuck,
+            absent=self._timeline.find_absent(span) | absent,
             cut_off=self._timeline.find_cut_off(before.leader, span),
             has_byzantine_leader=before.leader in self.byzantine,
         )

@@ -7,6 +7,7 @@ from tclearn.ledger.state import ChainState
 
 from ...engine.plan import RunPlan
 from .chain_follower import FollowedBlock
+from .decisions import find_befouled
 
 
 class Awaited:
@@ -72,6 +73,10 @@ class Awaited:
         self.waiting = {instance for instance in self.waiting if hospital_of(instance) != hospital}
         if self._follows_trust:
             self._excuse_dependents()
+
+    def find_befouled(self) -> set[str]:
+        """The correct members that are known not to be intact."""
+        return find_befouled(self._quorum_sets, self._correct)
 
     def _excuse_dependents(self) -> None:
         """Stop waiting for the members that depend on faulty ones."""

@@ -70,7 +70,7 @@ class DecidedSlot:
     after: ChainState
     events: SlotEvents
     absent: Set[NodeId]
-    """The members that were down, silent, or stuck at an earlier height without a quorum."""
+    """The members that were down, silent, without their key, or left behind without a quorum."""
     cut_off: Set[NodeId]
     """The members that a partition or a firewall separated from the leader."""
     has_byzantine_leader: bool

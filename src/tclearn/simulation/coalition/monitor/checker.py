@@ -406,7 +406,8 @@ class InvariantChecker:
             flaw = "for which no honest hospital has voted"
         else:
             return
-        reason = f"{instance} recorded at height {core.height} a block of type {core.type} {flaw}"
+        what = "an empty block" if body is None else f"a block of type {core.type}"
+        reason = f"{instance} recorded at height {core.height} {what} {flaw}"
         self._violate(Invariant.VALIDITY, reason, time_us)
 
     def _check_containment(self, instance: str, block: Block, time_us: int) -> None:

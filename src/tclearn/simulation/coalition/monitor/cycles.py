@@ -36,6 +36,8 @@ class CycleDetector:
         """Watch a run with expanded faults, in which a ballot without faults takes `ballot_us`."""
         faults = scenario.faults
         self._liars = collect_hospitals(filter(tampers, faults))
+        self.has_liars = bool(self._liars)
+        """Whether any hospital sends false statements."""
         self._faults = faults
         # Random lies and a user's code may answer the next ballot differently.
         may_vary = any(isinstance(fault, Mutate | PluginLie) for fault in faults)

@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 
+from tclearn.consensus.quorums.sets import QuorumSets
 from tclearn.crypto.digest import Digest
-from tclearn.ledger.membership import Membership
 from tclearn.ledger.state import ChainState
 
 from ..accounts import Disagreement
@@ -61,11 +61,11 @@ class Decisions:
     def judge(self, chain: ChainState, honest: Set[str], correct: Set[str]) -> Disagreement:
         """Judge the disputed slots by the quorum sets that a chain has for them."""
         disputed = {number: slot for number, slot in self._slots.items() if slot.is_disputed}
-        memberships = {members.since: members for members in map(chain.trust_at, disputed)}
+        trusts = {members.since: members.quorum_sets for members in map(chain.trust_at, disputed)}
         # A hospital that stops has not failed in the slots that it still decided.
         deciders = (set[str]().union(*slot.holders.values()) for slot in disputed.values())
         running = set(honest).intersection(*deciders)
-        intact = _find_intact(memberships.values(), correct | running)
+        intact = _find_intact(trusts.values(), correct | running)
 
         slots, known = disputed.values(), intact or set()
         do_agree = all(len(slot.find_values(known)) <= 1 for slot in slots)
@@ -77,15 +77,21 @@ class Decisions:
         )
 
 
-def _find_intact(memberships: Iterable[Membership], correct: Set[str]) -> set[str] | None:
-    """The hospitals that are intact under each of some memberships; None if a search gives up."""
+def find_befouled(quorum_sets: QuorumSets, correct: Set[str]) -> set[str]:
+    """The correct members that are not intact; none if the search gives up."""
+    intact = _find_intact([quorum_sets], correct)
+    return set() if intact is None else set(correct).intersection(quorum_sets) - intact
+
+
+def _find_intact(trusts: Iterable[QuorumSets], correct: Set[str]) -> set[str] | None:
+    """The hospitals that are intact under each of some quorum sets; None if a search gives up."""
     from tclearn.consensus.quorums.analysis import Fbas, UndecidedError, deadline, intact
 
     found = set(correct)
-    for members in memberships:
-        faulty = members.nodes.keys() - correct
+    for quorum_sets in trusts:
+        faulty = quorum_sets.keys() - correct
         try:
-            found &= intact(Fbas(members.quorum_sets), faulty, deadline.after(SEARCH_STEPS_MAX))
+            found &= intact(Fbas(quorum_sets), faulty, deadline.after(SEARCH_STEPS_MAX))
         except UndecidedError:
             return None
     return found

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 from itertools import product
 
 from tclearn.config.faults import Partition
+from tclearn.config.schema.units import PPM
 
 from . import Links
 from .relays import Detours
@@ -18,8 +19,13 @@ class BrokenRoutes:
         edges = {} if graph is None else graph.edges
         self.dead_links: list[Link] = [link for link, edge in edges.items() if is_dead(edge)]
         """The links that lose every message, each in one direction."""
+        section = links.section
+        losses_ppm = {edge["loss_ppm"] for edge in edges.values()} or {section.loss_ppm}
+        is_lossy = losses_ppm - {0, PPM} or (section.before_gst and section.before_gst.loss_ppm)
+        self.needs_retransmission = section.retransmit_us is None and bool(is_lossy)
+        """Whether `network.retransmit` would save lost messages; on a dead link it saves none."""
         self._dead = {frozenset(link): link for link in self.dead_links}
-        crashes = () if links.section.relays_when_crashed else links.disturbances.crashes
+        crashes = () if section.relays_when_crashed else links.disturbances.crashes
         self._detours = None
         """None if no route can break."""
         if graph is not None and (crashes or self.dead_links):

@@ -1,6 +1,7 @@
 """The warnings that follow from a run's accounts: hospitals that missed out, and idle faults."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import compress
 from typing import Final
 
 from tclearn.config.scenario import Scenario
@@ -9,8 +10,9 @@ from tclearn.formatting.humanize import abbreviate_names, plural
 from ...adversaries.fault_log import OCCASIONS
 from ...coalition.accounts import Accounts
 from ...coalition.monitor.causes import sort_names
-from ...engine.network import can_lose, resolve_links
+from ...engine.network import resolve_links
 from ...engine.network.broken_routes import BrokenRoutes
+from .timeout_advice import suggest_timeouts
 
 _NAMES_MAX: Final = 12
 _OFTEN: Final = 1 / 4
@@ -24,7 +26,7 @@ def warn_of_hospitals(scenario: Scenario, accounts: Accounts) -> Iterator[str]:
     if late:
         late_count = sum(each.late for each in late.values())
         due = plural(sum(each.due for each in late.values()), "update")
-        remedy = _remedy_lateness(scenario, late)
+        remedy = _remedy_lateness(scenario, accounts, late)
         yield f"{late_count} of {due} of {_list(late)} did not come in time; {remedy}"
     if missed_counts := {name: each.keyless for name, each in honest.items() if each.keyless}:
         yield _describe_keyless(scenario, missed_counts)
@@ -44,14 +46,16 @@ def warn_of_idle_faults(accounts: Accounts) -> Iterator[str]:
         yield f"{fault} never acted, so this run does not test it: {OCCASIONS[kind].value}"
 
 
-def _remedy_lateness(scenario: Scenario, late: Collection[str]) -> str:
+def _remedy_lateness(scenario: Scenario, accounts: Accounts, late: Collection[str]) -> str:
     routes = BrokenRoutes(resolve_links(scenario.network, scenario.hospitals, scenario.seed))
     link = routes.find_any_dead_link(late, scenario.hospitals, 0)
     if link and routes.cuts_all(late, scenario.hospitals, 0):
         return f"nothing crosses the dead link {' - '.join(link)}"
-    if can_lose(scenario.network, scenario.hospitals):
-        return "try network.retransmit, or a longer protocol.proposal_timeout"
-    return "try a longer protocol.proposal_timeout"
+    acted_faults = compress(scenario.faults, (fault.acted for fault in accounts.faults))
+    timeouts = " and ".join(suggest_timeouts("proposal_timeout", accounts, acted_faults))
+    if routes.needs_retransmission:
+        return f"try network.retransmit, or {timeouts}"
+    return f"try {timeouts}"
 
 
 def _describe_keyless(scenario: Scenario, missed_counts: Mapping[str, int]) -> str:

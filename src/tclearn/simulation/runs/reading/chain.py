@@ -34,8 +34,8 @@ def describe_choice(reference: Reference) -> Iterator[str]:
     if reference.rivals:
         branch = "whose model the run tested" if reference.is_scored else "the longest one"
         yield (
-            f"the ledger has forked at block {reference.fork_height}; this output follows the "
-            f"branch of {name}, {branch}; another branch is held by {_join(reference.rivals)}"
+            f"a second certified branch, held by {_join(reference.rivals)}, begins at block "
+            f"{reference.fork_height}; this output follows the branch of {name}, {branch}"
         )
     if reference.damaged:
         copies = plural(len(reference.damaged), "damaged replica")
