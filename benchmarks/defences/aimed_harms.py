@@ -4,7 +4,7 @@
 
 The table is generated: seven unequal clinics, with 3,600 patients of whom 8 % are ill. As in
 `tclearn threshold`, the attacks are chosen against each defence on some seeds, and measured on
-others. The attackers do not adapt within a run.
+others. If updates are averaged, they include the adaptive backdoor.
 """
 
 import argparse

@@ -3,6 +3,7 @@
 import json
 from dataclasses import replace
 from pathlib import Path
+from typing import get_args
 
 import pytest
 
@@ -13,11 +14,12 @@ from tclearn.loading.scenario import parse
 from tclearn.reports.console.report import report_output
 from tclearn.reports.threshold.answer import tabulate_attackers
 from tclearn.reports.threshold.attack_words import ATTACK_WORDS
+from tclearn.reports.threshold.harms import describe_missing_harms
 from tclearn.reports.threshold.model import describe_attack
 from tclearn.reports.threshold.report import tolerance_page
 from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.reports.threshold.text import advise, tolerance_table
-from tclearn.studies.threshold.aimed_harm import AimedHarm
+from tclearn.studies.threshold.aimed_harm import AimedHarm, NoBackdoor
 from tclearn.studies.threshold.attacks import POISONINGS, WITHHOLDINGS, AttackPlan, Role
 from tclearn.studies.threshold.result import (
     FAILURES,
@@ -281,6 +283,19 @@ def test_the_named_lines_fit_80_columns_with_long_names(kinds, names, tmp_path, 
     assert max(map(len, text.splitlines())) <= 80
     lines = text.split("\n\n")[2].splitlines()
     assert [line.split()[0] for line in lines if line[0] != " "] == [*names, "limits", "next"]
+
+
+@pytest.mark.parametrize("verbose", [False, True])
+def test_each_reason_for_trying_no_backdoor_is_printed_and_on_the_page(verbose, tmp_path):
+    explanations = set()
+    for reason in get_args(NoBackdoor):
+        scores = replace(scores_losing(9), no_backdoor=reason)
+        result = store_result(tmp_path, scores, model=Tolerance(tolerated=0, breaks=1))
+        ((_, line),) = describe_missing_harms(scores)
+        assert line in " ".join(plain(tolerance_parts(result, verbose=verbose)).split())
+        assert line in repr(tolerance_page(tmp_path).sections)
+        explanations.add(line.partition("because")[2])
+    assert len(explanations) == len(get_args(NoBackdoor))
 
 
 def test_the_page_denies_no_backdoor_and_draws_no_undecided_failure(tmp_path):

@@ -167,14 +167,53 @@ def find_with_weak_search(monkeypatch, change_rival=lambda plan: plan):
 
 def test_an_aimed_attack_beyond_the_margin_lowers_the_threshold(monkeypatch):
     before, after, harms = find_with_weak_search(monkeypatch)
-    assert (before.tolerated, after.tolerated, after.breaks, harms) == (1, 0, 1, ())
+    assert (before.tolerated, after.tolerated, after.breaks) == (1, 0, 1)
     assert after.attack == "missed-class"
+    assert [(harm.kind, len(harm.hospitals)) for harm, _ in harms] == [
+        ("class", 1),
+        ("backdoor", 1),
+    ]
 
 
 def test_such_an_attack_leaves_the_threshold_open_if_a_seed_lacks_its_trigger(monkeypatch):
     misfit = replace(plant({"absent": 1}).plan, hospitals=("hospital-4",))
     _, after, harms = find_with_weak_search(monkeypatch, lambda _: misfit)
     assert (after.tolerated_here, after.decided, len(harms)) == ((0, 1), False, 2)
+
+
+def measure_quickly(folder, monkeypatch, *settings):
+    monkeypatch.setattr(measuring, "open_engine", lambda *_: nullcontext(Here()))
+    scenario = parse(TURNS, "turns", overrides=["hospitals=4", "rounds=3", *settings])
+    with measuring.measure_tolerance(scenario, folder, margin=3, seeds=2, quick=True) as result:
+        return result
+
+
+def test_poisoners_try_a_backdoor_even_if_one_silent_hospital_stops_the_rule(tmp_path, monkeypatch):
+    rule = "combination={rules: [multi-krum], declared_faulty: 2}"
+    result = measure_quickly(tmp_path, monkeypatch, "hospitals=7", "training.scheme=fedavg", rule)
+    model = result.thresholds["model"]
+    assert (model.tolerated, model.attack) == (0, "silence")
+    _, backdoor = result.scores.aimed
+    assert (len(backdoor.hospitals), result.scores.no_backdoor) == (2, None)
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        (["training.scheme=fedavg"], "no-attacker"),
+        (["data=relapse", "task=survival"], "no-classes"),
+        (["rounds=5"], "no-trigger"),
+    ],
+)
+def test_a_threshold_without_a_backdoor_says_why(settings, reason, tmp_path, monkeypatch):
+    only_poison(monkeypatch)
+    if reason == "no-trigger":
+        keep_attacks(monkeypatch, "nan")
+        monkeypatch.setattr(search, "_QUICK_ATTACKS", ["nan"])
+        monkeypatch.setattr(aims, "_list_marks", lambda *_: ())
+    scores = measure_quickly(tmp_path, monkeypatch, *settings).scores
+    assert scores.no_backdoor == reason
+    assert "backdoor" not in [harm.kind for harm in scores.aimed]
 
 
 def test_other_tasks_have_no_aimed_harms():

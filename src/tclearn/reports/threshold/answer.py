@@ -29,7 +29,8 @@ def state_answer(rows: Mapping[str, Tolerance], size: int, scores: ModelScores |
     least, most = model.tolerated_here or (0, 0)
     if least != most and model.certainty is not Certainty.LOWER_BOUND:
         of_model += " attackers"  # a bare range reads as that of the score
-    return f"{state_ledger(rows, size)}; {of_model}{state_harms(scores)}"
+    harms = state_harms(scores, "but" if model.tolerated else "and")
+    return f"{state_ledger(rows, size)}; {of_model}{harms}"
 
 
 def state_ledger(rows: Mapping[str, Tolerance], size: int) -> str:

@@ -1,10 +1,10 @@
 """Words for what the tolerated attackers can still do: have a class missed, or plant a backdoor."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
-from tclearn.studies.threshold.aimed_harm import AimedHarm
+from tclearn.studies.threshold.aimed_harm import AimedHarm, NoBackdoor
 from tclearn.studies.threshold.result import ModelScores
 
 VICTIMS: Final = {
@@ -13,6 +13,12 @@ VICTIMS: Final = {
 }
 """What the rates of each harm count; the gap takes its label."""
 _DEEDS: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
+_PLURALS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
+_REASONS: Final[Mapping[NoBackdoor, str]] = {
+    "no-classes": "the model is not a classifier",
+    "no-attacker": "no attacker was found to be tolerated",
+    "no-trigger": "G offers no trigger that can be tested on T",
+}
 
 
 def count_harming(scores: ModelScores | None) -> int | None:
@@ -21,7 +27,7 @@ def count_harming(scores: ModelScores | None) -> int | None:
     return next((len(harm.hospitals) for harm in harms if harm.may_be_serious), None)
 
 
-def state_harms(scores: ModelScores | None) -> str:
+def state_harms(scores: ModelScores | None, conjunction: str = "but") -> str:
     """The headline's clause on serious harms, with its comma; empty without any."""
     serious = [harm for harm in scores.aimed if harm.may_be_serious] if scores else []
     deeds = []
@@ -29,7 +35,7 @@ def state_harms(scores: ModelScores | None) -> str:
         verb = "can" if harm.is_serious and harm.finding == "shown" else "may"
         deeds.append(f"{verb} {_DEEDS[harm.kind].format(harm.label)}")
     count = count_harming(scores)
-    return f", but {plural(count, 'attacker')} {join_names(deeds)}" if count else ""
+    return f", {conjunction} {plural(count, 'attacker')} {join_names(deeds)}" if count else ""
 
 
 def describe_harms(scores: ModelScores, *, is_brief: bool = False) -> Iterator[tuple[str, str]]:
@@ -43,6 +49,14 @@ def describe_harms(scores: ModelScores, *, is_brief: bool = False) -> Iterator[t
             runs = plural(harm.seeds, "run")
             line += f"; in {runs}, this attack cost the score {harm.score_drop * 100:z.1f} points"
         yield harm.kind, line
+
+
+def describe_missing_harms(scores: ModelScores) -> Iterator[tuple[str, str]]:
+    """Yield a named line on the harms that were not measured, with the reason if it is known."""
+    measured = {harm.kind for harm in scores.aimed}
+    if missing := [words for kind, words in _PLURALS.items() if kind not in measured]:
+        reason = f", because {_REASONS[scores.no_backdoor]}" if scores.no_backdoor else ""
+        yield "untried", join_names(missing) + reason
 
 
 def _describe_rates(harm: AimedHarm) -> str:

@@ -10,7 +10,7 @@ from tclearn.studies.estimation.sides import compare
 from tclearn.studies.threshold.result import GroupDrop, ModelScores, ScoreDrop
 
 from .attack_words import label_poison, word_attack
-from .harms import describe_harms
+from .harms import describe_harms, describe_missing_harms
 
 NAMES_MAX: Final = 6
 """The most hospitals that a line names."""
@@ -56,6 +56,7 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     yield from explain_silence(scores)
     yield "margin", f"the model goes bad if it loses more than {scores.margin * 100:g} points"
     yield from describe_harms(scores)
+    yield from describe_missing_harms(scores)
     yield from _describe_limits(scores)
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from tclearn.formatting.humanize import join_names, plural
+from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Facts, Paragraph, Part, Span, bold
 from tclearn.formatting.shell import quote_word
 from tclearn.simulation.runs.stored.sentences import warns_of_endless_delay
@@ -17,7 +17,7 @@ from .answer import (
     tabulate_attackers,
     word_margin,
 )
-from .harms import describe_harms
+from .harms import describe_harms, describe_missing_harms
 from .model import describe_attack, describe_global_set, explain_silence, list_framing, list_plans
 from .text import (
     PAGE_FILE,
@@ -33,7 +33,6 @@ from .votes import tabulate_counts
 
 _NAME_WIDTH: Final = 10
 _STUDIES: Final = ("ledger", "model", "votes")
-_HARMS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
 
 
 def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterator[Part]:
@@ -66,10 +65,8 @@ def _summarise_attacks(result: FaultTolerance) -> Iterator[tuple[str, str]]:
         verb = "may break" if model.may_tolerate_break else "breaks"
         yield "attack", f"the model {verb} with {plural(model.breaks, 'attacker')}: {attack}"
         yield from explain_silence(scores)
-    harms = dict(describe_harms(scores, is_brief=True))
-    yield from harms.items()
-    if model.tolerated and (untried := [_HARMS[kind] for kind in _HARMS if kind not in harms]):
-        yield "untried", join_names(untried)
+    yield from describe_harms(scores, is_brief=True)
+    yield from describe_missing_harms(scores)
 
 
 def _list_limits(result: FaultTolerance) -> Iterator[str]:

@@ -7,9 +7,10 @@ from typing import TypeAlias
 from tclearn.config.errors import DataMismatchError
 from tclearn.config.faults import Fault
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.learning_sections import CLASSIFICATION
 
 from .aimed_attacks import measure_aimed_harms
-from .aimed_harm import AimedHarm
+from .aimed_harm import AimedHarm, NoBackdoor
 from .attacks import AttackPlan
 from .declared_attacks import read_declared_plan
 from .model_threshold import ModelThreshold
@@ -28,16 +29,24 @@ def find_threshold_and_harms(
 ) -> tuple[ModelThreshold, ShownHarms]:
     """The model's threshold under aimed attacks too, and the harms of those whom it tolerates.
 
+    If it tolerates nobody, the harms are those that have shown this. If silence has shown it
+    instead, they are those of as many poisoners as the mean score tolerates.
+
     Args:
         find_threshold: Finds the threshold, given the plans that rival the search's winners.
             Repeating it is cheap, because the engine remembers its runs.
         declared: The scenario's faults.
     """
+
+    def measure_harms(winner: AttackPlan, seed_count: int) -> ShownHarms:
+        return list(measure_aimed_harms(scorer, winner, seed_count, declared, quick=quick))
+
     rivals: list[AttackPlan] = []
+    harms: ShownHarms = ()
     model = find_threshold(rivals)
     while count := model.tolerance.tolerated:
         winner = model.attacks[count - 1]
-        harms = list(measure_aimed_harms(scorer, winner, model.scores.seeds, declared, quick=quick))
+        harms = measure_harms(winner, model.scores.seeds)
         costly = [plan for plan in _list_costly(harms, winner, scorer.margin) if plan not in rivals]
         if not costly:
             return model, harms
@@ -46,7 +55,22 @@ def find_threshold_and_harms(
             model = find_threshold(rivals)
         except DataMismatchError:  # the split of a further seed lacks a trigger's category
             return _leave_open(model), harms
-    return model, ()
+    if not harms and model.tolerated_poison is not None:
+        harms = measure_harms(model.tolerated_poison, model.scores.seeds)
+    return model, harms
+
+
+def explain_no_backdoor(
+    scenario: Scenario, model: ModelThreshold, harms: ShownHarms
+) -> NoBackdoor | None:
+    """Why the result of `find_threshold_and_harms` has no backdoor; None if it has one."""
+    if any(harm.kind == "backdoor" for harm, _ in harms):
+        return None
+    if scenario.task != CLASSIFICATION:
+        return "no-classes"
+    if not (harms or model.tolerance.tolerated or model.tolerated_poison):
+        return "no-attacker"
+    return "no-trigger"
 
 
 def _list_costly(harms: ShownHarms, winner: AttackPlan, margin: float) -> Iterator[AttackPlan]:

@@ -12,6 +12,14 @@ AIMED_MARGIN: Final = 0.1
 HarmKind: TypeAlias = Literal["class", "backdoor"]
 """Whether the attackers make the model miss a class, or obey a trigger."""
 
+NoBackdoor: TypeAlias = Literal["no-classes", "no-attacker", "no-trigger"]
+"""Why no backdoor was measured.
+
+no-classes   The model is not a classifier.
+no-attacker  The mean score tolerates no attacker.
+no-trigger   The data offer no trigger, or no patients on whom to test one.
+"""
+
 HarmFinding: TypeAlias = Literal["idle", "untested", "none", "possible", "shown"]
 """What the runs say of a harm.
 

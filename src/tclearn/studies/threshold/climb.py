@@ -137,6 +137,13 @@ class Climb:
                 self._try(count, [self.seed_count])
             self._list_drops(count)
 
+    def find_tolerated_poison(self) -> AttackPlan | None:
+        """The worst poison at the ledger's limit, if it was measured and is within the margin."""
+        rung = self._poison_at_limit
+        if rung is None or self._exceeds(rung.drop) or rung.drop.untested:
+            return None
+        return rung.attack if rung.drop.decided or self._quick else None
+
     def find_unlisted_break(self) -> ScoreDrop | None:
         """The break that an unfinished bisection has found beyond `drops`, if it has found one."""
         _, broken = self._find_bracket()
@@ -174,7 +181,7 @@ class Climb:
     def _bisect(self, held: int, broken: int) -> int:
         """The next number between two tried ones: the middle, unless cheap runs can tell better."""
         silence = self._tried[broken].attack
-        if self._find_tolerated_poison() is None or silence.name != "silence":
+        if self.find_tolerated_poison() is None or silence.name != "silence":
             return (held + broken) // 2
 
         def seems_to_break(count: int) -> bool:
@@ -235,13 +242,6 @@ class Climb:
         choice = replace(choice, attack=poison, framing=framing)
         return self._measure_enough(choice, self._seed_steps)
 
-    def _find_tolerated_poison(self) -> AttackPlan | None:
-        """The worst poison at the ledger's limit, if it was measured and is within the margin."""
-        rung = self._poison_at_limit
-        if rung is None or self._exceeds(rung.drop) or rung.drop.untested:
-            return None
-        return rung.attack if rung.drop.decided or self._quick else None
-
     def _measure_enough(self, choice: AttackChoice, seed_steps: Sequence[int]) -> _Rung:
         """Add seeds until a drop is decided, or there are no more."""
         for seed_count in seed_steps:
@@ -296,7 +296,7 @@ class Climb:
         # A final may choose badly, so the plans of other numbers compete too.
         fewer = self._tried.get(self._find_tried_below(count))
         # More hospitals that withhold may halt the ledger, which has a row of its own.
-        if fewer and not fewer.attack.withholds and self._find_tolerated_poison() is None:
+        if fewer and not fewer.attack.withholds and self.find_tolerated_poison() is None:
             yield self._search.resize(fewer.attack, count)
         if count in self._replayed:
             yield self._replayed[count].attack
@@ -332,7 +332,7 @@ class Climb:
         if count > self._searched_max:
             self._scorer.meter.begin_step(cost / 2)
             return self._search.extend(count)
-        if poison := self._find_tolerated_poison():
+        if poison := self.find_tolerated_poison():
             self._scorer.meter.begin_step(cost / 2)
             return self._search.choose_against(poison, count, quick=self._quick)
         self._scorer.meter.begin_step(cost, cost * (self._count_later_searches(count) + 1 / 2))

@@ -38,7 +38,7 @@ from ..results_schema import StudyFacts
 from ..running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_command
 from ..storage.store import THRESHOLD_FILE
 from .aimed_attacks import AIMED_ATTACKS
-from .aimed_breaks import ShownHarms, find_threshold_and_harms
+from .aimed_breaks import ShownHarms, explain_no_backdoor, find_threshold_and_harms
 from .attacks import AttackPlan
 from .break_scenarios import design_model_break, run_ledger_break
 from .defences import GAIN_SEEDS, try_defences
@@ -330,6 +330,8 @@ def _add_model(
         )
 
     model, harms = find_threshold_and_harms(scorer, find_threshold, scenario.faults, quick=quick)
+    reason = explain_no_backdoor(scenario, model, harms)
+    model = replace(model, scores=replace(model.scores, no_backdoor=reason))
     measurement.add_model(model)
     _add_aimed_harms(measurement, folder, scorer, model.scores, harms)
 

@@ -37,6 +37,8 @@ class ModelThreshold:
     scores: ModelScores
     attacks: tuple[AttackPlan, ...]
     """The worst attack by one hospital, by two, and so on; the last may break the margin."""
+    tolerated_poison: AttackPlan | None = None
+    """If silence broke the model, the worst poison at the ledger's limit, if that is tolerated."""
 
 
 def find_model_threshold(
@@ -94,7 +96,12 @@ def _read_climb(scorer: Scorer, search: WorstAttackSearch, climb: Climb) -> Mode
         count_max = count - 1 if unlisted.decided else count
         note = f"{plural(count, 'attacker')} exceeded the margin, and fewer may"
     tolerance = _read_tolerance(climb.drops, scorer.margin, count_max).with_note(note)
-    return ModelThreshold(_check_margin(tolerance, scores), scores, tuple(climb.attacks))
+    return ModelThreshold(
+        _check_margin(tolerance, scores),
+        scores,
+        tuple(climb.attacks),
+        climb.find_tolerated_poison(),
+    )
 
 
 def _as_provisional(model: ModelThreshold) -> ModelThreshold:
@@ -162,7 +169,7 @@ def _confirm(scorer: Scorer, model: ModelThreshold) -> ModelThreshold:
     tolerance = model.tolerance
     if not scores.confirmed:
         tolerance = replace(tolerance, contradicted=True, decided=False, provisional=True)
-    return ModelThreshold(tolerance, scores, model.attacks)
+    return replace(model, tolerance=tolerance, scores=scores)
 
 
 def _describe_test_set(honest: Rows) -> HeldOutSet | None:

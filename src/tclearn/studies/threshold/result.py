@@ -9,7 +9,7 @@ from typing import Any, Final, Literal, Self, TypeAlias
 from tclearn.config.scenario import Scenario
 
 from ..estimation.sides import compare
-from .aimed_harm import AimedHarm
+from .aimed_harm import AimedHarm, NoBackdoor
 
 FAILURES: Final = {
     "model": "the model goes bad",
@@ -261,8 +261,10 @@ class ModelScores:
     constant: float | None = None
     """The mean score of a prediction that sees no feature; None if it has none."""
     aimed: tuple[AimedHarm, ...] = ()
-    """The harms to one class and by a trigger. Empty without classes, if no attacker is tolerated,
-    and in results up to release 0.7.0."""
+    """The harms to one class and by a trigger; empty in results up to release 0.7.0."""
+    no_backdoor: NoBackdoor | None = None
+    """Why `aimed` has no backdoor; None if it has one, if the measurement was stopped before, and
+    in results up to release 0.12.0."""
     global_patients: int | None = None
     """The patients of the shared validation set G in the first seed."""
     poison_at_limit: ScoreDrop | None = None
