@@ -74,18 +74,18 @@ def predict_screening(
     A result is omitted if noise of `worst_error` in the decrypted scores can change it.
     """
     spec, weights, volunteers, patients = _prepare_test_set(cohort, file, count, seed)
-    threshold = _threshold_of(cut_off)
-    clear = scores(build_scorer(spec, weights, volunteers, threshold), patients.features[:])
+    scorer = build_scorer(spec, weights, volunteers, _threshold_of(cut_off))
+    clear = scores(scorer, patients.features[:])
     learned, labels = _score_as_learned(spec, weights, patients), patients.labels
 
     def grade(decrypted: NDArray[Any]) -> dict[str, Any]:
         return _grade_scores(
-            learned, clear, decrypted, labels, cohort.class_names, threshold
+            learned, clear, decrypted, labels, cohort.class_names, cut_off
         ).as_json()
 
     helpful_noise = np.where(labels == 1, worst_error, -worst_error)
     best, worst = grade(clear + helpful_noise), grade(clear - helpful_noise)
-    keys = ["patients", "auc_learned"]
+    keys = ["patients", "auc_learned", "cut_off"]
     if best["auc_encrypted"] == worst["auc_encrypted"]:
         keys += ["auc_encrypted"]
     if best["diagnoses"] == worst["diagnoses"]:  # so no patient can change class
@@ -135,8 +135,7 @@ def screen_cohort(
         DataError: The patients are not made for this model.
         SpecError: The model is too deep or too large.
     """
-    threshold = _threshold_of(cut_off)
-    scorer = build_scorer(spec, weights, volunteers, threshold)
+    scorer = build_scorer(spec, weights, volunteers, _threshold_of(cut_off))
     form, costs, decrypted = describe_scorer(scorer), Costs(), list[float]()
     sees: Mapping[str, tuple[str, ...]] = {}
     rng = stream(seed, "cover")
@@ -150,11 +149,10 @@ def screen_cohort(
     learned = _score_as_learned(spec, weights, patients)
     clear = scores(scorer, patients.features[:])
     graded = _grade_scores(
-        learned, clear, np.array(decrypted), patients.labels, class_names, threshold
+        learned, clear, np.array(decrypted), patients.labels, class_names, cut_off
     )
     arithmetic = _count_arithmetic(artefacts.evaluator, artefacts.score, graded.worst_error)
-    probability = None if cut_off is None else cut_off.probability
-    return replace(graded, costs=costs, sees=sees, arithmetic=arithmetic, cut_off=probability)
+    return replace(graded, costs=costs, sees=sees, arithmetic=arithmetic)
 
 
 def _threshold_of(cut_off: CutOff | None) -> float:
@@ -174,10 +172,11 @@ def _grade_scores(
     decrypted: NDArray[Any],
     labels: Labels,
     class_names: Sequence[str],
-    threshold: float,
+    cut_off: CutOff | None,
 ) -> Screening:
     """Compare decrypted scores with the trained model's, with plaintext, and with the truth."""
     has_both_classes = len(set(labels.tolist())) > 1
+    threshold = _threshold_of(cut_off)
     called_ill = decrypted > threshold
     return Screening(
         patients=len(labels),
@@ -188,6 +187,7 @@ def _grade_scores(
         worst_error=float(np.abs(decrypted - clear).max()),
         costs=Costs(),
         diagnoses=_diagnoses(called_ill, labels == 1, class_names),
+        cut_off=None if cut_off is None else cut_off.probability,
     )
 
 
