@@ -68,7 +68,7 @@ def keep(directory: Path) -> None:
     searched = results["thresholds"] and results["question"]["search"] != "every"
     cells = [] if searched and "keep" not in table else results["cells"]
     stored = {
-        **_without(results, "fault_axes", "condition_axes", "outranked"),
+        **_without(results, "fault_axes", "condition_axes", "outranked", "beaten_by"),
         "made": {"on": study["started"][:10], "sources": sources, "commit": commit},
         "cells": [_trim_cell(cell, wanted, directory) for cell in cells],
         "thresholds": [_without(each, "probes") for each in results["thresholds"]],
