@@ -9,22 +9,22 @@ from typing import Any, Final, NamedTuple
 from .identity_cache import SEAL_ENTRIES_MAX
 
 ITEM_SIZES: Final = range(64, 8192)
-"""Bytes of the items that are kept. An item is looked up by its first 64."""
+"""The sizes in bytes of the items that are cached. An item is looked up by its first 64 bytes."""
 ITEM_CONTAINERS_MAX: Final = 8
-"""Arrays and maps in an item that is kept; each takes far more memory than bytes."""
+"""The maximum number of arrays and maps in a cached item; each takes far more memory than bytes."""
 
 
 class CachedItem(NamedTuple):
     """An item of an array, and what decoding it counts towards the limits of an encoding."""
 
     encoding: bytes
-    """All its bytes."""
+    """The item's complete encoding."""
     value: Any
-    """Their decoded value. Readers share it, and must not change it."""
+    """The decoded value. Readers share it, and must not change it."""
     depth: int
-    """The arrays and maps around it."""
+    """The number of arrays and maps that enclose the item."""
     container_count: int
-    """The arrays and maps in it, itself included."""
+    """The number of arrays and maps in the item, including the item itself."""
 
 
 class DecodeCache:

@@ -39,7 +39,8 @@ DEPTH_MAX: Final = 16
 """The deepest nesting of arrays and maps; a value that is neither has depth 0."""
 
 CONTAINERS_MAX: Final = 2**21
-"""The most arrays and maps in an encoding. One encoded byte can become 240 bytes in memory."""
+"""The maximum number of arrays and maps in an encoding. One encoded byte can become 240 bytes in
+memory."""
 
 SHORT_KEYS_MAX: Final = 4096
 """The number of keys under 24 bytes that are cached with their encodings."""
@@ -58,7 +59,7 @@ _SIMPLE: Final = {False: b"\xf4", True: b"\xf5", None: b"\xf6"}
 _KINDS: Final = frozenset({str, bytes, int, bool, NoneType, list, tuple, dict, Encoded})
 
 # The values whose encoding is a single byte: {that byte: the value}.
-_WHOLE: Final[dict[int, Value]] = {
+_SINGLE_BYTE_VALUES: Final[dict[int, Value]] = {
     **{_UNSIGNED << 5 | n: n for n in range(24)},
     **{_NEGATIVE << 5 | n: -1 - n for n in range(24)},
     **{head[0]: value for value, head in _SIMPLE.items()},
@@ -183,9 +184,9 @@ class _DecoderState:
     """The state of one call of `decode`."""
 
     room: int
-    """Arrays and maps that may still follow."""
+    """The number of arrays and maps that may still follow."""
     known: DecodeCache | None
-    """Items that need not be read again."""
+    """The cache of items that need not be decoded again."""
 
 
 def decode(data: bytes, *, size_max: int = SIZE_MAX, known: DecodeCache | None = None) -> Value:
@@ -216,7 +217,7 @@ def decode(data: bytes, *, size_max: int = SIZE_MAX, known: DecodeCache | None =
 
 
 def is_cut_short(data: bytes) -> bool:
-    """Whether these bytes are the beginning of an encoding that goes on behind them."""
+    """Whether these bytes are a truncated encoding: a valid beginning without its end."""
     try:
         decode(data)
     except CutShortError:
@@ -231,95 +232,95 @@ def _decode(data: bytes, start: int, depth: int, reading: _DecoderState) -> tupl
     head = data[start]
     major = head >> 5
     argument = head & 0x1F
-    at = start + 1
+    offset = start + 1
     if major > _MAP:
-        if head in _WHOLE:
-            return _WHOLE[head], at
+        if head in _SINGLE_BYTE_VALUES:
+            return _SINGLE_BYTE_VALUES[head], offset
         raise EncodingError(f"offset {start}: expected no float or tag, found {head:#04x}")
     if argument > 23:
-        argument, at = _read_argument(data, start)
+        argument, offset = _read_argument(data, start)
     if major == _BYTES:
-        end = at + argument
-        return data[at:end], end
+        end = offset + argument
+        return data[offset:end], end
     if major == _TEXT:
-        end = at + argument
+        end = offset + argument
         try:
-            return str(data[at:end], "utf-8"), end
+            return str(data[offset:end], "utf-8"), end
         except UnicodeDecodeError:
             raise _decoding_error(data, start, end, "text in UTF-8") from None
     if major == _UNSIGNED:
-        return argument, at
+        return argument, offset
     if major == _NEGATIVE:
-        return -1 - argument, at
+        return -1 - argument, offset
     if depth == DEPTH_MAX:
         raise EncodingError(f"offset {start}: expected at most {DEPTH_MAX} nested arrays and maps")
     reading.room -= 1
     if reading.room < 0:
         raise EncodingError(f"offset {start}: expected at most {CONTAINERS_MAX} arrays and maps")
     if major == _MAP:
-        return _decode_map(data, at, argument, depth + 1, reading)
-    return _decode_array(data, at, argument, depth + 1, reading)
+        return _decode_map(data, offset, argument, depth + 1, reading)
+    return _decode_array(data, offset, argument, depth + 1, reading)
 
 
 def _decode_array(
-    data: bytes, at: int, count: int, depth: int, reading: _DecoderState
+    data: bytes, offset: int, count: int, depth: int, reading: _DecoderState
 ) -> tuple[list[Value], int]:
     items = []
     cache = reading.known
     for _ in range(count):
-        if cache is not None and data[at] >> 5 == _MAP:
-            item, at = _decode_once(data, at, depth, reading, cache)
+        if cache is not None and data[offset] >> 5 == _MAP:
+            item, offset = _decode_once(data, offset, depth, reading, cache)
         else:
-            item, at = _decode(data, at, depth, reading)
+            item, offset = _decode(data, offset, depth, reading)
         items.append(item)
-    return items, at
+    return items, offset
 
 
 def _decode_once(
-    data: bytes, at: int, depth: int, reading: _DecoderState, cache: DecodeCache
+    data: bytes, offset: int, depth: int, reading: _DecoderState, cache: DecodeCache
 ) -> tuple[Value, int]:
     """Read an item of an array, from the cache if possible; return it and the offset after it."""
-    item = cache.find(data, at, depth)
+    item = cache.find(data, offset, depth)
     room = reading.room
     if item is not None and item.container_count <= room:
         reading.room -= item.container_count
-        return item.value, at + len(item.encoding)
-    value, end = _decode(data, at, depth, reading)
-    if end <= len(data) and end - at in ITEM_SIZES:
-        cache.keep(CachedItem(data[at:end], value, depth, room - reading.room))
+        return item.value, offset + len(item.encoding)
+    value, end = _decode(data, offset, depth, reading)
+    if end <= len(data) and end - offset in ITEM_SIZES:
+        cache.keep(CachedItem(data[offset:end], value, depth, room - reading.room))
     return value, end
 
 
 def _decode_map(
-    data: bytes, at: int, count: int, depth: int, reading: _DecoderState
+    data: bytes, offset: int, count: int, depth: int, reading: _DecoderState
 ) -> tuple[dict[str, Value], int]:
     entries: dict[str, Value] = {}
     previous = b""
-    end = at
+    end = offset
     try:
         for _ in range(count):
-            if data[at] in _SHORT_KEY:  # read in place: the audit spends its time in this loop
-                end = at + _SHORT_KEY[data[at]]
-                key = _short_key(data[at:end])
+            if data[offset] in _SHORT_KEY:  # read in place: the audit spends its time in this loop
+                end = offset + _SHORT_KEY[data[offset]]
+                key = _short_key(data[offset:end])
             else:
-                start, end = _text_bounds(data, at)
+                start, end = _text_bounds(data, offset)
                 key = str(data[start:end], "utf-8")
-            encoded = data[at:end]
+            encoded = data[offset:end]
             if encoded <= previous:
-                raise _decoding_error(data, at, end, "a key that sorts after the last one")
+                raise _decoding_error(data, offset, end, "a key that sorts after the last one")
             previous = encoded
-            entries[key], at = _decode(data, end, depth, reading)
+            entries[key], offset = _decode(data, end, depth, reading)
     except UnicodeDecodeError:
-        raise _decoding_error(data, at, end, "text in UTF-8") from None
-    return entries, at
+        raise _decoding_error(data, offset, end, "text in UTF-8") from None
+    return entries, offset
 
 
 def _text_bounds(data: bytes, start: int) -> tuple[int, int]:
     """Read the head of a text at an offset; return where its bytes begin and end."""
     if data[start] >> 5 != _TEXT:
         raise EncodingError(f"offset {start}: expected text, found {data[start]:#04x}")
-    size, at = _read_argument(data, start)
-    return at, at + size
+    size, offset = _read_argument(data, start)
+    return offset, offset + size
 
 
 @lru_cache(SHORT_KEYS_MAX)
@@ -330,17 +331,17 @@ def _short_key(encoded: bytes) -> str:
 def _read_argument(data: bytes, start: int) -> tuple[int, int]:
     """Read the argument of the head at an offset; return it and the offset after it."""
     information = data[start] & 0x1F
-    at = start + 1
+    offset = start + 1
     if information < 24:
-        return information, at
-    if information == 24 and data[at] > 23:  # a shortcut, mostly for the lengths of digests
-        return data[at], at + 1
+        return information, offset
+    if information == 24 and data[offset] > 23:  # a shortcut, mostly for the lengths of digests
+        return data[offset], offset + 1
     if information not in _WIDTHS:
         raise EncodingError(f"offset {start}: expected a definite length, found {data[start]:#04x}")
-    width, least = _WIDTHS[information]
-    end = at + width
-    argument = int.from_bytes(data[at:end])
-    if argument < least:
+    width, smallest_argument = _WIDTHS[information]
+    end = offset + width
+    argument = int.from_bytes(data[offset:end])
+    if argument < smallest_argument:
         raise _decoding_error(data, start, end, f"the shortest form of {argument}")
     return argument, end
 

@@ -8,7 +8,7 @@ from tclearn.errors import Error
 
 
 class CryptoError(Error):
-    """The root of the family; never raised itself."""
+    """The base class of this package's errors; never raised itself."""
 
 
 class EncodingError(CryptoError):
@@ -25,7 +25,7 @@ class SignatureError(CryptoError):
     def __init__(self, message: str, *, found: str | None = None) -> None:
         super().__init__(message)
         self.found = found or message
-        """What was found, for a caller that says itself whose signature it expected."""
+        """A description of what was found, for callers that word the expectation themselves."""
 
 
 class ProviderError(CryptoError):
@@ -57,11 +57,11 @@ class HomomorphicError(CryptoError):
 
 
 class ChannelError(CryptoError):
-    """An encrypted message, a handshake or a record is refused, or a key is invalid."""
+    """An encrypted message, a handshake or a record is rejected, or a key is invalid."""
 
 
 class StepError(CryptoError):
-    """One of the six steps towards a learner refuses a certificate, a key, records or a model."""
+    """A certificate, key, batch of records or model fails a check in `crypto.pki`."""
 
 
 class EncryptedFileError(CryptoError):

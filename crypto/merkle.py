@@ -14,7 +14,7 @@ from .digest import DIGEST_SIZE, Digest, sha256
 from .errors import MerkleError
 
 LEAVES_MAX: Final = 2**64 - 1
-"""The most leaves of a tree: the size is a uint64 wherever it is written."""
+"""The maximum number of leaves in a tree: the size is a uint64 wherever it is written."""
 
 EMPTY_ROOT: Final = sha256(b"")
 """The root of the tree without leaves."""

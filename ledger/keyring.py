@@ -86,7 +86,7 @@ class Keyring:
         """Take in the next block of the chain.
 
         Args:
-            value: Its core hash.
+            value: The core hash of the block.
             history: The membership history according to the chain itself.
         """
         self._last = block

@@ -124,7 +124,7 @@ def check_seal(
 
     Args:
         block: A block that the chain has taken in.
-        value: Its core hash.
+        value: The core hash of the block.
         context: The members that may decide.
         leader: The node that may propose this block: `ChainState.leader` before it.
     """
@@ -311,7 +311,7 @@ def check_votes(
     """Yield the violations of a block's certificate, and the signatures to verify.
 
     Args:
-        value: Its core hash.
+        value: The core hash of the block.
         context: The members that may decide, and the owner whose quorum set must be satisfied.
         code: The finding code of an invalid signature.
     """
@@ -375,7 +375,7 @@ def sealed_statements(
 
     Args:
         block: A block of the chain.
-        value: Its core hash.
+        value: The core hash of the block.
         context: The keys and quorum sets of the chain.
     """
     core = block.core
@@ -464,7 +464,7 @@ def valid_votes(
 
     Args:
         block: A block of the chain.
-        value: Its core hash.
+        value: The core hash of the block.
         context: The keys and quorum sets of the chain.
         verify: Verifies the signatures.
     """

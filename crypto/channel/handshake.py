@@ -32,7 +32,7 @@ MESSAGE_SIZE_MAX: Final = 8192
 """The longest message of a handshake, in bytes: a KEM key and an ML-DSA-87 signature."""
 
 SECRET_SIZE: Final = 32
-"""Bytes from which the keys of a session follow."""
+"""The size of the shared secret from which a session's keys derive, in bytes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class Link:
     chain: Digest
     """The id of the coalition's chain."""
     epoch: int
-    """Its epoch: keys are valid in one epoch only."""
+    """The key epoch. A session's keys are valid in one epoch only."""
     low: NodeId
     """The initiator: the member whose name sorts first."""
     high: NodeId
@@ -65,7 +65,7 @@ class SessionKeys:
     """The two keys of a session. Secret."""
 
     link: Link
-    """The session that they belong to."""
+    """The session that the keys belong to."""
     upward: bytes = field(repr=False)
     """The key for messages from ``low``."""
     downward: bytes = field(repr=False)

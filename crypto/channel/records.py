@@ -24,7 +24,7 @@ WINDOW: Final = 1024
 """How many of the latest record numbers a receiver remembers."""
 
 RECORDS_MAX: Final = 2**32
-"""The most records under one key. More need a new session."""
+"""The maximum number of records under one key. More need a new session."""
 
 OVERHEAD: Final = 24
 """Bytes that a record adds to its message: number and tag."""

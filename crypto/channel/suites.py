@@ -29,7 +29,7 @@ from ..keys.providers.choice import liboqs_ml_kem
 from . import x_wing
 
 KEM_SEED_SIZE: Final = 32
-"""Bytes that a key pair is made from."""
+"""The size of the seed from which a key pair is derived, in bytes."""
 
 _ML_KEM_KEY_SIZE: Final = 1184
 _ML_KEM_SEED_SIZE: Final = 64
@@ -56,7 +56,7 @@ class Suite(StrEnum):
 
     @property
     def kem(self) -> hpke.KEM:
-        """The library's name of its KEM."""
+        """The identifier of this suite's KEM in the `cryptography` library."""
         return hpke.KEM.MLKEM768_X25519 if self is Suite.HYBRID else hpke.KEM.X25519
 
 
@@ -76,7 +76,7 @@ class KemPrivateKey:
     public_key: KemPublicKey
     """The key that messages are encrypted to."""
     handle: Any = field(repr=False, compare=False)
-    """The key of `cryptography`."""
+    """The key as an object of the `cryptography` library."""
     secret: bytes = field(repr=False, compare=False)
     """X25519: the private key. X-Wing: the seed of ML-KEM-768, then the key of X25519."""
 

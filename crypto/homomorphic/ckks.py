@@ -39,7 +39,7 @@ from .seal import (
 )
 
 STEPS_MAX: Final = 64
-"""The most rotation keys of one evaluator: each has up to 14 MB."""
+"""The maximum number of rotation keys in one evaluator; each takes up to 14 MB."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,7 +118,7 @@ class CkksKey:
         return f"<CKKS key of degree {self.parameters.degree}>"
 
     def secret(self) -> bytes:
-        """Return the key's backup: it decrypts everything."""
+        """Return the serialised secret key, as a backup. It decrypts everything."""
         return save(self._generator.secret_key())
 
     def public_key(self) -> bytes:
@@ -291,7 +291,7 @@ class CkksEvaluator:
         return self._rescale(Encrypted(self.parameters, product, level))
 
     def _require_level(self, levels: int) -> None:
-        """Refuse to multiply operands that have no level left."""
+        """Raise an error if the operands have no level left for a multiplication."""
         if levels == 0:
             raise HomomorphicError(
                 f"expected at most {self.parameters.depth} levels of multiplication, found one more"
@@ -345,8 +345,8 @@ def _scales(parameters: CkksParameters) -> tuple[float, ...]:
     return tuple(reversed(scales))
 
 
-def _encode(parameters: CkksParameters, values: ArrayLike, beside: Encrypted | None = None) -> Any:
-    """Encode numbers as a plaintext of the top level, or of the level of the operand `beside`."""
+def _encode(parameters: CkksParameters, values: ArrayLike, operand: Encrypted | None = None) -> Any:
+    """Encode numbers as a plaintext of the top level, or of the level of the operand `operand`."""
     numbers = np.asarray(values, np.float64)
     if numbers.ndim != 1 or not 0 < len(numbers) <= parameters.slots:
         raise HomomorphicError(
@@ -359,10 +359,12 @@ def _encode(parameters: CkksParameters, values: ArrayLike, beside: Encrypted | N
     scales = _scales(parameters)
     with seal_errors("encoding"):
         encoder = _encoder(parameters)
-        if beside is None:
+        if operand is None:
             encoder.encode(numbers.tolist(), scales[parameters.depth], plain)
         else:
-            encoder.encode(numbers.tolist(), beside.handle.parms_id(), scales[beside.levels], plain)
+            encoder.encode(
+                numbers.tolist(), operand.handle.parms_id(), scales[operand.levels], plain
+            )
     return plain
 
 
@@ -384,7 +386,7 @@ def _read(parameters: CkksParameters, data: bytes) -> Encrypted:
 
 
 def _key_size(parameters: CkksParameters, polynomials: int) -> int:
-    """Return the most bytes that a decompressed key of so many polynomials can have."""
+    """Return the maximum size of a decompressed key with this many polynomials, in bytes."""
     words = len(parameters.prime_bits) * parameters.degree
     return polynomials * (words * WORD_SIZE + KEY_SLACK)
 

@@ -38,7 +38,7 @@ def pack_block(packing: Packing, values: Ints) -> Ints:
     coefficient_count = packing.block_ciphertext_count(values.size) * DEGREE
     digits = np.zeros((packing.together, coefficient_count), np.int64)
     digits.reshape(-1)[: values.size] = values.reshape(-1)
-    packed = sum(digit * packing.base**place for place, digit in enumerate(digits))
+    packed = sum(digit * packing.base**position for position, digit in enumerate(digits))
     return np.reshape(packed, (-1, STRIDE, N)).swapaxes(1, 2).reshape(-1, DEGREE)
 
 

@@ -18,14 +18,16 @@ from .seal import sealapi
 DEGREE: Final = 8192
 """N: the coefficients of a polynomial."""
 PRIME_BITS: Final = (54, 54, 55, 20)
-"""Bits of SEAL's primes. The last one only tells an author its randomness, and is never sent."""
+"""The bit lengths of SEAL's primes. The last prime only lets the encrypting party recover its
+randomness (see `bfv`), and is never sent."""
 TERNARY_VARIANCE: Final = 2 / 3
 """The variance of a coefficient of u, and of a member's secret."""
 ERROR_VARIANCE: Final = 10.5
 """The variance of a coefficient of an error, which is a centred binomial of -21 to 21."""
 
 ROWS: Final = 10
-"""The responses in a proof of knowledge. Each divides its soundness error by 2 N = 2^14."""
+"""The number of responses in a proof of knowledge. Each divides its soundness error by 2 N =
+2^14."""
 SLACK: Final = 2
 """A proof of knowledge is about this multiple of a ciphertext, so holders decrypt that multiple."""
 WIDTH: Final = 2**32
@@ -33,10 +35,10 @@ WIDTH: Final = 2**32
 CHALLENGE_WEIGHT: Final = 2 * PAIRS
 """The monomials in a challenge of the proof of content."""
 PROOF_ATTEMPTS_MAX: Final = 2048
-"""The most masks that a prover tries. The longest update takes about 15 on average."""
+"""The maximum number of masks that a prover tries. The longest update takes about 15 on average."""
 
 FLOODING_BITS_MIN: Final = 30
-"""Below this, a sum is not decrypted."""
+"""The minimum noise flooding, in bits (see `flooding_bits`). With less, a sum is not decrypted."""
 _FLOODING_BITS_GOOD: Final = 43
 """If one decryption has this many bits of flooding, 2^13 decryptions still have the minimum."""
 _KEY_TAIL: Final = 8
@@ -63,12 +65,12 @@ def modulus() -> int:
 
 @dataclass(frozen=True)  # no slots: the base is searched once
 class Packing:
-    """The room that integers get in plaintexts, such that a sum of vectors unpacks correctly."""
+    """How integers are laid out in plaintexts, so that a sum of vectors unpacks correctly."""
 
     largest: int
     """The largest magnitude of an integer."""
     terms: int
-    """The most vectors in a sum."""
+    """The maximum number of vectors in a sum."""
     together: int = 1
     """How many integers share a coefficient. More save ciphertexts, but weaken the flooding."""
     blocks: int = 1
@@ -92,16 +94,16 @@ class Packing:
         return math.prod([self.base] * self.together)
 
     def ciphertext_count(self, value_count: int) -> int:
-        """Return K, the number of ciphertexts of a vector with so many integers."""
+        """Return K, the number of ciphertexts of a vector of `value_count` integers."""
         return self.blocks * self.block_ciphertext_count(value_count // self.blocks)
 
     def block_ciphertext_count(self, value_count: int) -> int:
-        """Return the number of ciphertexts of a block with so many integers."""
+        """Return the number of ciphertexts of a block of `value_count` integers."""
         return -(-value_count // (self.together * DEGREE))
 
 
 def packing_for(largest: int, value_count: int, member_count: int, blocks: int = 1) -> Packing:
-    """Return how members of a joint key encrypt integers: two together if flooding allows it.
+    """Return the packing for a joint key: two integers per coefficient if flooding allows it.
 
     Args:
         largest: The largest magnitude of an integer.

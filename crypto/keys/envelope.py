@@ -19,12 +19,12 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Signed(Generic[T]):
-    """A statement with the signature of its node; nothing is checked by making one."""
+    """A statement with its node's signature. Construction doesn't verify the signature."""
 
     statement: T
     """The signed statement."""
     node: NodeId
-    """Its signer."""
+    """The signer."""
     signature: bytes
     """The signature of the statement's fields under its label, by the key of the node."""
 

@@ -40,8 +40,8 @@ def natural_sort_key(name: str) -> tuple[tuple[tuple[int, str], ...], str]:
     broken as text. Records and encodings sort by bytes instead.
     """
     key = []
-    for place, piece in enumerate(_DIGITS.split(name)):
-        if place % 2:  # every other piece is a number, and the longer of two numbers is the larger
+    for index, piece in enumerate(_DIGITS.split(name)):
+        if index % 2:  # every other piece is a number, and the longer of two numbers is the larger
             digits = piece.lstrip("0")
             key.append((len(digits), digits))
         else:

@@ -17,7 +17,7 @@ class PublicKey:
     """
 
     algorithm: Algorithm
-    """Its signature algorithm."""
+    """The key's signature algorithm."""
     raw: bytes
     """The encoding of FIPS 204 or RFC 8032, without any wrapping."""
 
@@ -68,5 +68,5 @@ class PrivateKey:
 
     @property
     def algorithm(self) -> Algorithm:
-        """Its signature algorithm."""
+        """The key's signature algorithm."""
         return self.public_key.algorithm

@@ -30,7 +30,7 @@ def prove_possession(key: PrivateKey, run_id: bytes, node: NodeId) -> bytes:
 
 
 def check_generated(public_key: PublicKey, node: NodeId) -> None:
-    """Refuse an ML-DSA public key whose t1 is one byte repeated.
+    """Reject an ML-DSA public key whose t1 is one byte repeated.
 
     Such a key does not come from key generation. Anybody can sign under t1 = 0, and FIPS 204
     accepts those signatures. Other weak keys are not detected.

@@ -49,9 +49,9 @@ def private_key(algorithm: Algorithm, seed: bytes, provider: str | None = None) 
     """
     if len(seed) != SEED_SIZE:
         raise SignatureError(f"{algorithm} seed: expected {SEED_SIZE} bytes, found {len(seed)}")
-    chosen = choose(algorithm, provider)
-    raw, signer = chosen.signer(algorithm, seed)
-    return PrivateKey(PublicKey(algorithm, raw), chosen.name, seed, signer)
+    library = choose(algorithm, provider)
+    raw, signer = library.signer(algorithm, seed)
+    return PrivateKey(PublicKey(algorithm, raw), library.name, seed, signer)
 
 
 def sign(key: PrivateKey, message: bytes, context: bytes | None = b"") -> bytes:
@@ -84,8 +84,8 @@ def verify(
             f"{public_key.algorithm} signature: expected {size} bytes, found {len(signature)}",
             found=f"one of {len(signature)} bytes instead of {size}",
         )
-    chosen = choose(public_key.algorithm, provider)
-    if not _verifier(chosen, public_key)(signature, message, context):
+    library = choose(public_key.algorithm, provider)
+    if not _verifier(library, public_key)(signature, message, context):
         raise SignatureError(
             f"expected a signature of this message by the {public_key} in the context {context!r}, "
             "found one that does not verify",

@@ -2,10 +2,12 @@
 
     seeds        one root for each pair, one seed for each slot, committed to beforehand
     masks        masked vectors, and the sum behind them
-    shares       secrets of a member that falls silent
+    shares       Shamir sharing of seeds, to recover those of a member that drops out
     packets      shares in transit, encrypted and committed to
-    functional   four numbers that tell whether a masked vector is what was proven
-    dispute      who is to blame if a sum does not open
+    functional   a random linear checksum that tests whether a masked vector is the proven one
+    dispute      finds who is to blame if a sum cannot be unmasked
+
+An *author* is a member whose vector is in the sum, and its *own seed* generates its self mask.
 
 This package knows no network or ledger. The caller decides which seeds are revealed, and must never
 reveal a member's own seed together with its pairwise seeds.

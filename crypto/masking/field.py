@@ -1,7 +1,7 @@
 """Arithmetic modulo the prime p = 2^32 - 5, for masks and masked vectors.
 
 p is 3 modulo 8, so that X^256 + 1 has two factors modulo p and the difference of two challenges of
-a norm proof is invertible. With 2^32 in its place a cheat could add 2^31 to all coefficients of an
+a norm proof is invertible. With 2^32 instead, an attacker could add 2^31 to all coefficients of an
 element: every challenge maps that to zero, and a dispute would clear it.
 """
 

@@ -1,4 +1,4 @@
-"""Four numbers that test whether a masked vector is the proven one, without revealing it.
+"""A checksum (*functional*) that tests if a masked vector is the proven one, without revealing it.
 
 A vector is a matrix V of m + 16 rows, each an element of R_256 = Z[X]/(X^256 + 1). For an author
 with the challenges c_1..c_R of its norm proof, and a_r, b_r drawn after all that the author could
@@ -43,7 +43,7 @@ class Functional:
     """The linear checksum F of one author's masks and masked vectors."""
 
     params: Params
-    """The parameters of its proof."""
+    """The parameters of the author's norm proof."""
     left: NDArray[np.float64] = field(repr=False)
     """Limbs of a_r, the low ones first: float64[8, m + 16]."""
     right: Ints = field(repr=False)
@@ -73,14 +73,14 @@ def functional(params: Params, seed: bytes, proof: bytes) -> Functional:
 
     Args:
         seed: 32 bytes that follow from all that the author has signed in the slot.
-        proof: Its norm proof.
+        proof: The author's norm proof.
 
     Raises:
         ProofError: The bytes are not a proof.
     """
     challenges = response_challenges(params, proof)
-    drawn = uniform_words(seed, VALUE_COUNT * (params.payload + N))
-    left, right = np.split(drawn.reshape(VALUE_COUNT, -1), [params.payload], 1)
+    coefficients = uniform_words(seed, VALUE_COUNT * (params.payload + N))
+    left, right = np.split(coefficients.reshape(VALUE_COUNT, -1), [params.payload], 1)
     # Multiply each b_r by each challenge, limb by limb so that the transforms stay exact.
     low, high = (
         inverse(transform(challenges)[:, None] * transform(limb)) for limb in _split_limbs(right)

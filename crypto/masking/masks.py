@@ -73,7 +73,7 @@ def derive_mask(params: Params, author: str, own_seed: bytes, pairs: Mapping[str
 
     Args:
         author: The member's name.
-        own_seed: Its own seed of the slot.
+        own_seed: The seed of the member's self mask in this slot.
         pairs: By partner, the seed that both have for the slot.
     """
     shared = [_pair_streams(seed, author, partner) for partner, seed in pairs.items()]

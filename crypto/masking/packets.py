@@ -27,7 +27,7 @@ _NONCE: Final = bytes(12)
 
 @dataclass(frozen=True, slots=True)
 class Dealing:
-    """The shares of some secrets."""
+    """The Shamir shares of several secrets, grouped by holder."""
 
     bodies: Sequence[bytes] = field(repr=False)
     """The packet of each holder: its share of each secret, in order."""

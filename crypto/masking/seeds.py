@@ -40,7 +40,7 @@ class SeedOpening:
     seed: bytes = field(repr=False)
     """32 bytes."""
     path: tuple[Digest, ...]
-    """From its leaf to the commitment of the pair."""
+    """The Merkle path from the seed's leaf to the commitment of the pair."""
 
 
 def slot_seeds(root: bytes, slot_count: int) -> Sequence[bytes]:

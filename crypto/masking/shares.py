@@ -26,10 +26,10 @@ def split(secret: bytes, holder_count: int, threshold: int, randomness: bytes) -
         threshold: The number of shares needed to rebuild the secret.
         randomness: 32 secret bytes that are used for nothing else.
     """
-    drawn = expand_seed(randomness, _COEFFICIENT_SIZE * (threshold - 1))
+    random_bytes = expand_seed(randomness, _COEFFICIENT_SIZE * (threshold - 1))
     coefficients = [
-        int.from_bytes(drawn[start : start + _COEFFICIENT_SIZE], "little") % MODULUS
-        for start in range(0, len(drawn), _COEFFICIENT_SIZE)
+        int.from_bytes(random_bytes[start : start + _COEFFICIENT_SIZE], "little") % MODULUS
+        for start in range(0, len(random_bytes), _COEFFICIENT_SIZE)
     ]
     coefficients.append(int.from_bytes(secret, "little"))
     shares = []

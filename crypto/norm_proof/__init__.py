@@ -6,6 +6,10 @@ same integer. Bounds can be given layer by layer, or around a public `centre`. `
 decrypted sum to the commitments. The same proof can show that the vector is in a public
 `half_space`.
 
+Read `parameters` for the notation, then `commitment`, `prover` and `verifier`. A *hat* is the
+Fourier transform of a ring element (`ring`), a *limb* is a digit of a large integer, and a name
+that ends in 2 is a square. The *payload* is the committed vector together with its randomness.
+
 The proof is that of Lyubashevsky, Nguyen and Plancon (CRYPTO 2022) with four-square slack, opening
 amortised over blocks, and projections that exclude wrapping modulo q. docs/spec/norm-proof.md
 states relation, parameters, security and what is not claimed. This is a research prototype: it has

@@ -22,7 +22,7 @@ from .ring import N
 from .wire import decode_commitment
 
 MEMBERS_MAX: Final = 4096
-"""The most terms of a sum: with it, entries stay below 2^27."""
+"""The maximum number of terms in a sum, which keeps its entries below 2^27."""
 
 
 def check_sum(

@@ -23,7 +23,7 @@ from .ring import H, N
 from .versions import LATEST, Edition
 
 _PLACES: Final = N // 2 - 1
-"""Pairs that could be nonzero: X^i - X^(256 - i) for i of 1 to 127."""
+"""The number of coefficient pairs that could be nonzero: X^i - X^(256 - i) for i from 1 to 127."""
 
 _SCALE_BITS: Final = 20
 # 2 cos(pi i (2 j + 1) / 256), from the 512 values that it can have.

@@ -47,7 +47,7 @@ class Centre:
     """A public vector v: the proof shows that g - v is short."""
 
     params: Params
-    """The parameters of the proofs around it."""
+    """The parameters of the proofs that use this centre."""
     digest: Digest
     """The digest of the values."""
     blocks: Ints = field(repr=False)
@@ -76,7 +76,7 @@ def commit(params: Params, values: Ints, randomness: bytes) -> Opening:
 
 
 def commit_payload(params: Params, payload: Ints) -> Opening:
-    """Commit to values with the randomness beside them, int64[R, m + 16, 256]."""
+    """Commit to a payload: the values followed by their randomness, int64[R, m + 16, 256]."""
     # Around a centre, entries can be so large that products are exact only limb by limb.
     needs_limbs = largest(payload) > BOUND_MAX
     hats = split_vectors(payload) if needs_limbs else vectors(payload)

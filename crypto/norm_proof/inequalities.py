@@ -30,7 +30,7 @@ from .residues import Ints, fold, modulo, multiply, squared_norm
 from .ring import Z_LIMB_BITS, Hat, N, matrix_product
 
 NORMAL_NORM_MAX: Final = 2**22
-"""The longest v: its products with a response are exact in double precision."""
+"""The largest norm of v, so that its products with a response are exact in double precision."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -38,7 +38,7 @@ class HalfSpace:
     """The vectors g with <v, g> + t >= 0."""
 
     params: Params
-    """The parameters of the proofs about it."""
+    """The parameters of the proofs about this half-space."""
     normal: Ints = field(repr=False)
     """v, int64[d]."""
     offset: int

@@ -33,10 +33,10 @@ from .ring import (
 )
 
 CACHED_MAX: Final = 4
-"""Sets of matrices that are remembered: one takes 23 MB for a million values."""
+"""The number of sets of matrices that are cached; one takes 23 MB for a million values."""
 
-_TOGETHER: Final = 256
-"""Elements that are transformed at a time."""
+_BATCH_SIZE: Final = 256
+"""The number of ring elements that are transformed at a time."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,7 +44,7 @@ class Matrices:
     """The public matrices of some parameters; each is complex[128, 3 * rows, columns]."""
 
     params: Params
-    """The parameters that they belong to."""
+    """The parameters that the matrices belong to."""
     digest: Digest
     """pp: the digest of seed and parameters."""
     a: Hat = field(repr=False)
@@ -110,7 +110,7 @@ def split_vectors(entries: Ints) -> Hat:
 
 def _parts(entries: Ints) -> Iterator[slice]:
     """Yield columns that are transformed together: this many elements stay in the cache."""
-    width = max(1, _TOGETHER // len(entries))
+    width = max(1, _BATCH_SIZE // len(entries))
     for start in range(0, entries.shape[1], width):
         yield slice(start, start + width)
 

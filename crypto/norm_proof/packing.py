@@ -25,7 +25,7 @@ class Response:
     shape: tuple[int, ...]
     """The shape of the array."""
     low_bits: int
-    """Bits that are not in unary."""
+    """The number of low bits of an entry, which are stored in binary; the rest is in unary."""
     entry_max: int
     """The largest absolute value."""
     norm2_max: int
@@ -65,8 +65,8 @@ def pack(values: Ints, bits: int) -> bytes:
     groups = np.zeros((values.size // 8 + 1, 8), np.uint64)
     groups.reshape(-1)[: values.size] = values.reshape(-1)
     rows = np.zeros((len(groups), bits + 8), np.uint8)
-    for place, (words, shift) in enumerate(_words(rows, bits)):
-        words |= groups[:, place] << shift  # `words` is a view, so this writes into `rows`
+    for index, (words, shift) in enumerate(_words(rows, bits)):
+        words |= groups[:, index] << shift  # `words` is a view, so this writes into `rows`
     return rows[:, :bits].tobytes()[: _count_bytes(values.size * bits)]
 
 
@@ -80,8 +80,8 @@ def unpack(data: bytes, count: int, bits: int) -> Ints:
     rows = np.zeros((len(groups), bits + 8), np.uint8)
     padded = data.ljust(len(groups) * bits, b"\0")
     rows[:, :bits] = np.frombuffer(padded, np.uint8).reshape(len(groups), bits)
-    for place, (words, shift) in enumerate(_words(rows, bits)):
-        np.right_shift(words, shift, out=groups[:, place])
+    for index, (words, shift) in enumerate(_words(rows, bits)):
+        np.right_shift(words, shift, out=groups[:, index])
     groups &= np.uint64((1 << bits) - 1)
     integers = groups.reshape(-1).view(np.int64)
     if integers[count:].any():
@@ -94,8 +94,8 @@ def _words(rows: NDArray[np.uint8], bits: int) -> Iterator[tuple[NDArray[np.uint
 
     Eight integers take whole bytes. Words overlap, and are not aligned.
     """
-    for place in range(8):
-        start, shift = divmod(place * bits, 8)
+    for index in range(8):
+        start, shift = divmod(index * bits, 8)
         words = np.ndarray((len(rows),), "<u8", rows, start, rows.strides[:1])
         yield words, np.uint64(shift)
 

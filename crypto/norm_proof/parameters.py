@@ -1,4 +1,4 @@
-"""The parameters of a proof, every bound that follows from them, and the guards.
+"""The parameters of a proof, the bounds that follow from them, and their validity checks.
 
 Bounds that a verifier compares with are integers, computed from fractions: no float decides. The
 letters are those of docs/spec/norm-proof.md, and the steps are numbered as in `prover`. *barp* is
@@ -64,18 +64,18 @@ STRETCH_MAX: Final = 337
 STRETCH_MIN: Final = 26
 """A projection multiplies a squared norm by at least this, except with probability 2^-128."""
 TAIL: Final = 14
-"""Standard deviations within which every entry of a response lies."""
+"""Every entry of a response lies within this many standard deviations of zero."""
 
 LENGTH_MAX: Final = 2**25
-"""The most values: module SIS gets easier as the response grows, see `estimate`."""
+"""The maximum number of values. Module SIS gets easier as the response grows: see `estimate`."""
 LAYERS_MAX: Final = 64
-"""The most layers with bounds of their own."""
+"""The maximum number of layers with bounds of their own."""
 INEQUALITIES_MAX: Final = 16
-"""The most linear inequalities."""
+"""The maximum number of linear inequalities."""
 MARGIN_MAX: Final = 2**40
 """The largest left side of a linear inequality."""
 BOUND_MAX: Final = 2**15
-"""The largest bound; the guards refuse most of those above 2^14.3."""
+"""The largest norm bound. The checks of `Params` reject most bounds above 2^14.3."""
 _EXPANSION: Final = 41 * N  # times columns and barp: what an equation over the integers may reach
 _Z_ENTRY_MAX: Final = 2**28
 _PRECISE_SUM_MAX: Final = 2**24
@@ -86,9 +86,9 @@ class Layer:
     """Consecutive values with a bound of their own."""
 
     length: int
-    """Values in it."""
+    """The number of values in the layer."""
     bound: int
-    """B: the greatest Euclidean norm of them that can be proven."""
+    """B: the largest Euclidean norm of the layer that can be proven."""
 
 
 @dataclass(frozen=True)  # no slots: what follows from the fields is computed once
@@ -127,7 +127,7 @@ class Params:
         self._exclude_wrapping()
 
     def _exclude_wrapping(self) -> None:
-        """Refuse parameters under which an equation modulo q is not one over the integers.
+        """Reject parameters under which an equation modulo q need not hold over the integers.
 
         Source: docs/spec/norm-proof.md, parameters.
         """
@@ -272,9 +272,9 @@ class Params:
         which no equation wraps modulo q. If there is none, `_exclude_wrapping` raises an error.
         """
         room = min(Fraction(Q - self._linear_reach), Fraction(Q, _EXPANSION * self.columns) ** 2)
-        tried = self.edition.gamma_3_range
-        fitting = (gamma for gamma in reversed(tried) if self._shortness2(gamma) < room)
-        return next(fitting, tried.start)
+        gammas = self.edition.gamma_3_range
+        fitting = (gamma for gamma in reversed(gammas) if self._shortness2(gamma) < room)
+        return next(fitting, gammas.start)
 
     @cached_property
     def sigma_3_2(self) -> Fraction:
@@ -385,16 +385,16 @@ def layered_parameters(
         return Params(tuple(layers), blocks, edition, tuple(margins))
     # More blocks need more room below q; fewer blocks are longer, and may wrap in a projection.
     candidates: list[Params] = []
-    refusals = []
+    errors = []
     for count in sorted(ETA_TENTHS):
         if candidates and count * N > candidates[0].length:
             break  # the values would not even fill one ring element in each block
         try:
             candidates.append(Params(tuple(layers), count, edition, tuple(margins)))
         except ProofError as error:
-            refusals.append(error)
+            errors.append(error)
     if not candidates:
-        raise refusals[0]
+        raise errors[0]
     return min(candidates, key=size_estimate)
 
 

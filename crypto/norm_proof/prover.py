@@ -58,7 +58,8 @@ NO_MASK: Final = bytes(DIGEST_SIZE)
 """The `mask_digest` of a proof that has no encrypted mask."""
 
 ATTEMPTS_MAX: Final = 2000
-"""The limit per step; an honest prover reaches it with probability below 2^-800."""
+"""The maximum number of attempts per step; an honest prover needs more with probability below
+2^-800."""
 
 
 def prove(
@@ -162,7 +163,7 @@ class Projected:
     z_3: Ints = field(repr=False)
     """y3_i + R' x_i, int64[R, 256]."""
     tau_2: Digest
-    """The hash of everything up to here."""
+    """The hash of the transcript up to and including z_3."""
 
 
 def project_masked(
@@ -204,7 +205,7 @@ class Combined:
     terms: Ints = field(repr=False)
     """Secret: D_i and E_ij, residues int64[R + R (R - 1)/2, 256]."""
     tau_3: Digest
-    """The hash of everything up to here."""
+    """The hash of the transcript up to and including h."""
 
 
 def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combined:

@@ -73,8 +73,8 @@ def draw_weights(params: Params, tau_2: Digest) -> Weights:
     """Draw rho, theta and mu, the random weights that combine all equations into one."""
     blocks = params.blocks
     shape = (REPETITIONS, PROJECTIONS + blocks + params.equations)
-    drawn = uniform_residues("rho", tau_2, shape, params.edition)
-    rho, theta, mu = np.split(drawn, [PROJECTIONS, PROJECTIONS + blocks], axis=1)
+    residues = uniform_residues("rho", tau_2, shape, params.edition)
+    rho, theta, mu = np.split(residues, [PROJECTIONS, PROJECTIONS + blocks], axis=1)
     return Weights(rho, theta, weigh_high_digits(params, mu))
 
 

@@ -21,13 +21,13 @@ from ..errors import ProofError
 from .residues import Ints, centre, fold
 
 Hat: TypeAlias = NDArray[np.complex128]
-"""Transformed elements."""
+"""Ring elements after `transform`, with 128 complex values along the last axis."""
 
 N: Final = 256
-"""Coefficients of an element."""
+"""The number of coefficients of a ring element."""
 
 H: Final = N // 2
-"""Values of a transformed element."""
+"""The number of complex values of a transformed element."""
 
 Q_LIMBS: Final = 3
 Q_LIMB_BITS: Final = 18
@@ -44,7 +44,7 @@ INTEGER_MAX: Final = 2.0**51
 """The largest result of an inverse transform; from 2^53 on, every double is an integer."""
 
 SUMMED_MAX: Final = 1024
-"""Products of a response that are added up as transforms; longer sums are added up as integers.
+"""The maximum number of products that are added up as transforms; longer sums use integers.
 
 The rounding error grows with the terms, and must stay far below `ROUNDING_MAX` for every response.
 """
@@ -137,8 +137,8 @@ def _products(a: Ints, b: Ints) -> Hat:
     products = np.zeros(
         (2 * Q_LIMBS - 1, *np.broadcast_shapes(a_hat[0].shape, b_hat[0].shape)), complex
     )
-    for place, limb in enumerate(a_hat):
-        products[place : place + Q_LIMBS] += limb * b_hat
+    for index, limb in enumerate(a_hat):
+        products[index : index + Q_LIMBS] += limb * b_hat
     return products
 
 

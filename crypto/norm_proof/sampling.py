@@ -18,7 +18,7 @@ from .residues import Ints, squared_norm
 
 
 class Stream:
-    """Secret bytes without end; every call takes the next ones."""
+    """An endless stream of secret pseudorandom bytes; each call returns the next ones."""
 
     __slots__ = ("_count", "_key")
 
@@ -96,13 +96,13 @@ def four_squares(stream: Stream, total: int) -> tuple[int, int, int, int]:
         fourths = np.rint(np.sqrt(squares.astype(np.float64))).astype(np.int64)
         solutions = np.flatnonzero(fourths * fourths == squares)
         if solutions.size:
-            place = int(solutions[below(stream, int(solutions.size))])
+            solution = int(solutions[below(stream, int(solutions.size))])
             signs = [1 - 2 * below(stream, 2) for _ in range(4)]
             return (
                 a * signs[0],
                 b * signs[1],
-                int(thirds[place]) * signs[2],
-                int(fourths[place]) * signs[3],
+                int(thirds[solution]) * signs[2],
+                int(fourths[solution]) * signs[3],
             )
 
 

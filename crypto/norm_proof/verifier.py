@@ -49,7 +49,7 @@ from .ring import Hat, N, small_inner_product, small_product
 from .wire import Proof, decode_commitment, decode_proof
 
 _CHUNKS_TOGETHER: Final = 16
-"""Chunks of R' whose forms are held at a time: 3 MB."""
+"""The number of chunks of R' whose linear forms are in memory at a time: 3 MB."""
 
 
 def verify(

@@ -30,7 +30,7 @@ class Witness:
     blocks: Ints = field(repr=False)
     """x_i = (g_i | r'_i | r''_i | a | its randomness), int64[R, columns, 256]."""
     hats: Hat = field(repr=False)
-    """Their transforms, complex[128, columns, R]."""
+    """The transforms of `blocks`, complex[128, columns, R]."""
     t_a: Ints = field(repr=False)
     """The commitment to the slack, residues int64[kappa, 256]."""
     within: Sequence[HalfSpace] = ()

@@ -82,7 +82,7 @@ class Identity:
 
     name: str
     key: Any = field(repr=False)
-    """Its private key."""
+    """The signer's private key."""
     certificate: bytes
     """X.509, in DER."""
 
@@ -92,9 +92,9 @@ class Authority:
     """A certification authority; all parties have its certificate."""
 
     suite: ClassicalSuite
-    """Its algorithms."""
+    """The algorithms that the authority uses."""
     identity: Identity
-    """Its key and its self-signed certificate."""
+    """The authority's key and self-signed certificate."""
 
 
 def create_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Authority:

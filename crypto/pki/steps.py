@@ -23,7 +23,7 @@ SESSION_KEY_SIZE: Final = 32
 """Bytes of a session key: AES-256."""
 
 BATCHES_MAX: Final = 2**20
-"""The most batches of one source."""
+"""The maximum number of batches from one source."""
 
 _KEY_LABEL: Final = "tclearn/six-steps-key/v1"
 _BATCH_LABEL: Final = "tclearn/six-steps-batch/v1"
@@ -59,7 +59,7 @@ class SignedModel:
     """The learner's signed model."""
 
     model: bytes
-    """Its file."""
+    """The content of the model file."""
     digest: Digest
     """SHA-256 of the file."""
     signature: bytes

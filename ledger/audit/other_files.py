@@ -41,7 +41,7 @@ def find_renamed_segments(
 
     Args:
         directory: The ledger directory.
-        size: Its number of records.
+        size: The number of records in the ledger.
         state: The chain after the last of them; None before the first.
     """
     for path in contents(directory).others:

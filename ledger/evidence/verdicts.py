@@ -29,7 +29,7 @@ def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
         score = scores.get(name)
         threshold = scores.get(THRESHOLDS[name])
         if verdict.accept:
-            # Since format 6 an L may have no score, such as a survival set without events.
+            # If thresholds are stated, an L may have no score, e.g. a survival set without events.
             is_required = name == "global" or not states_thresholds
             if score is None and is_required and _is_on_model(verdict, core):
                 return f"accepts a model without a score on {set_name}"

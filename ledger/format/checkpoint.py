@@ -89,7 +89,7 @@ class Cosignature:
     name: str
     """The signer's name."""
     key_id: bytes
-    """Which key and which type of signature, in 4 bytes."""
+    """The 4 bytes that identify the key and the type of signature."""
     timestamp: int
     """The time in seconds since 1970, or in simulated seconds from 1; 0 means no time."""
     signature: bytes = field(repr=False)
@@ -120,7 +120,7 @@ class OtherSignature:
     name: str
     """The signer's name in the line."""
     key_id: bytes
-    """Which key and which type of signature, in 4 bytes."""
+    """The 4 bytes that identify the key and the type of signature."""
     body: bytes = field(repr=False)
     """The bytes after the key id."""
 

@@ -127,7 +127,7 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
     Args:
         entry: The update that the author signed.
         content: The file.
-        members: Those of the epoch, sorted.
+        members: The members of the epoch, sorted.
 
     Raises:
         Violation: ``BAD_PLEDGE``.

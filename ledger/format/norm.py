@@ -129,7 +129,7 @@ def proof_context(
 
     Args:
         entry: The update.
-        slot: Its slot.
+        slot: The slot of the update.
         parent: Core hash of the block before.
         base: Tensor digest of the model that was trained further.
     """
@@ -145,7 +145,7 @@ def check_update_proof(
 
     Args:
         entry: The update, as its author signed it.
-        slot: Its slot.
+        slot: The slot of the update.
         parent: Core hash of the block before.
         base: Tensor digest of the model that was trained further.
         content: The proof file.

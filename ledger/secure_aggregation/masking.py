@@ -178,7 +178,7 @@ def build_collection(
 
     Args:
         entries: The authors' updates, sorted.
-        payloads: Their checked masked vectors.
+        payloads: The authors' masked vectors, already checked.
         direction: SHA-256 of the direction that their proofs are about, if any.
 
     Raises:

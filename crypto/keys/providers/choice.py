@@ -31,15 +31,15 @@ class ProviderStatus:
     """The status of one provider on this machine."""
 
     name: str
-    """The name by which a user selects it."""
+    """The name by which a user selects the provider."""
     available: bool
-    """Whether it can be used here."""
+    """Whether the provider can be used on this machine."""
     version: str
     """Versions of the library and of its Python binding; empty if it is not available."""
     algorithms: tuple[Algorithm, ...]
-    """The algorithms that it supports here, in the order of ``Algorithm``."""
+    """The algorithms that the provider supports here, in the order of ``Algorithm``."""
     reason: str
-    """Why it is not available and how to get it; empty if it is available."""
+    """Why the provider is not available and how to get it; empty if it is available."""
 
 
 def choose(algorithm: Algorithm, name: str | None = None) -> Provider:

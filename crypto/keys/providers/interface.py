@@ -11,10 +11,11 @@ from typing import Protocol, TypeAlias
 from ..algorithm import Algorithm
 
 Sign: TypeAlias = Callable[[bytes, bytes | None], bytes]
-"""(message, context) to signature, under one private key."""
+"""Signs under one private key: takes (message, context), and returns the signature."""
 
 Verify: TypeAlias = Callable[[bytes, bytes, bytes | None], bool]
-"""(signature, message, context) to whether it verifies, under one public key; never raises."""
+"""Takes (signature, message, context), and returns whether the signature verifies under one public
+key. It never raises."""
 
 
 class Provider(Hashable, Protocol):
@@ -22,7 +23,7 @@ class Provider(Hashable, Protocol):
 
     @property
     def name(self) -> str:
-        """The name by which a user selects it."""
+        """The name by which a user selects the provider."""
 
     @property
     def version(self) -> str:

@@ -5,7 +5,7 @@ from math import isfinite
 from typing import Final
 
 DIGEST_CHARACTERS: Final = 16
-"""Characters of a digest that tables show; ``--json`` has all."""
+"""The number of characters of a digest that tables show; ``--json`` has all of them."""
 
 
 def short_digest(digest: str | None) -> str:
@@ -34,7 +34,7 @@ def percent_of_one(fraction: float, decimals: int = 1) -> str:
 
 
 def seconds(time_us: float) -> str:
-    """A simulated time."""
+    """Format a simulated time in seconds."""
     return f"{time_us / 1_000_000:.2f} s"
 
 
@@ -46,7 +46,7 @@ def duration(time_us: float) -> str:
 
 
 def rough_time(time_s: float) -> str:
-    """A span of real time, as exact as an estimate is."""
+    """Format an estimated duration in whole seconds, minutes, hours or days."""
     for unit, length_s in (("days", 86_400), ("h", 3600), ("min", 60)):
         if time_s >= 2 * length_s:
             return f"{time_s / length_s:.0f} {unit}"
@@ -54,7 +54,7 @@ def rough_time(time_s: float) -> str:
 
 
 def size(byte_count: float) -> str:
-    """A number of bytes."""
+    """Format a number of bytes with a decimal unit: ``1.5 MB``."""
     for unit in ("B", "kB", "MB", "GB"):
         if byte_count < 1000:
             return f"{byte_count:.0f} B" if unit == "B" else f"{byte_count:.1f} {unit}"
@@ -63,7 +63,7 @@ def size(byte_count: float) -> str:
 
 
 def plural(count: int, word: str) -> str:
-    """A number of things."""
+    """Format a count with its noun: ``1 round``, ``2 rounds``."""
     return f"{count} {word}" if count == 1 else f"{count} {word}s"
 
 
@@ -75,7 +75,9 @@ def join_names(names: Sequence[str]) -> str:
 
 def printable(text: str) -> str:
     """Escape control characters, so that text cannot move the cursor or change colours."""
-    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    return "".join(
+        character if character.isprintable() else repr(character)[1:-1] for character in text
+    )
 
 
 def abbreviate_names(names: Sequence[str], count: int) -> str:

@@ -17,7 +17,7 @@ WORDY_MIN: Final = 48
 PAGE_BEGINNING: Final = (
     '<!doctype html>\n<html lang="en"><head><meta name="generator" content="tclearn">'
 )
-"""The start of every tclearn page; only such files may be overwritten."""
+"""The start of every HTML report of tclearn; only such files may be overwritten."""
 
 
 class Markup(str):

@@ -39,9 +39,9 @@ class Span:
     _: KW_ONLY
     bold: bool = False
     number: bool = False
-    """Right-aligned in a table."""
+    """Whether the text is a number, which tables align to the right."""
     code: bool = False
-    """A digest or a command."""
+    """Whether the text is code, such as a digest or a command."""
 
 
 Text: TypeAlias = str | Span | tuple[str | Span, ...]
@@ -56,19 +56,19 @@ class Table:
     rows: Sequence[Sequence[Text]]
     _: KW_ONLY
     title: str = ""
-    """The heading on a page."""
+    """The heading in an HTML report."""
     about: str = ""
-    """The caption on a page."""
+    """The caption in an HTML report."""
     key: str = ""
-    """A stable id within a page."""
+    """A stable id within an HTML report."""
     filtered: bool = False
-    """Whether a page offers a field that filters the rows."""
+    """Whether an HTML report offers a field that filters the rows."""
     shortens_names: bool = False
     """Whether a terminal shortens the names in the first column before it wraps any cell."""
 
     @property
     def caption(self) -> str:
-        """Its title and what it is about, in one line."""
+        """The `title` and `about` joined in one line."""
         return ". ".join(filter(None, (self.title, self.about)))
 
 
@@ -85,7 +85,7 @@ class Paragraph:
 
     text: Text
     lead: Text = ""
-    """What stands before the first line, such as a label; later lines are indented as far."""
+    """A prefix of the first line, such as a label. Later lines are indented by its width."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,13 +103,13 @@ class Output:
     """The result of a command, in all the forms in which it can be shown."""
 
     parts: Iterable[Part] = ()
-    """For readers. A generator is consumed only if the text is printed."""
+    """The lines and tables for human readers. A generator is consumed only if they are printed."""
     data: object = None
     """For ``--json``: a value, or a function that computes it. None if there is no result."""
     status: int = 0
-    """An `ExitStatus`, or that of a signal."""
+    """The exit status: an `ExitStatus`, or the status for a signal."""
     notes: Sequence[str] = ()
-    """Written to stderr after the result."""
+    """Messages that are written to stderr after the result."""
 
 
 def good(text: str) -> Span:

@@ -8,5 +8,5 @@ __all__ = ["command_line", "quote_word"]
 
 
 def command_line(words: Iterable[str]) -> str:
-    """A command of these words."""
+    """Join words into a shell command, quoting them where necessary."""
     return " ".join(map(quote_word, words))

@@ -97,26 +97,28 @@ def _table(table: Table, width: int) -> rich.table.Table:
     ]
     gaps = GAP * (len(columns) - 1)
     if table.shortens_names:
-        taken = sum(max(_apply_styles(cell).cell_len for cell in cells) for cells in columns[1:])
-        room = max(width - gaps - taken, NAME_MIN)
+        other_columns_width = sum(
+            max(_apply_styles(cell).cell_len for cell in cells) for cells in columns[1:]
+        )
+        room = max(width - gaps - other_columns_width, NAME_MIN)
         names = shorten_names([strip_styles(row[0]) for row in table.rows], room)
         rows = [(name, *row[1:]) for name, row in zip(names, table.rows, strict=True)]
         return _table(replace(table, rows=rows, shortens_names=False), width)
     widths = _widths([list(map(_apply_styles, cells)) for cells in columns], width - gaps)
-    drawn = rich.table.Table(
+    rich_table = rich.table.Table(
         box=None, padding=(0, GAP, 0, 0), pad_edge=False, width=sum(widths) + gaps
     )
     for cells, size in zip(columns, widths, strict=True):
         numbers = any(span.number for cell in cells for span in spans(cell))
-        drawn.add_column(
+        rich_table.add_column(
             _apply_styles(cells[0]),
             justify="right" if numbers else "left",
             width=size,
             overflow="fold",
         )
     for row in table.rows:
-        drawn.add_row(*map(_apply_styles, row))
-    return drawn
+        rich_table.add_row(*map(_apply_styles, row))
+    return rich_table
 
 
 def _widths(columns: Sequence[Sequence[rich.text.Text]], room: int) -> list[int]:
@@ -125,13 +127,15 @@ def _widths(columns: Sequence[Sequence[rich.text.Text]], room: int) -> list[int]
         max(1, *(min(cell.cell_len, max(room, 2 * LABEL_MAX)) for cell in cells))
         for cells in columns
     ]
-    words = [max(1, *map(_longest_word, cells)) for cells in columns]
-    tight = [PROSE_MIN if widths[at] > LABEL_MAX else word for at, word in enumerate(words)]
-    for least in (words, tight):
+    longest_words = [max(1, *map(_longest_word, cells)) for cells in columns]
+    tight_minima = [
+        PROSE_MIN if widths[index] > LABEL_MAX else word for index, word in enumerate(longest_words)
+    ]
+    for minima in (longest_words, tight_minima):
         while sum(widths) > room and (
-            loose := [at for at, n in enumerate(least) if widths[at] > n]
+            shrinkable := [index for index, minimum in enumerate(minima) if widths[index] > minimum]
         ):
-            widths[max(loose, key=widths.__getitem__)] -= 1
+            widths[max(shrinkable, key=widths.__getitem__)] -= 1
     return widths
 
 

@@ -12,7 +12,7 @@ _M_TRIM_THRESHOLD: Final = -1
 _M_MMAP_MAX: Final = -4
 """Parameters of mallopt(3)."""
 _KEPT_BYTES_MAX: Final = 2**30
-"""The most freed memory that stays at the end of the heap."""
+"""The maximum amount of freed memory that stays at the end of the heap, in bytes."""
 
 
 def reuse_freed_memory() -> None:

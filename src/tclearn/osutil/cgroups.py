@@ -42,7 +42,7 @@ def _iter_groups(controller: str) -> Iterator[Path]:
         elif controllers:
             continue
         group = PurePosixPath(path.lstrip("/"))
-        yield from (mount / each for each in (group, *group.parents))
+        yield from (mount / ancestor for ancestor in (group, *group.parents))
 
 
 def _read_numbers(file: Path) -> list[int]:

@@ -12,7 +12,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.durability import FILE_MODE, replace_file
 
 NUMBERED_MAX: Final = 10_000
-"""The most directories of one name."""
+"""The maximum number of numbered directories with one base name."""
 LOCK_FILE: Final = "lock"
 """The file that the writer of a directory keeps locked."""
 REMEDY: Final = "give another directory with --out"
@@ -33,17 +33,18 @@ class ResultDirectory:
     """
 
     kind: ClassVar[str] = "directory"
-    """Its name in messages."""
+    """What error messages call this kind of directory."""
     lists_lock_file: ClassVar[bool] = False
-    """Whether the lock file is among its lasting files. If not, only a killed writer leaves it."""
+    """Whether the lock file stays after the lock is released. If not, only a killed writer leaves
+    it."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self._lock: int | None = None
         """The descriptor of the lock file, while this object holds the lock."""
         self._keeps_lock_file = False
-        """Whether a killed writer has left that file, and nothing was written since. A command
-        that is refused then leaves the directory exactly as it was."""
+        """Whether a killed writer left the lock file, and nothing was written since. A command that
+        fails its checks then leaves the directory exactly as it was."""
 
     def __enter__(self) -> Self:
         return self
@@ -97,18 +98,18 @@ class ResultDirectory:
     def check_writable(self) -> None:
         """Check that the directory could be created, without creating it."""
         with self.writing():
-            above = next(p for p in (self.path, *self.path.absolute().parents) if p.exists())
-        if not above.is_dir():
-            raise self._unwritable(f"{above} is not a directory")
-        if not os.access(above, os.W_OK | os.X_OK):
-            raise self._unwritable(f"no permission to write in {above}")
+            ancestor = next(p for p in (self.path, *self.path.absolute().parents) if p.exists())
+        if not ancestor.is_dir():
+            raise self._unwritable(f"{ancestor} is not a directory")
+        if not os.access(ancestor, os.W_OK | os.X_OK):
+            raise self._unwritable(f"no permission to write in {ancestor}")
 
     def check_free(self) -> None:
         """Check that the directory is empty or does not exist."""
         with self.writing():
             folder = Path(os.path.realpath(self.path))  # "missing/../full" exists once it is made
             entries = folder.iterdir() if folder.exists() else ()
-            entry = next((each for each in entries if each.name != LOCK_FILE), None)
+            entry = next((child for child in entries if child.name != LOCK_FILE), None)
         if entry is not None:
             raise self.occupied(entry.name)
 

@@ -26,7 +26,7 @@ T = TypeVar("T")
 
 
 INPUT_SIZE_MAX = 64 * 1024 * 1024
-"""The most bytes of an anchor, a policy or an earlier report."""
+"""The maximum size of an anchor, a policy or an earlier report, in bytes."""
 
 
 def read_input(path: Path) -> bytes:
@@ -78,9 +78,9 @@ def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool 
             create_file(path, content)
             written.append(path)
     except OSError as error:
-        for each in written:
+        for written_path in written:
             with suppress(OSError):
-                each.unlink()
+                written_path.unlink()
         raise cannot_write(path, error, option) from None
 
 
@@ -168,7 +168,7 @@ def check_new(path: Path, option: str = "--out") -> None:
 
 
 def write_page(path: Path, html: str, option: str = "--out") -> int:
-    """Write a page, replacing an earlier tclearn report; return its size in bytes.
+    """Write an HTML report, replacing an earlier tclearn report; return its size in bytes.
 
     Raises:
         StoreError: Another file has this path, or the page cannot be written.
@@ -184,7 +184,7 @@ def write_page(path: Path, html: str, option: str = "--out") -> int:
 
 
 def check_page(path: Path, option: str = "--out") -> None:
-    """Check that writing a page would overwrite no other file.
+    """Check that writing an HTML report would overwrite nothing but an earlier report.
 
     Raises:
         StoreError: Another file has this path, or its folder is unusable.

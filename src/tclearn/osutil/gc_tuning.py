@@ -9,9 +9,11 @@ import sys
 from typing import Final
 
 THRESHOLDS: Final = (100_000, 4, 2)
-"""New objects before a young collection, and collections before one of the next generation."""
+"""The arguments of `gc.set_threshold`: new objects before a collection of the youngest generation,
+then collections before one of each older generation."""
 NEW_MODULES_MIN: Final = 20
-"""Imports since the last collection that show that the new objects belong to libraries."""
+"""If this many modules were imported since the last collection, the new objects are assumed to
+belong to libraries, and are frozen."""
 
 
 def collect_rarely() -> None:

@@ -1,4 +1,4 @@
-"""A call from Python gets the conditions of a command, and leaves its caller's as they were."""
+"""Runs a Python API call with a command's settings, and restores the caller's afterwards."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -11,7 +11,8 @@ def make_portable(name: str) -> str:
     if system.is_portable_name(name):
         return name
     characters = (
-        each if system.is_portable_name(f"{each}_") else "_" for each in name.rstrip(". ")
+        character if system.is_portable_name(f"{character}_") else "_"
+        for character in name.rstrip(". ")
     )
     return f"_{''.join(characters)}"
 

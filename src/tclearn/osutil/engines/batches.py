@@ -78,7 +78,7 @@ class BatchMapper:
 
 
 IN_PROCESS: Final = BatchMapper()
-"""This process alone."""
+"""The mapper that computes everything in this process, without workers."""
 
 
 def _read_ahead(

@@ -33,13 +33,14 @@ CONNECT_S: Final = 5
 """How long a scheduler may take to answer, in seconds."""
 
 QUEUED_MAX: Final = 512
-"""The calls that may wait for further workers. By default, Dask asks for one per 5 s of them."""
+"""The maximum number of calls that are queued for workers yet to come. By default, an adaptive Dask
+cluster requests one worker for every 5 s of queued work."""
 
 STARTS_MAX: Final = 3
-"""How often the library's event loop is started before it is given up."""
+"""The number of attempts to start Dask's event loop."""
 
 COUNT_S: Final = 2
-"""How often the workers of a scheduler are counted, in seconds."""
+"""The interval at which the workers of a scheduler are counted, in seconds."""
 
 _TLS_ADVICE: Final = (
     "for TLS, DASK_DISTRIBUTED__COMM__TLS__CA_FILE, DASK_DISTRIBUTED__COMM__TLS__CLIENT__CERT and "
@@ -102,12 +103,12 @@ def _connect(distributed: Any, scheduler: Scheduler) -> "DaskEngine":
     try:
         return DaskEngine(connect_client(distributed, address, security), None, address)
     except (OSError, RuntimeError, TypeError, ValueError) as error:
-        sentence = f"the scheduler {address} does not answer: {_reason(error)}"
+        message = f"the scheduler {address} does not answer: {_reason(error)}"
         if address.startswith("tls://"):
             if isinstance(error, TypeError):  # that is how Dask reports a missing certificate
-                sentence = f"the scheduler {address} needs a certificate"
-            sentence += f"; {_TLS_ADVICE}"
-        raise EngineError(sentence) from None
+                message = f"the scheduler {address} needs a certificate"
+            message += f"; {_TLS_ADVICE}"
+        raise EngineError(message) from None
 
 
 def _reason(error: BaseException) -> str:
@@ -134,7 +135,7 @@ def connect_client(distributed: Any, whereto: Any, security: Any = None) -> Any:
 
 
 def _silence() -> None:
-    """Let errors be said by us: distributed has a logger, and a level, for each module."""
+    """Silence Dask's loggers, one for each module, because tclearn reports errors itself."""
     for name in [*logging.root.manager.loggerDict, "distributed", "tornado.application"]:
         if name.partition(".")[0] in ("distributed", "tornado"):
             logging.getLogger(name).setLevel(logging.CRITICAL)
@@ -142,7 +143,7 @@ def _silence() -> None:
 
 @contextmanager
 def _interrupts_ignored() -> Iterator[None]:
-    """Start processes that ignore Ctrl-C, which is for the coordinator to answer."""
+    """Let processes started in this block ignore Ctrl-C, which the coordinator handles."""
     if threading.current_thread() is not threading.main_thread():
         yield  # signals are the main thread's
         return
@@ -177,7 +178,7 @@ class DaskEngine:
         self._executor = client.get_executor(pure=False)
         self._capacity = 0
         self._counted_s = -inf
-        self._say_once = cache(write_stderr)
+        self._warn_once = cache(write_stderr)
 
     def check(self) -> None:
         """Check the versions of the present workers. Later ones check their own with each call.
@@ -192,7 +193,7 @@ class DaskEngine:
 
     @property
     def capacity(self) -> int:
-        """How many calls keep the present workers busy: they come and go.
+        """The number of calls that keeps the current workers busy; it changes as they come and go.
 
         Raises:
             WorkersLost: The scheduler is gone.
@@ -205,7 +206,7 @@ class DaskEngine:
 
     @property
     def backlog(self) -> int:
-        """How many needed calls are worth being in flight; raises as `capacity`."""
+        """The number of needed calls to keep submitted; raises `WorkersLost` like `capacity`."""
         return self.capacity + QUEUED_MAX
 
     def _count_workers(self) -> int:
@@ -213,9 +214,9 @@ class DaskEngine:
         with self._connected():
             thread_counts = self._client.nthreads().values()
         if not thread_counts:
-            self._say_once(f"the scheduler {self._name} has no workers; waiting for some")
+            self._warn_once(f"the scheduler {self._name} has no workers; waiting for some")
         if any(count > 1 for count in thread_counts):
-            self._say_once(
+            self._warn_once(
                 "a worker has several threads, but computes on one core; start one for each core: "
                 "dask worker ADDRESS --nworkers CORES --nthreads 1"
             )
@@ -251,7 +252,7 @@ class DaskEngine:
         return WorkersLost(f"the scheduler {self._name} was lost{reason}")
 
     def survives(self, failed: Future[Any]) -> bool:
-        """Whether a call may be submitted again: Dask has done that itself.
+        """Return False: Dask has already retried a call whose worker was lost.
 
         Raises:
             WorkersLost: Some task lost worker after worker, or the scheduler is gone.
@@ -275,7 +276,7 @@ class DaskEngine:
         return False
 
     def close(self) -> None:
-        """End, at once; workers that we did not start go on without our tasks."""
+        """Stop at once. Workers that we did not start keep running, without our tasks."""
         with suppress(WorkersLost), self._connected():
             self._executor.shutdown(wait=False)
         self._client.close()

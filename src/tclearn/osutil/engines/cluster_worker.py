@@ -1,4 +1,4 @@
-"""What a Dask worker does with a call: it hands it to a local worker of its own.
+"""The Dask worker's side of a call: it runs the call in a child process.
 
 Dask computes in threads, which no time limit can stop, and which share torch's generators and
 settings with whatever else has run there. A worker gets one process, however many threads it has:
@@ -20,10 +20,10 @@ from .local import LocalEngine
 from .versions import check_versions, describe_versions
 
 _TURN_S: Final = 10
-"""How long a call waits for its turn, before the scheduler may give it to an idle worker."""
+"""How many seconds a call waits for the process before the scheduler may reassign it."""
 
 _CALLING: Final = threading.Lock()
-"""Held by the thread whose call is being made."""
+"""The lock that a thread holds while its call runs in the process."""
 
 
 def make_call(call: bytes, versions: Mapping[str, str]) -> Any:

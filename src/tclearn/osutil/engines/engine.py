@@ -20,12 +20,12 @@ CALLS_PER_WORKER: Final = 2
 
 @runtime_checkable
 class DaskClient(Protocol):
-    """What is read of a `distributed.Client`, whose library is optional."""
+    """The attributes that tclearn reads from a `distributed.Client`; Dask is optional."""
 
     scheduler: Any
-    """Its connection, which has the `address`; None once it is closed."""
+    """The client's connection, which has the `address`; None once the client is closed."""
     security: Any
-    """Its certificates."""
+    """The client's TLS certificates."""
 
 
 Scheduler = str | Path | DaskClient
@@ -41,7 +41,7 @@ class WorkersLost(EngineError):  # noqa: N818 (what happened to whom; the base s
 
 
 class Engine(Protocol):
-    """Makes calls in its workers, some at a time, in an order of its own."""
+    """Runs function calls in worker processes, several at a time and in any order."""
 
     @property
     def capacity(self) -> int:
@@ -49,7 +49,7 @@ class Engine(Protocol):
 
     @property
     def backlog(self) -> int:
-        """How many needed calls are worth being in flight: a cluster may grow with them."""
+        """The number of needed calls to keep submitted; a cluster may grow to serve them."""
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Begin a call. The function must be in a module, and the arguments are pickled."""
@@ -62,7 +62,7 @@ class Engine(Protocol):
         """
 
     def close(self) -> None:
-        """End, at once; what is in flight is lost."""
+        """Stop at once; unfinished calls are lost."""
 
 
 def await_result(

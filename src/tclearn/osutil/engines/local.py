@@ -10,7 +10,7 @@ from ..workers import WorkerPool
 from .engine import CALLS_PER_WORKER, WorkersLost
 
 RESTARTS_MAX: Final = 5
-"""How often lost workers are replaced by new ones."""
+"""The maximum number of times that the pool is replaced after losing a worker."""
 
 
 class LocalEngine:
@@ -29,7 +29,7 @@ class LocalEngine:
 
     @property
     def backlog(self) -> int:
-        """No more calls than `capacity`, because the pool does not grow."""
+        """The number of calls to keep submitted: `capacity`, because the pool does not grow."""
         return self.capacity
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
@@ -63,7 +63,7 @@ class LocalEngine:
         return True
 
     def close(self) -> None:
-        """End, at once."""
+        """Stop the workers at once."""
         self._pools.clear()
         self._pool.close()
 

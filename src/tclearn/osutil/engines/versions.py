@@ -13,7 +13,7 @@ def describe_versions(*, learning: bool) -> dict[str, str]:
 
 
 def check_versions(who: str, theirs: Mapping[str, str], ours: Mapping[str, str]) -> None:
-    """Check that a worker gives the bytes that we would.
+    """Check that a worker has our versions, and so computes identical results.
 
     Raises:
         EngineError: One of its versions differs.
