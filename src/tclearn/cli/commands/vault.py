@@ -203,13 +203,10 @@ def open_result(
         rows.append((str(n), shown, ", ".join(absent) or "-", answer))
         visits.append(visit)
     header = ("visit", f"probability of {result.positive}", "columns not stored", "above cut-off")
-    notes = [
-        f"The cut-off is {describe_threshold(result.cut_off)}.",
-        *map(unsure, withheld),
-        dim("Rounded, because exact CKKS results leak the key."),
-    ]
+    cut_off = f"The cut-off is {describe_threshold(result.cut_off)}."
+    notes = [*map(unsure, withheld), dim("Rounded, because exact CKKS results leak the key.")]
     data = {"positive": result.positive, "visits": visits, "remarks": withheld}
-    return Output([Table(header, rows), *notes], data | {"cut_off": result.cut_off})
+    return Output([Table(header, rows), cut_off, *notes], data | {"cut_off": result.cut_off})
 
 
 @command(
