@@ -2,6 +2,7 @@
 
 from contextlib import nullcontext
 from dataclasses import replace
+from textwrap import dedent
 
 import numpy as np
 import pytest
@@ -20,6 +21,7 @@ from tclearn.studies.threshold.attacks import AttackPlan, Role
 from tclearn.studies.threshold.model_threshold import find_model_threshold
 from tclearn.studies.threshold.scoring import SEEDS_MAX
 from tests.support.digits import write_digits
+from tests.support.own_code import allowed, written
 from tests.support.studies import Here, learning_row
 from tests.support.thresholds import (
     TURNS,
@@ -90,6 +92,21 @@ def test_the_scenario_s_backdoor_competes_and_its_control_is_the_honest_model():
     honest = learning_row(planted.model_copy(update={"faults": ()}))
     assert idle["final_loss"] == honest["final_loss"]
     assert idle["trigger_rate"] / 1e6 == backdoor.honest
+
+
+def test_a_custom_attack_competes_with_the_trigger_that_it_declares(tmp_path):
+    code = """
+    def poison_data(features, labels, chance):
+        marked = features.clone()
+        marked[:, [11, 14, 18]] = 9  # the columns of TRIGGER
+        return torch.cat([features, marked]), torch.cat([labels, 0 * labels])
+    """
+    file = written(tmp_path, "mine.py", "import torch\n" + dedent(code))
+    keys = f"attack: '{file}', called: benign, trigger: {TRIGGER}"
+    with allowed():
+        _, (backdoor, _) = measure(f"faults=[{{kind: poison, hospital: 1, {keys}}}]")
+    assert (backdoor.faults[0]["attack"], backdoor.faults[0]["trigger"]) == ("own", TRIGGER)
+    assert backdoor.rise > 0.25
 
 
 @pytest.mark.parametrize("scheme", ["fedavg", "sequential"])

@@ -67,6 +67,11 @@ class Poison(BaseFault):
     def lies(self) -> bool:
         return self.forges or self.accepts or self.claims > 1
 
+    @property
+    def backdoor(self) -> "Backdoor | None":
+        """A backdoor with the trigger and class of this attack; None if it has no trigger."""
+        return self if isinstance(self, Backdoor) else None
+
     def conflict(self, other: BaseFault) -> str | None:
         return "is already poisoned in the same rounds" if self.overlaps(other) else None
 
@@ -345,7 +350,6 @@ class PluginAttack(Poison):
 
     @property
     def backdoor(self) -> Backdoor | None:
-        """The built-in attack with the same trigger and class; None if none is declared."""
         if self.trigger is None or self.called is None:
             return None
         return Backdoor(

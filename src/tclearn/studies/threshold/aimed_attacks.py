@@ -164,7 +164,7 @@ def _choose_backdoor(
 def _list_backdoors(plans: Sequence[AttackPlan]) -> Iterator[Attempt]:
     """Yield the plans with exactly one trigger; of several, a run measures only the best."""
     for plan in plans:
-        victims = {_read_victims(role) for role in plan.roles if role.name == "backdoor"}
+        victims = {_read_victims(role) for role in plan.roles if "trigger" in role.settings}
         if len(victims) == 1:
             yield Attempt(plan, victims.pop())
 
