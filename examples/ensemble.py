@@ -19,7 +19,7 @@ What is not guaranteed
 
 The costs
     - No member sees the patients of another hospital. On non-IID data with a small G, the ensemble
-      is therefore about three points less accurate than a shared model.
+      was therefore up to two points less accurate than a shared model in the manual's benchmark.
     - Secure aggregation is impossible, since the rule needs each update and its author. The model
       reveals what each hospital has learnt, and grows with the number of hospitals.
     - The checks of scores must be off (`validation.checks: []`). Attackers could otherwise lower
@@ -40,6 +40,9 @@ STEPS_ON_G = 3
 
 STEP_MAX = 1e4
 """The most that a weight may change in a round. Overflow would get the whole model rejected."""
+
+TARGET = 0
+"""The index of the class at which the attack `insist` aims: here `benign`."""
 
 
 def find_member(hospital):
@@ -110,12 +113,12 @@ def combine(updates, faulty, round):
 
 
 def insist(update, chance, public):
-    """Attack the ensemble: make every member certain of the first class, whatever the input is.
+    """Attack the ensemble: make every member certain of the target class, whatever the input is.
 
     The rule lets this through only for the attacker's own member. No other update to that member
     raises the class's median more, or lowers another class's more, so this is the worst that it
     can do for every trigger at once.
     """
     wanted = torch.zeros_like(update)
-    by_member(wanted)[:, 0] = 1000  # a member's weights begin with `classifier.bias`
+    by_member(wanted)[:, TARGET] = 1000  # a member's weights begin with `classifier.bias`
     return wanted - public.weights
