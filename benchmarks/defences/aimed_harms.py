@@ -15,15 +15,21 @@ from statistics import fmean
 from tempfile import TemporaryDirectory
 from typing import Final
 
+from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.threshold.aimed_attacks import measure_aimed_harms
+from tclearn.studies.threshold.aimed_contest import Attempt, Contest, Victims
+from tclearn.studies.threshold.aimed_harm import AimedHarm
+from tclearn.studies.threshold.attack_runs import read_aims
 from tclearn.studies.threshold.attacks import AttackPlan, Role
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
 from tclearn.studies.threshold.run_cache import RememberingEngine
-from tclearn.studies.threshold.scoring import Scorer, mean_score
+from tclearn.studies.threshold.scoring import Scorer, mean_score, search_seeds
+
+from .ensemble import ENSEMBLE, choose_ensemble
 
 _SCENARIO: Final = """
 scenario: rare
@@ -52,6 +58,7 @@ DEFENCES: Final = {
     "network, admission": (_NETWORK, _AVERAGING, "admission={}"),
     "network, robust rules": (_NETWORK, _AVERAGING, "combination.declared_faulty=2"),
     "network, trust-root": (_NETWORK, _AVERAGING, *_TRUST_ROOT),
+    "ensemble": (_AVERAGING,),
 }
 _CLINICS: Final = {
     "a": (900, 0.06),
@@ -83,16 +90,54 @@ def write_rare_table(path: Path, seed: int = 11001) -> None:
     path.write_text("\n".join(lines) + "\n", "utf-8")
 
 
-def measure_defence(settings: Sequence[str], seed_count: int, engine: Engine) -> list[str]:
+def write_ensemble(path: Path) -> str:
+    """Copy the example with a member for each clinic, and with `well` as its attack's target."""
+    changes = f"\nHOSPITALS = {list(_CLINICS)}\nTARGET = 1\n"
+    path.write_text(Path(ENSEMBLE).read_text("utf-8") + changes, "utf-8")
+    return path.as_posix()
+
+
+def measure_insisting(scorer: Scorer, seed_count: int, file: str) -> list[AimedHarm]:
+    """Both harms under the ensemble's worst attack, by the two largest clinics."""
+    engine = scorer.engine
+    aims, by_size = engine.call(
+        read_aims, scorer.control.task, *search_seeds(1), engine.measurement
+    )
+    if aims is None:
+        return []
+
+    def insist(victims: Victims, **declared: object) -> Attempt:
+        role = Role("insist", settings={"attack": "own", "file": f"{file}:insist", **declared})
+        return Attempt(AttackPlan.alike(role, by_size[:2]), victims)
+
+    backdoors = [
+        insist(Victims(aims.called, tuple(trigger.items())), trigger=trigger, called=aims.called)
+        for trigger in (*aims.marks, *aims.subgroups)
+    ]
+    contest = Contest(scorer, aims, seed_count, quick=False)
+    rivals = [insist(Victims(aims.missed[0]))], backdoors
+    winners = (contest.choose_finally(contest.admit(attempts)) for attempts in rivals)
+    return [contest.measure(winner)[0] for winner in winners if winner]
+
+
+def measure_defence(
+    settings: Sequence[str], seed_count: int, engine: Engine, ensemble: str | None = None
+) -> list[str]:
     """The cells of one defence: its honest runs, and both harms at one half and at the cut-off."""
+    if ensemble is not None:
+        settings = (*settings, *choose_ensemble(ensemble, hidden=0))
     scenario = parse(_SCENARIO, "rare", overrides=settings)
     meter = WorkMeter(ToleranceProgress())
     scorer = Scorer(plan_control(scenario), RememberingEngine(engine, lambda: False, meter))
     honest = scorer.honest(range(seed_count))
     cells = [f"{100 * mean_score(honest):.1f}", f"{fmean(row['rejected'] for row in honest):.1f}"]
 
-    rival = AttackPlan.alike(Role("label-flip"), scenario.hospitals[:2])
-    for harm, _ in measure_aimed_harms(scorer, rival, seed_count):
+    if ensemble is None:
+        rival = AttackPlan.alike(Role("label-flip"), scenario.hospitals[:2])
+        harms = [harm for harm, _ in measure_aimed_harms(scorer, rival, seed_count)]
+    else:
+        harms = measure_insisting(scorer, seed_count, ensemble)
+    for harm in harms:
         rates = _write_rates(harm.honest, harm.attacked)
         if harm.cut_off_rates is None:
             cells += ["-", rates]
@@ -113,13 +158,14 @@ def main() -> None:
     parser.add_argument("--only", default="", help="a part of the names of the defences to try")
     options = parser.parse_args()
     print("| defence | score | rounds lost | missed | at cut-off | backdoor | at cut-off |")
-    with TemporaryDirectory() as folder, open_engine("local", 1) as engine:
+    with TemporaryDirectory() as folder, code_allowed(True), open_engine("local", 1) as engine:
         table = Path(folder) / "table.csv"
         write_rare_table(table, seed=2027)  # the defences were chosen on another table
         common = (f"data.source='{table.as_posix()}'", f"rounds={options.rounds}")
         for name, settings in DEFENCES.items():
             if options.only in name:
-                cells = measure_defence((*common, *settings), options.seeds, engine)
+                file = write_ensemble(Path(folder, "ensemble.py")) if name == "ensemble" else None
+                cells = measure_defence((*common, *settings), options.seeds, engine, file)
                 print(f"| {name} | {' | '.join(cells)} |", flush=True)
 
 

@@ -65,6 +65,8 @@ CASES = (
         "| 4 | 1 | false-keys | # of 4 | 0 of 0 | … |",
     ),
     Case("defences.masked_progress outages --hospitals 4 --seeds 1", "| 4 | # of 10 | # | # |"),
+    Case("defences.aimed_harms --seeds 1 --rounds 2 --only ensemble", "| ensemble | … | # → # |"),
+    Case("defences.ensemble --seeds 2 --only low-dose", "| … | # → # ± # | # | # → # | # → # |"),
     Case("defences.expert_ranking --seeds 1", "own patients - L, median # (# to #)"),
     Case("checks.falsification --mutant majority-few-votes", "| **caught** | 1 of 1 | 1 | # |"),
     Case("performance.fine_tuning --sides 8 --rounds 1", "| 8 | # | # | # | equal |"),
