@@ -70,11 +70,16 @@ def _draw_outage_in_rounds(weather, round_count):
     rng = Random(repr((weather.seed, "rounds")))
     correct = [name for name in weather.hospitals if name not in weather.faulty]
     groups = [*combinations(correct, 1), *combinations(correct, 2)]
-    rng.shuffle(groups)
     sets = weather.quorum_sets
-    absent = next((group for group in groups if find_intact(sets, {*group, *weather.faulty})), None)
-    if absent is None:
+    weights = {
+        # Catching up is hardest if the outage also holds up hospitals that depend on the group.
+        group: 20 if len(intact) + len(group) < len(weather.trust.intact) else 1
+        for group in groups
+        if (intact := find_intact(sets, {*group, *weather.faulty}))
+    }
+    if not weights:
         return
+    (absent,) = rng.choices([*weights], weights.values())
 
     others = [name for name in weather.hospitals if name not in absent]
     drops = "loss" in weather.features

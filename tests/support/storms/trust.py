@@ -110,6 +110,13 @@ def _organisations(rng, names):
     return sets
 
 
+def _partners(rng, names):
+    """Beside a core of four, two hospitals need each other and some of the core."""
+    core, partners = names[:4], names[4:]
+    needs = of(3, partners, of(rng.randint(1, 3), core))
+    return dict.fromkeys(core, _most(core)) | dict.fromkeys(partners, needs)
+
+
 def _overlapping_lists(rng, names):
     sizes = range(max(3, len(names) - 2), len(names) + 1)
     return {name: _most(rng.sample(names, rng.choice(sizes))) for name in names}
@@ -122,5 +129,6 @@ _SHAPES = (
     (_ring, (4, 5, 6)),
     (_organisations, (5, 6, 7)),
     (_overlapping_lists, (4, 5, 6)),
+    (_partners, (6,)),
 )
 """Each shape with its numbers of hospitals."""
