@@ -115,7 +115,7 @@ def test_insist_reaches_the_success_that_a_brute_force_search_finds(hidden):
     assert outcome.on_test.triggered == int(can_be_won.sum()) * 1_000_000 // len(victims)
 
 
-HUGE = "def poison_update(update, chance): return 0 * update + 3e38"
+HUGE = "def poison_update(update, chance): return update.new_full(update.shape, 3e38)"
 
 
 @pytest.mark.parametrize("attack", [INSIST, "gaussian", "nan", "huge"])
