@@ -1,7 +1,9 @@
 """Hospitals in simulated time: the engine, its adversaries, and what runs on it.
 
 A host joins a consensus node to a clock and a network. What the nodes agree about is its payload,
-so the same engine serves full runs and quick trials. Start with `engine/host.py`, and then read
+so the same engine serves full runs and *trials*, which are quick runs of consensus alone. An
+*instance* is one host in the network: a hospital, or a Byzantine twin that uses the same key.
+Start with `engine/host.py`, and then read
 `coalition/hospital/hospital.py`. Each subpackage imports only later ones:
 
     runs            writes the files of a run, and reads them later

@@ -2,6 +2,9 @@
 
 `timeline` says what the faults do at a moment, `interposer` carries out those of one hospital, and
 `fault_log` notes which have acted. Read them in this order.
+
+A *liar* is a Byzantine hospital. A *twin* is a second instance of one, which uses the same key. A
+*split* is an attempt to fork the ledger with twins and a partition (`expansion`).
 """
 
 from .expansion import SplitPlan, expand_faults, plan_split

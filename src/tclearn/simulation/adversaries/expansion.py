@@ -32,11 +32,11 @@ class SplitPlan:
     faults: tuple[Fault, ...]
     """The twins, the false quorum sets and the partition."""
     reason: str
-    """One sentence: why it forks, or why the bound forbids that."""
+    """One sentence on why the split forks the ledger, or why the bound forbids that."""
 
     @property
     def possible(self) -> bool:
-        """Whether theory says that this forks."""
+        """Whether theory says that this split forks the ledger."""
         return self.needed is not None and len(self.liars) >= self.needed
 
 
@@ -70,8 +70,8 @@ def plan_split_by(
         return SplitPlan(
             None, tuple(liars), (), "fewer than two honest hospitals remain to be split"
         )
-    vain = Splitting(frozenset(liars), (frozenset(rest[::2]), frozenset(rest[1::2])))
-    faults = plan_splitting(vain, quorum_sets, None, deletion=False).faults
+    futile_splitting = Splitting(frozenset(liars), (frozenset(rest[::2]), frozenset(rest[1::2])))
+    faults = plan_splitting(futile_splitting, quorum_sets, None, deletion=False).faults
     return SplitPlan(
         None, tuple(liars), faults, "these Byzantine hospitals cannot split the others"
     )
@@ -140,7 +140,7 @@ def _false_quorum_sets(quorum_sets: QuorumSets, splitting: Splitting) -> list[Sl
 
 
 def find_unusable(scenario: Scenario) -> frozenset[NodeId]:
-    """Return the hospitals that an attack does without, because they are down."""
+    """Return the hospitals that an attack cannot use, because they are down."""
     if not scenario.data.behaviour.plans_around_outages:
         return frozenset()
     return down_hospitals(scenario.faults)

@@ -61,14 +61,14 @@ def faulty_hospitals(faults: Sequence[Fault]) -> frozenset[NodeId]:
 def honest_instances(faults: Sequence[Fault], instances: Sequence[str]) -> frozenset[str]:
     """Instances that follow the protocol: those whose hospital does not lie."""
     lying = lying_hospitals(faults)
-    return frozenset(each for each in instances if hospital_of(each) not in lying)
+    return frozenset(instance for instance in instances if hospital_of(instance) not in lying)
 
 
 def correct_instances(faults: Sequence[Fault], instances: Sequence[str]) -> frozenset[str]:
     """Honest instances that run to the end: neither silent nor crashed for good."""
     stopped = stopping_hospitals(faults)
     honest = honest_instances(faults, instances)
-    return frozenset(each for each in honest if hospital_of(each) not in stopped)
+    return frozenset(instance for instance in honest if hospital_of(instance) not in stopped)
 
 
 def awaited_instances(correct: Set[str], quorum_sets: QuorumSets) -> frozenset[str]:
@@ -76,7 +76,7 @@ def awaited_instances(correct: Set[str], quorum_sets: QuorumSets) -> frozenset[s
 
     If there are none, the run waits in vain for all correct instances.
     """
-    live = greatest_quorum(frozenset(NodeId(each) for each in correct), quorum_sets)
+    live = greatest_quorum(frozenset(NodeId(instance) for instance in correct), quorum_sets)
     return frozenset(str(node) for node in live) or frozenset(correct)
 
 

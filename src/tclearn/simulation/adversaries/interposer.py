@@ -56,11 +56,11 @@ class Interposer:
     seed: int
     """The seed of the run."""
     far_peers: frozenset[str]
-    """The second half of its peers, sorted by name."""
+    """The second half of the instance's peers by name, whom an equivocator tells something else."""
     rewriters: tuple[Fault, ...] = ()
-    """The faults that change its statements, in the order of their stages."""
+    """The faults that change the instance's statements, in the order of their stages."""
     slices: Slices | None = None
-    """The false quorum set that it announces."""
+    """The false quorum set that the instance announces."""
 
     def find(self, kind: type[_Kind], slot: int) -> _Kind | None:
         """Return the fault of a kind that the instance has in a slot, if it has one."""
@@ -167,25 +167,25 @@ class Interposer:
 
     @property
     def trusts(self) -> QuorumSet | None:
-        """The false quorum set that its own node uses: only one that is announced to all peers."""
+        """The false quorum set that the liar's node uses itself, if all peers are told it."""
         return None if self.slices is None or self.slices.to else self.claims("")
 
     def victim(self, slot: int) -> NodeId | None:
-        """Return the hospital that it frames if it leads this slot."""
+        """Return the hospital that this instance frames if it leads the slot."""
         frame = self.find(Frame, slot)
         return None if frame is None else frame.victim
 
     def allies(self, slot: int) -> frozenset[NodeId]:
-        """Return the hospitals that it backs in the disputes of this slot."""
+        """Return the hospitals that this instance backs in the disputes of the slot."""
         collusions = self.timeline.find_all(Collude, self.hospital, self.log.round_of(slot))
         return frozenset(ally for fault in collusions for ally in fault.hospitals)
 
     def adds_wrongly(self, slot: int) -> bool:
-        """Whether it signs a false masked sum or decryption share in this slot."""
+        """Whether this instance signs a false masked sum or decryption share in the slot."""
         return self._carry_out(Miscount, slot)
 
     def widens_randomness(self, slot: int) -> bool:
-        """Whether it commits to its update of this slot with too long randomness."""
+        """Whether this instance commits to its update of the slot with too long randomness."""
         return self.find(LongRandomness, slot) is not None
 
 

@@ -27,7 +27,7 @@ FORK_NEEDS_PARTITION: Final = (
     "a fork also needs a divided network, with the attackers on both sides; replace their faults "
     "by 'split', or let a partition separate each twin (NAME/twin) from its hospital"
 )
-"""What runs and studies say if `lacks_partition` holds and nothing has forked."""
+"""The advice of runs and studies if `lacks_partition` holds and nothing has forked."""
 
 
 def tampers(fault: Fault) -> bool:
@@ -80,7 +80,7 @@ def lacks_partition(scenario: Scenario) -> bool:
     faults = scenario.faults
     if scenario.notices or is_plugin(scenario.protocol.name):
         return False  # the declared quorums may not be those that count
-    liars = collect_hospitals(fault for fault in faults if _has_two_faces(fault))
+    liars = collect_hospitals(fault for fault in faults if _equivocates(fault))
     if not liars or any(isinstance(fault, Split) for fault in faults):
         return False
 
@@ -91,7 +91,7 @@ def lacks_partition(scenario: Scenario) -> bool:
     return bool(can_fork(liars, scenario))
 
 
-def _has_two_faces(fault: Fault) -> bool:
+def _equivocates(fault: Fault) -> bool:
     return isinstance(fault, Twin) or (isinstance(fault, Equivocate) and fault.what != "verdict")
 
 

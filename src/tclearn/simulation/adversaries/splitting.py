@@ -134,9 +134,9 @@ _Parts = tuple[Sequence[NodeId], Sequence[NodeId], Sequence[NodeId]]
 
 
 def _is_even(quorum_set: QuorumSet) -> bool:
-    """Whether it consists of organisations of one size and threshold."""
-    shapes = {(each.threshold, len(each.validators)) for each in quorum_set.inner_sets}
-    nested = any(each.inner_sets for each in quorum_set.inner_sets)
+    """Whether a quorum set consists of organisations of one size and threshold."""
+    shapes = {(inner.threshold, len(inner.validators)) for inner in quorum_set.inner_sets}
+    nested = any(inner.inner_sets for inner in quorum_set.inner_sets)
     return not quorum_set.validators and len(shapes) == 1 and not nested
 
 
@@ -170,8 +170,10 @@ def search(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
     verdicts are counted by the declared ones.
     """
     smallest = next(_splittings_by_size(quorum_sets, deletion=deletion), ())
-    for each in smallest if deletion else ():
-        as_declared = _try_division(each.liars, sorted(quorum_sets), quorum_sets, deletion=False)
+    for splitting in smallest if deletion else ():
+        as_declared = _try_division(
+            splitting.liars, sorted(quorum_sets), quorum_sets, deletion=False
+        )
         if as_declared is not None:
             return as_declared
     return smallest[0] if smallest else None
@@ -190,10 +192,10 @@ def _splittings_by_size(
     nodes = sorted(quorum_sets)
     smaller: list[frozenset[NodeId]] = []
     for size in range(len(nodes) - 1):
-        chosen = (frozenset(liars) for liars in combinations(nodes, size))
+        liar_sets = (frozenset(liars) for liars in combinations(nodes, size))
         divisions = (
             _try_division(liars, nodes, quorum_sets, deletion=deletion)
-            for liars in chosen
+            for liars in liar_sets
             if not any(each <= liars for each in smaller)
         )
         if splittings := tuple(each for each in divisions if each is not None):
@@ -210,8 +212,8 @@ def find_splitting_by(
         SimulationError: It takes too long to find out.
     """
     fbas = Fbas(quorum_sets)
-    gone = fbas.mask(liars)
-    pair = disjoint_masks(delete(fbas.trust, gone, gone), after(STEPS_MAX))
+    liar_mask = fbas.mask(liars)
+    pair = disjoint_masks(delete(fbas.trust, liar_mask, liar_mask), after(STEPS_MAX))
     if pair is None:
         return None  # nor can they without that lie
     second = fbas.names(pair[1])
@@ -259,7 +261,7 @@ def splits(
     *,
     deletion: bool,
 ) -> bool:
-    """Whether each side, together with the liars, contains a quorum of one of its members."""
+    """Whether a side, together with the liars, contains a quorum of one of its members."""
     return bool(convinced_members(side, liars, quorum_sets, deletion=deletion))
 
 

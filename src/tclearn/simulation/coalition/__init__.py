@@ -17,4 +17,9 @@ Each subpackage imports only later ones:
 `fl/models/operations.py` counts. `workers.py` runs computations side by side. `barriers.py` says
 when a resume point is passed, `keys.py` derives all keys from the run's secret, and `sites.py`
 finds the test patients of each site.
+
+Terms: a *slot* is the decision on one block, and a *round* is one step of learning. The leader of a
+slot sends a *draft*, the proposed block with its files, whose subject is the *candidate*. The
+*authors* of a model are the hospitals that contributed updates to it. G is the shared validation
+set, L a hospital's local validation set, and T the test set.
 """

@@ -1,4 +1,4 @@
-"""The monitor's accounts of a run as values: its lost rounds, its hospitals and its faults.
+"""The diagnostics (*accounts*) of a run: its lost rounds, its hospitals and its faults.
 
 They are stored under `accounts` in ``run.json``, so this module loads no heavy library.
 """
@@ -64,7 +64,7 @@ class Cause(StrEnum):
 
     @property
     def had_candidate(self) -> bool:
-        """Whether the hospitals got a candidate in time, and judged it."""
+        """Whether the hospitals got a candidate in time, and validated it."""
         return self in (Cause.REJECTED, Cause.SPLIT_VERDICTS, Cause.LATE_VERDICTS)
 
     @property
@@ -100,7 +100,7 @@ _WORDS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceivedUpdates:
-    """The authors of the updates that a leader had when it stopped waiting."""
+    """The hospitals whose updates a leader expected, and had, when it stopped waiting."""
 
     awaited: frozenset[NodeId]
     """The hospitals whose turn it was."""
@@ -133,7 +133,7 @@ class LossAccount:
     hospitals: tuple[str, ...]
     """The hospitals that the cause concerned in those rounds or, without any, in those slots."""
     detail: str
-    """Their commonest `SlotLoss.detail`."""
+    """The most common `SlotLoss.detail` of these slots."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -141,41 +141,44 @@ class HospitalAccount:
     """What one hospital, or its twin, has contributed and recorded."""
 
     made: int
-    """The number of updates that it signed."""
+    """The number of updates that the hospital signed."""
     used: int
-    """The number of its updates that are part of an accepted model."""
+    """The number of the hospital's updates that are part of an accepted model."""
     due: int
-    """The number of slots in which its update was awaited, and it could have sent one."""
+    """The number of slots in which the hospital's update was awaited, and it could have sent
+    one."""
     late: int
-    """The number of slots in which its update, or its proposal of a model, did not come in time."""
+    """The number of slots in which the hospital's update or proposed model did not come in time."""
     omitted: int = 0
-    """The number of masked sums that left it out, because it had blocked an earlier one."""
+    """The number of masked sums that left the hospital out, because it had blocked an earlier
+    one."""
     keyless: int | None = None
-    """The number of masked sums that it missed for lack of keys, although it was running; None
-    under the semantics of releases that did not count them."""
+    """The number of masked sums that the running hospital missed for lack of keys; None if the run
+    did not count them."""
     hid: int = 0
-    """The number of others' updates that it has hidden as a malicious leader."""
+    """The number of others' updates that the hospital has hidden as a malicious leader."""
     height: int
-    """The height of its replica."""
+    """The height of the hospital's replica."""
     byzantine: bool
-    """Whether the scenario or an adversary makes it deviate from the protocol."""
+    """Whether the scenario or an adversary makes the hospital deviate from the protocol."""
     stranded: bool
-    """Whether it is correct, but has no quorum of correct hospitals and missed the end block."""
+    """Whether the hospital is correct, but has no quorum of correct ones and missed the end
+    block."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Disagreement:
-    """What it means for a run that honest hospitals have decided differently."""
+    """The details of a run in which honest hospitals have decided differently."""
 
     is_recorded: bool
-    """Whether their replicas differ too, which is a fork."""
+    """Whether the replicas of these hospitals differ too, which is a fork."""
     misled: tuple[str, ...]
     """The honest hospitals that decided against the common value of the intact ones or, if there
     is none, against the only recorded block."""
     intact: tuple[str, ...] | None
     """The hospitals that are intact in all disputed slots; None if the search gave up."""
     do_intact_agree: bool | None
-    """Whether no two of them decided differently; None if none is known."""
+    """Whether no two intact hospitals decided differently; None if none is known to be intact."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,4 +1,4 @@
-"""Barriers: the points from which a killed run resumes with the same result.
+"""Resume points (*barriers*): the heights from which a killed run resumes with the same result.
 
 At a fixed interval of blocks, a hospital stops. Soon after the first correct one has, all discard
 their memory and restart over a freshly seeded network; whoever lags behind catches up afterwards.
@@ -41,7 +41,7 @@ class BarrierWatch:
     """
 
     def __init__(self, clock: SimpyClock, patience_us: int) -> None:
-        """Take the longest wait, after which a delayed or busy hospital is left to catch up."""
+        """`patience_us` is the longest wait, after which a slow hospital is left to catch up."""
         self._clock = clock
         self._patience_us = patience_us
         self._deadline_us: int | None = None
@@ -49,7 +49,7 @@ class BarrierWatch:
         """A heap of the times at which the messages in flight arrive."""
 
     def is_due(self, next_us: int, hosts: Hosts) -> bool:
-        """Whether to pass before an event; to be asked once a hospital has reached the barrier."""
+        """Whether to pass the barrier before the next event; ask once a hospital is there."""
         if self._deadline_us is None:
             self._deadline_us = self.now_us + self._patience_us
         self._drop_arrivals(before_us=next_us)
@@ -114,9 +114,9 @@ def replay_to_monitors(
         states[instance] = chain.start(genesis, core_hash(genesis.core))
     highest = max(member.replica.state.height for _, member in hosts)
     for _ in range(highest):
-        read = [(*each[:2], block) for each in replicas for block in islice(each[2], 1)]
+        next_blocks = [(*entry[:2], block) for entry in replicas for block in islice(entry[2], 1)]
         before = dict(states)
-        for instance, node, block in read:
+        for instance, node, block in next_blocks:
             value, state = core_hash(block.core), states[instance]
             rounds.opened(state.height + 1, state.round_count + 1)
             for signed in sealed_statements(block, value, build_seal_context(state, node)):
@@ -124,7 +124,7 @@ def replay_to_monitors(
                 if signed.node == instance and isinstance(signed.statement, Verdict):
                     recorder.said(instance, signed.statement, block.core.time_us)
             states[instance] = chain.extend(state, block, value)
-        for instance, _, block in read:
+        for instance, _, block in next_blocks:
             restarts.remember(block)
             monitor.recorded(
                 instance, block, before[instance], states[instance], block.core.time_us

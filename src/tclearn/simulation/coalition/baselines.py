@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .workers import Workers
 
 ScoredBaselines = Mapping[str, Sequence["HeldOutModel"]]
-"""The results on T of each baseline's models."""
+"""The results of each baseline's models on the test set T."""
 
 Progress = Callable[[int, int], None]
 """Receives the number of trained baselines, and their total."""
@@ -37,9 +37,9 @@ class BaselineScores:
     """The mean scores of the models without a coalition, in millionths."""
 
     on_all: Mapping[str, int] = field(default_factory=dict)
-    """On all of T, by baseline."""
+    """The score of each baseline on the whole test set."""
     at_sites: Mapping[str, int | None] = field(default_factory=dict)
-    """On each site's own test patients, by the keys of `sites.OWN_MODELS`."""
+    """The scores on each site's own test patients, by the keys of `sites.OWN_MODELS`."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """The reason for each baseline that is left out."""
 
@@ -48,7 +48,7 @@ def _count_bytes(trained: tuple["BaselineModels", Mapping[str, str]]) -> int | N
     baselines, failures = trained
     if failures:
         return None  # the next run tries again
-    models = (model for own in baselines.values() for model in own)
+    models = (model for group in baselines.values() for model in group)
     return sum(tensor.nbytes for model in models for tensor in model.values())
 
 
@@ -56,7 +56,7 @@ _SCORES: Final[dict[Digest, BaselineScores]] = {}
 """The mean scores by `digest_baseline_inputs`, which are all that a study's replications need."""
 _SCORES_SIZE_MAX: Final = 1000
 _MODELS: Final = LruCache(count_max=64, bytes_max=32 * 2**20, count_bytes=_count_bytes)
-"""The latest models by the same key. A run scores them again, because its triggers may differ."""
+"""The latest models by `digest_baseline_inputs`. Each run scores them again, for its triggers."""
 
 _LEARNING_SECTIONS: Final = ("task", "model", "training")
 
@@ -86,7 +86,10 @@ def measure_baselines(
     own_models = assign_own_models(coalition, list_sites(scenario, coalition), models)
     score = coalition.plan.reported_score
     scores = BaselineScores(
-        {name: sum(model.score_ppm for model in own) // len(own) for name, own in models.items()},
+        {
+            name: sum(model.score_ppm for model in group) // len(group)
+            for name, group in models.items()
+        },
         {name: assignment.score(score) for name, assignment in own_models.items()},
         failures,
     )
@@ -119,12 +122,12 @@ def _score_models(
     from .held_out import score_held_out
 
     train = partial(train_run_baselines, scenario, coalition, workers)
-    models, in_training = train() if key is None else _MODELS.get_or_compute(key, train)
-    failures = dict(in_training)
+    models, training_failures = train() if key is None else _MODELS.get_or_compute(key, train)
+    failures = dict(training_failures)
     scored = {}
-    for name, own in models.items():
+    for name, group in models.items():
         with _noting_failure(failures, [name]):
-            scored[name] = [score_held_out(coalition, each) for each in own]
+            scored[name] = [score_held_out(coalition, weights) for weights in group]
     return scored, failures
 
 
@@ -197,7 +200,7 @@ def count_authors(scenario: Scenario) -> int:
 
 
 def count_baseline_rounds(scenario: Scenario) -> int:
-    """The rounds of a baseline: all, or in earlier releases those in which one hospital trains."""
+    """The rounds of a baseline: all or, without `has_fair_baselines`, one hospital's share."""
     if scenario.data.behaviour.has_fair_baselines:
         return scenario.rounds
     return -(-scenario.rounds * count_authors(scenario) // len(scenario.hospitals))

@@ -82,11 +82,11 @@ class Coalition:
     nodes: tuple[NodeId, ...]
     """The hospitals, sorted, also those that join later."""
     keys: Mapping[NodeId, PrivateKey]
-    """The first voting key of each."""
+    """The first voting key of each hospital."""
     later_keys: Mapping[NodeId, tuple[PrivateKey, ...]]
     """The keys that some hospitals rotate to."""
     witness_keys: Mapping[NodeId, PrivateKey]
-    """Their checkpoint keys."""
+    """The key with which each hospital signs checkpoints."""
     quorum_sets: Mapping[NodeId, QuorumSet]
     """The quorum set of each founder."""
     trust: CompiledQuorumSets
@@ -102,7 +102,7 @@ class Coalition:
     costs: CostProfile
     """The simulated time of computations, for this model."""
     operations: Operations
-    """The work of the model for one sample."""
+    """The model's floating-point operations for one sample."""
     poisonings: Mapping[NodeId, tuple[Poisoning, ...]]
     """The attacks of the poisoning hospitals."""
     first_secrets: Mapping[NodeId, Digest]
@@ -165,11 +165,11 @@ def bootstrap(
     Args:
         scenario: The scenario.
         made_by: The provenance that the launch states; by default that of this process.
-        secrets: With `data.random_salts`, those of an earlier run; by default new ones.
+        secrets: With `data.random_salts`, an earlier run's salt secrets; by default new ones.
         recorded: The genesis of a stored run of this scenario. Commitments to data and secrets
             are then computed as in its format.
-        random_secret: With `secrets: random`, that of an earlier run; by default a new one.
-        on_trial: Follows the trial that sets the step limit; a stored run needs none.
+        random_secret: With `secrets: random`, an earlier run's secret; by default a new one.
+        on_trial: Receives the progress of the calibration run that sets the step limit.
 
     Raises:
         DataError: When the data cannot be read or scaled.
@@ -270,7 +270,9 @@ def _load_data(
 
 def _read_answer_files(scenario: Scenario) -> Mapping[str, Mapping[int, int]]:
     files = [
-        each.answers for each in scenario.notices if isinstance(each, Opinion) and each.answers
+        notice.answers
+        for notice in scenario.notices
+        if isinstance(notice, Opinion) and notice.answers
     ]
     if not files:
         return {}
@@ -284,9 +286,9 @@ def _commit_to_data(scenario: Scenario, cohort: Cohort) -> DataCommitments:
     shares = dict(zip(scenario.hospitals, cohort.shares, strict=True))
     hospitals = tuple(
         DataCommitment(
-            node, samples_digest(each.train), samples_digest(each.local), len(each.train)
+            node, samples_digest(share.train), samples_digest(share.local), len(share.train)
         )
-        for node, each in sorted(shares.items())
+        for node, share in sorted(shares.items())
     )
     return DataCommitments(samples_digest(cohort.global_set), hospitals)
 
@@ -351,8 +353,10 @@ def _launch(
     unsigned = Block(founding_core(genesis), Seal(launch=launch))
     scope = launch_id(unsigned)
     voting, witness = (
-        tuple(NodeSeal(node, prove_possession(each[node], scope, node)) for node in genesis.nodes)
-        for each in (keys, witness_keys)
+        tuple(
+            NodeSeal(node, prove_possession(key_set[node], scope, node)) for node in genesis.nodes
+        )
+        for key_set in (keys, witness_keys)
     )
     return Block(
         unsigned.core, Seal(possessions=voting, witness_possessions=witness, launch=launch)

@@ -47,7 +47,7 @@ class StopReason:
 
     ending: Ending
     signal: int | None = None
-    """The signal that stopped it, if one came."""
+    """The number of the signal that stopped the run, if one did."""
 
 
 def conclude(
@@ -69,8 +69,8 @@ def conclude(
     reason = _explain_stop(end.ending, scenario, rounds, monitor)
     traffic = meter.traffic()
     by_sender: dict[str, Traffic] = defaultdict(Traffic)
-    for (sender, _), each in traffic.items():
-        by_sender[sender] += each
+    for (sender, _), pair_traffic in traffic.items():
+        by_sender[sender] += pair_traffic
     rows = tuple(
         _instance_row(host, member, by_sender[host.instance], scenario.data.behaviour)
         for host, member in hosts
@@ -137,7 +137,7 @@ def choose_scored(hosts: Sequence[tuple[Host, Hospital]], awaited: Set[str]) -> 
 
 
 def _choose_continuation(start: LiveReplica, replicas: Sequence[LiveReplica]) -> LiveReplica:
-    """The best of some replicas on the side of one of them."""
+    """The best of the replicas, preferring those on the same side of a fork as `start`."""
     height, head = start.state.height, start.state.head
 
     def holds_head(replica: LiveReplica) -> bool:
@@ -170,7 +170,7 @@ def add_governance(
     replica: LiveReplica,
     correct: Set[str],
 ) -> Outcome:
-    """Add the invariant `requests` and warnings about requests and tolerance, for one chain."""
+    """Add the `requests` invariant and warnings about requests and tolerance, for one chain."""
     state = replica.state
     agenda = Agenda(scenario.notices, scenario.rounds)
     agenda.follow(replica)
@@ -262,7 +262,7 @@ def _explain_stop(
 
 
 def _explain_lies(scenario: Scenario, monitor: RunMonitor) -> str:
-    """The state in which liars hold the awaited hospitals; empty if they hold none."""
+    """Say how Byzantine nodes keep the awaited hospitals from finishing; empty if they don't."""
     if not scenario.data.behaviour.sees_through_liars:
         return ""
     if not monitor.awaited.waiting or not monitor.cycles.needs_liars:

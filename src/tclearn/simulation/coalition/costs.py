@@ -18,7 +18,7 @@ PROFILES = Path(__file__).parents[2] / "library" / "costs"
 """The profiles that come with the program."""
 DEFAULT = "default"
 """The profile that supplies missing keys."""
-_LATER = {
+_OPTIONAL_KEYS = {
     "mask_parameter_ns",
     "encrypt_ns",
     "decrypt_ns",
@@ -30,7 +30,7 @@ _LATER = {
     "check_content_ns",
     "check_content_ciphertext_ns",
 }
-"""The keys that a profile may omit, because those of earlier releases lack them."""
+"""The keys that a profile may omit; they are then taken from the default profile."""
 SIGNATURE_KEYS = {
     Algorithm.ML_DSA_65: ("sign_ns", "verify_ns"),
     Algorithm.ML_DSA_44: ("sign_ml_dsa_44_ns", "verify_ml_dsa_44_ns"),
@@ -46,7 +46,7 @@ NANOSECONDS_MAX = 10**12
 
 @dataclass(frozen=True, slots=True)
 class CostProfile:
-    """Medians in nanoseconds on one core."""
+    """The median times of computations, in nanoseconds on one core."""
 
     train_ns: int
     """Training, per sample and epoch."""
@@ -61,9 +61,9 @@ class CostProfile:
     prove_parameter_ns: int
     """Proving a norm, per parameter."""
     check_ns: int
-    """The fixed part of verifying such a proof."""
+    """The fixed part of verifying a norm proof."""
     check_parameter_ns: int
-    """Verifying it, per parameter."""
+    """Verifying a norm proof, per parameter."""
     mask_parameter_ns: int
     """One mask of an update, for each parameter; there is one for each member."""
     encrypt_ns: int
@@ -75,20 +75,21 @@ class CostProfile:
     prove_encrypted_ns: int
     """The fixed part of making both proofs about the ciphertexts of an update."""
     prove_encrypted_ciphertext_ns: int
-    """Making both proofs, per ciphertext."""
+    """Making both proofs about an encrypted update, per ciphertext."""
     check_knowledge_ns: int
     """The fixed part of verifying that ciphertexts are well formed."""
     check_knowledge_ciphertext_ns: int
-    """Verifying that they are well formed, per ciphertext."""
+    """Verifying that ciphertexts are well formed, per ciphertext."""
     check_content_ns: int
     """The fixed part of verifying that ciphertexts hold the proven update."""
     check_content_ciphertext_ns: int
-    """Verifying that they hold the proven update, per ciphertext."""
+    """Verifying that ciphertexts hold the proven update, per ciphertext."""
     gflop_ns: int = 0
-    """10^9 further operations of a model. A profile without it has the same times for any model."""
+    """The time for 10^9 operations beyond `INCLUDED_OPERATIONS`; with 0, all models take as
+    long."""
 
     def extra_ns(self, operation_count: int) -> int:
-        """What this many operations add to the time of a sample."""
+        """The time that a model with this many operations adds to each sample."""
         return self.gflop_ns * max(0, operation_count - INCLUDED_OPERATIONS) // 10**9
 
     def for_model(self, *, forward: int, training: int) -> "CostProfile":
@@ -112,7 +113,7 @@ class CostProfile:
         return (self.prove_ns + self.prove_parameter_ns * parameter_count) // 1000
 
     def check_us(self, parameter_count: int) -> int:
-        """Simulated microseconds of verifying such a proof."""
+        """Simulated microseconds of verifying a norm proof."""
         return (self.check_ns + self.check_parameter_ns * parameter_count) // 1000
 
     def mask_us(self, parameter_count: int, mask_count: int) -> int:
@@ -165,10 +166,10 @@ def load_profile(name_or_path: str, algorithm: Algorithm = Algorithm.ML_DSA_65) 
     Raises:
         ScenarioError: When there is none, or it is not a cost profile.
     """
-    own = name_or_path.endswith(".yaml")
-    path = Path(name_or_path) if own else PROFILES / f"{name_or_path}.yaml"
-    if not own and not path.is_file():
-        names = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
+    is_file_path = name_or_path.endswith(".yaml")
+    path = Path(name_or_path) if is_file_path else PROFILES / f"{name_or_path}.yaml"
+    if not is_file_path and not path.is_file():
+        names = ", ".join(sorted(file.stem for file in PROFILES.glob("*.yaml")))
         raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {names}")
     try:
         with file_input(path).unchanged():
@@ -191,7 +192,7 @@ def _read_profile(content: object, path: Path, algorithm: Algorithm) -> CostProf
     known = set(names).union(*SIGNATURE_KEYS.values())
     unknown = [sanitise_input(str(key)) for key in content if key not in known]
     missing = [name for name in names if name not in content]
-    if unknown or not set(missing) <= _LATER:
+    if unknown or not set(missing) <= _OPTIONAL_KEYS:
         fault = (
             f"unknown keys: {', '.join(unknown)}" if unknown else f"missing: {', '.join(missing)}"
         )
@@ -206,7 +207,7 @@ def _read_profile(content: object, path: Path, algorithm: Algorithm) -> CostProf
                 f"found {sanitise_input(repr(value))}"
             )
 
-    # A profile of an earlier release has one pair of times, for whichever algorithm its user chose.
+    # A profile may have only one pair of times, which then applies to any signature algorithm.
     times = {name: content[name] for name in names}
     sign_key, verify_key = SIGNATURE_KEYS[algorithm]
     times["sign_ns"] = content.get(sign_key, content["sign_ns"])

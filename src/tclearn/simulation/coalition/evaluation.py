@@ -28,28 +28,28 @@ class HeldOutScores:
     """Scores on T, in millionths."""
 
     coalition: int
-    """Of the last accepted model."""
+    """The score of the last accepted model."""
     recalls: Mapping[str, int]
-    """Its recall by class; for a policy, the expected outcome by class. Empty without classes."""
+    """The last model's recall (for a policy, expected outcome) by class; empty without classes."""
     triggers: Mapping[Target, int]
     """For each trigger, the share of the targeted patients who get the attacker's class."""
     triggers_at_cut_off: Mapping[Target, int]
-    """These shares at the model's cut-off; empty if it has no cut-off."""
+    """The shares of `triggers` at the model's cut-off; empty if it has no cut-off."""
     certified: Mapping[int, int]
-    """By number of hospitals: the share classified correctly for any updates of that many in the
-    last round. Only for linear classifiers with norm proofs."""
+    """By number of attackers, the share of patients who are classified correctly whatever these
+    attackers submit in the last round. Only for linear classifiers with norm proofs."""
     without: Mapping[str, int]
     """The baselines, which train on G alone (`global`), at each hospital alone
     (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`, and
     after an interruption."""
     tallies: Tallies = field(compare=False, repr=False)
-    """What the run's `quality_score` needs of each row, for the last accepted model."""
+    """The per-row values from which the last accepted model's `quality_score` is computed."""
     baselines: ScoredBaselines | None = field(default=None, compare=False, repr=False)
-    """The results of their models; None if the scores came from the cache."""
+    """The results of each baseline's models; None if the scores came from the cache."""
     rows: Evaluation | None = field(default=None, compare=False, repr=False)
     """The results of the last accepted model on each row; None for a policy."""
     site_gains: Mapping[str, int] = field(default_factory=dict)
-    """Its lead over each of `sites.OWN_MODELS`, on each site's own patients; empty without them."""
+    """The last model's lead over each of `sites.OWN_MODELS`, on each site's own patients."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """The reason for each baseline that is left out."""
 
@@ -59,7 +59,7 @@ class HeldOutScores:
         return max(self.triggers.values(), default=None)
 
     def describe_failures(self) -> list[str]:
-        """Return a sentence for each baseline that is left out."""
+        """Return a message for each baseline that is left out."""
         return [
             f"the baseline '{name}' failed, and is left out: {reason}"
             for name, reason in sorted(self.failures.items())
@@ -80,31 +80,31 @@ def evaluate_on_test(
         return None
     plan = coalition.plan
     weights = from_bytes(plan.model, file)
-    own = score_held_out(coalition, weights)
+    scored = score_held_out(coalition, weights)
     reported = plan.reported_score
-    without = BaselineScores()
+    baseline_scores = BaselineScores()
     baselines = None
     if not is_interrupted:  # they would train for all planned rounds, while the user waits
-        without, baselines = measure_baselines(scenario, coalition, workers)
-    sites = list_sites(scenario, coalition) if without.at_sites else []
-    joint_ppm = assign_to_sites(coalition, sites, [own.rows] * len(sites)).score(reported)
+        baseline_scores, baselines = measure_baselines(scenario, coalition, workers)
+    sites = list_sites(scenario, coalition) if baseline_scores.at_sites else []
+    joint_ppm = assign_to_sites(coalition, sites, [scored.rows] * len(sites)).score(reported)
     site_gains = {
         name: joint_ppm - own_ppm
-        for name, own_ppm in without.at_sites.items()
+        for name, own_ppm in baseline_scores.at_sites.items()
         if joint_ppm is not None and own_ppm is not None
     }
     return HeldOutScores(
-        coalition=own.score_ppm,
-        recalls=own.recalls,
-        triggers=own.triggers,
-        triggers_at_cut_off=own.triggers_at_cut_off,
+        coalition=scored.score_ppm,
+        recalls=scored.recalls,
+        triggers=scored.triggers,
+        triggers_at_cut_off=scored.triggers_at_cut_off,
         certified=_certify(coalition, weights, updates),
-        without=without.on_all,
-        tallies=own.tallies,
+        without=baseline_scores.on_all,
+        tallies=scored.tallies,
         baselines=baselines,
-        rows=own.rows,
+        rows=scored.rows,
         site_gains=site_gains,
-        failures=without.failures,
+        failures=baseline_scores.failures,
     )
 
 
@@ -134,7 +134,7 @@ def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[in
     is_linear_classifier = plan.model.is_linear and plan.model.task.has_classes
     if norm is None or not is_linear_classifier or not updates:
         return {}
-    if any(each is not None for each in (plan.server, plan.combination, plan.guide)):
+    if any(setting is not None for setting in (plan.server, plan.combination, plan.guide)):
         return {}  # it holds only if the plain mean is added to the model
     bound, test_set = norm.quantizer.bound / norm.quantizer.scale, coalition.cohort.test_set
     return {

@@ -1,4 +1,4 @@
-"""Decides whether learning alone gives the models and the measures of a full run."""
+"""Decides whether a learning-only run gives the same models and metrics as a full run."""
 
 from collections.abc import Callable
 

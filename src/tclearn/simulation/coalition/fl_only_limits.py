@@ -1,4 +1,4 @@
-"""What `fl_only` cannot run. A study's coordinator asks this without loading torch."""
+"""Finds the settings that a learning-only run (`fl_only`) cannot simulate, without torch."""
 
 from tclearn.config.faults import Bias, Collude, Hide, IgnoreConsent, Poison
 from tclearn.config.scenario import Scenario

@@ -23,15 +23,15 @@ class HeldOutModel:
     score_ppm: int
     """The score that the run reports."""
     recalls: dict[str, int]
-    """By class, in millionths; for a policy, the expected outcome. Empty without classes."""
+    """The recall by class, in millionths; for a policy, the expected outcome. May be empty."""
     rows: Evaluation | None
-    """Its results on each row; None for a policy, which predicts nothing."""
+    """The model's results on each row; None for a policy, which predicts nothing."""
     tallies: Tallies
-    """What the run's `quality_score` needs of each row."""
+    """The per-row values from which the run's `quality_score` is computed."""
     triggers: dict[Target, int] = field(default_factory=dict)
-    """How often it obeys each trigger of the run's attackers, in millionths."""
+    """How often the model obeys each trigger of the run's attackers, in millionths."""
     triggers_at_cut_off: dict[Target, int] = field(default_factory=dict)
-    """How often it obeys each at its cut-off; empty if it has no cut-off."""
+    """How often the model obeys each trigger at its cut-off; empty if it has no cut-off."""
 
 
 def quality_score(plan: TrainingPlan) -> Score:

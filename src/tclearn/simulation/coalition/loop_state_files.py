@@ -49,8 +49,10 @@ def save_at_barrier(
     behind = _find_behind(chains, head)
     at_barrier = {instance: states.at(head).current.get(instance, {}) for instance in chains}
     save_states(directory, BARRIER_STATE_FILE.format(height), at_barrier)
-    own = {instance: states.seen_by(instance).current.get(instance, {}) for instance in behind}
-    save_states(directory, BEHIND_STATE_FILE.format(height), own)
+    lagging_states = {
+        instance: states.seen_by(instance).current.get(instance, {}) for instance in behind
+    }
+    save_states(directory, BEHIND_STATE_FILE.format(height), lagging_states)
     collected = {}
     for instance in _find_unmasking(chains):
         earlier = states.seen_by(instance).collected
@@ -72,13 +74,15 @@ def restore_at_barrier(
     """
     behind = _find_behind(chains, head)
     at_barrier = dict(load_states(directory, BARRIER_STATE_FILE.format(height), chains))
-    own = dict(load_states(directory, BEHIND_STATE_FILE.format(height), behind))
+    lagging_states = dict(load_states(directory, BEHIND_STATE_FILE.format(height), behind))
     unmasking = _find_unmasking(chains)
     collected = dict(load_states(directory, COLLECTED_STATE_FILE.format(height), unmasking))
     for instance, chain in chains.items():
-        beside = {name: state for name, state in own.items() if chains[name].head == chain.head}
+        states_at_same_head = {
+            name: state for name, state in lagging_states.items() if chains[name].head == chain.head
+        }
         earlier = collected if instance in unmasking else None
-        states.restore(instance, chain.head, at_barrier | beside, earlier)
+        states.restore(instance, chain.head, at_barrier | states_at_same_head, earlier)
 
 
 def _find_unmasking(chains: Mapping[str, ChainState]) -> list[str]:

@@ -21,7 +21,7 @@ from .learning.training.update_log import UpdateRow
 
 @dataclass(frozen=True, slots=True)
 class RoundRow:
-    """One height of the ledger, as the first correct hospital to record it did."""
+    """One block of the ledger, as the first correct hospital recorded it."""
 
     height: int
     """The height of the block, which is the number of its slot."""
@@ -32,13 +32,13 @@ class RoundRow:
     authors: tuple[str, ...]
     """The authors of the candidate's updates."""
     global_score: int | None
-    """The candidate's score on G, in millionths."""
+    """The candidate's score on the shared validation set G, in millionths."""
     global_loss: float | None
-    """Its mean cross-entropy on G (natural logarithm); None if it is no valid model."""
+    """The candidate's mean cross-entropy on G (natural logarithm); None if it is no valid model."""
     accept_count: int
-    """Verdicts for it in the seal."""
+    """The number of accepting verdicts in the block's seal."""
     reject_reasons: Mapping[str, int]
-    """Verdicts against it, counted by reason."""
+    """The number of rejecting verdicts, by reason."""
     voter_count: int
     """Votes in the certificate."""
     decided_us: int
@@ -46,13 +46,13 @@ class RoundRow:
     about: str = ""
     """The subject of a notice or of a rejected end; empty for every other block."""
     member_count: int = 0
-    """Members that could judge it."""
+    """The number of members that could vote on the block."""
     outranked: tuple[str, ...] = ()
     """The authors whose updates selection left out."""
     round_count: int = 0
-    """The rounds of learning that have ended with it. Keys, collections and notices end none."""
+    """The number of rounds ended up to this block. Keys, collections and notices end none."""
     ends_round: bool = False
-    """Whether a round of learning ends with it. Slots after the last round are no rounds."""
+    """Whether this block ends a round of learning. Slots after the last round are no rounds."""
     loss: SlotLoss | None = None
     """Why the slot was lost; None if it was not."""
     late: tuple[str, ...] = ()
@@ -60,15 +60,15 @@ class RoundRow:
     needed_scores: Mapping[str, tuple[int, int]] = field(default_factory=dict)
     """By reason of rejection, the lowest and highest threshold that such verdicts state."""
     model_height: int = 0
-    """The height of the model in force after it, also after a rollback; 0 for the first model."""
+    """The height of the model in force after this block; 0 for the first model."""
     weights: Mapping[NodeId, float] = field(default_factory=dict)
     """The weight that the rules gave each author's update; empty if they reported none."""
     model_file: Digest | None = field(default=None, compare=False, repr=False)
-    """The name under which a full run stores the model in force after it."""
+    """The name under which a full run stores the model in force after this block."""
     label: str = ""
     """The word for the block, from `label_block`."""
     rekeyed: NodeId | None = None
-    """The hospital for which its notice proposes a new key in place of a leaked one."""
+    """The hospital for which this block proposes a new key in place of a leaked one."""
 
     @property
     def is_empty(self) -> bool:
@@ -83,11 +83,11 @@ class DefenceRow:
     bound_step: int
     """The step of the adaptive bound."""
     search: Search
-    """The state of the search."""
+    """The state of the search for a poisoner."""
     lacks_groups: bool
-    """Whether its model was rejected despite direction proofs, and no safe groups exist."""
+    """Whether the round's model was rejected despite direction proofs, and no safe groups exist."""
     guided_step: GuidedStep | None = None
-    """The length that its candidate states, if there is a guide."""
+    """The step length that the round's candidate states, if there is a guide."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,15 +113,15 @@ class InstanceRow:
 
     instance: str
     height: int
-    """Height of its replica."""
+    """The height of the instance's replica."""
     chain_head: Digest
-    """Core hash of its last block."""
+    """The core hash of the replica's last block."""
     ended: bool
-    """Whether that is an end record."""
+    """Whether the replica's last block is an end block."""
     signature_count: int
-    """Signatures it made."""
+    """The number of signatures that the instance made."""
     busy_us: int
-    """Simulated time it spent computing."""
+    """The simulated time that the instance spent computing."""
     sent: Traffic
 
 
@@ -132,9 +132,9 @@ class StageRow:
     instance: str
     stage: Work | Purpose
     busy_us: int = 0
-    """Simulated time it spent computing."""
+    """The simulated time that the instance spent computing in this stage."""
     sent: Traffic = field(default_factory=Traffic)
-    """Its traffic; parts of other messages count as bytes alone."""
+    """The traffic of this stage; parts of other messages count as bytes alone."""
     sealed: bool = False
     """Whether messages are encrypted."""
 
@@ -150,7 +150,7 @@ class Outcome:
 
     scenario: str
     seed: int
-    """Its master seed."""
+    """The run's master seed."""
     findings: Mapping[Invariant, InvariantFinding]
     """The verdict on each invariant."""
     expected: Mapping[Invariant, Status]
@@ -195,9 +195,9 @@ class Outcome:
     ending: Ending
     """The reason why the run stopped."""
     reason: str
-    """The same in words, where it stopped before its end by itself; empty otherwise."""
+    """`ending` in words, if the run stopped early by itself; otherwise empty."""
     stopped_by: int | None
-    """The signal that interrupted it."""
+    """The number of the signal that interrupted the run, if one did."""
     model: bytes
     """The model accepted last."""
     accounts: Accounts
@@ -209,11 +209,11 @@ class Outcome:
     defences: tuple[DefenceRow, ...] = ()
     """One row per round."""
     warnings: tuple[str, ...] = ()
-    """A sentence for each open request, refused or total withdrawal, and loss of tolerance."""
+    """A warning for each open request, refused or total withdrawal, and loss of tolerance."""
     outages: tuple[str, ...] = ()
-    """A sentence for each crash, partition, firewall and dead link."""
+    """A description of each crash, partition, firewall and dead link."""
     disagreement: Disagreement | None = None
-    """What a violation of agreement means; None if there is none."""
+    """The details of a violation of agreement; None if there is none."""
 
     @property
     def scored_instance(self) -> str:
@@ -227,18 +227,18 @@ class Outcome:
 
     @property
     def accepted_count(self) -> int:
-        """Models accepted."""
+        """The number of accepted models."""
         return sum(row.type is RecordType.ACCEPTED for row in self.rounds)
 
     @property
     def rejected_count(self) -> int:
-        """Rounds whose candidate was rejected or never came."""
-        return sum(each.rounds for each in self.accounts.losses)
+        """The number of rounds whose candidate was rejected or never came."""
+        return sum(loss.rounds for loss in self.accounts.losses)
 
     @property
     def empty_count(self) -> int:
-        """Those of them in which no candidate came."""
-        return sum(each.rounds for each in self.accounts.losses if not each.cause.had_candidate)
+        """The number of lost rounds in which no candidate came."""
+        return sum(loss.rounds for loss in self.accounts.losses if not loss.cause.had_candidate)
 
     @property
     def as_expected(self) -> bool:
@@ -247,7 +247,7 @@ class Outcome:
 
     @property
     def unexpected(self) -> tuple[Invariant, ...]:
-        """The invariants that did not."""
+        """The invariants whose status differs from what the scenario expects."""
         return tuple(
             invariant
             for invariant, finding in self.findings.items()

@@ -1,4 +1,4 @@
-"""Gives each hospital its own part of a `Coalition`, and the batched training all records."""
+"""Gives each hospital its own part of a `Coalition`, and sets up the batched training."""
 
 from tclearn.config.faults import IgnoreConsent, hospital_of
 from tclearn.config.scenario import Scenario
@@ -35,8 +35,8 @@ def make_private_context(
 ) -> PrivateContext:
     """Select the keys, the data and the storage of an instance."""
     node = NodeId(hospital_of(instance))
-    opinions = (each for each in scenario.notices if isinstance(each, Opinion))
-    answer_files = (each.answers for each in opinions if each.hospital == node)
+    opinions = (notice for notice in scenario.notices if isinstance(notice, Opinion))
+    answer_files = (notice.answers for notice in opinions if notice.hospital == node)
     return PrivateContext(
         voting_keys=(coalition.keys[node], *coalition.later_keys.get(node, ())),
         witness_key=coalition.witness_keys[node],
@@ -91,8 +91,10 @@ def make_batch_training(
         jobs[instance] = TrainingJob(
             share.train, coalition.poisonings.get(node, ()), _respects_consent(scenario, node)
         )
-    poisonings = (each for job in jobs.values() for each in job.poisonings)
-    needs_all = not scenario.training.is_sampled or any(each.attack.colludes for each in poisonings)
+    poisonings = (poisoning for job in jobs.values() for poisoning in job.poisonings)
+    needs_all = not scenario.training.is_sampled or any(
+        poisoning.attack.colludes for poisoning in poisonings
+    )
     together = scenario.training.scheme == "fedavg" and needs_all
     states = LoopStates(coalition.chain_id, coalition.data)
     return BatchTraining(

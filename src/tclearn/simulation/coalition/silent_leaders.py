@@ -35,15 +35,15 @@ class _Wait(NamedTuple):
     """The effect of silent leaders on one agreement, in multiples of `protocol.round_timeout`."""
 
     length: int
-    """The time after which every speaking hospital votes."""
+    """The time after which every hospital that is not silent votes."""
     grace: int = 0
     """The time in which none votes for the empty block, even after `protocol.vote_timeout`."""
     has_leader: bool = True
-    """Whether every speaking hospital follows a leader that speaks by the end of `length`."""
+    """Whether every active hospital follows a leader that is not silent by the end of `length`."""
 
 
 def is_plain_absence(scenario: Scenario) -> bool:
-    """Whether the silences last the whole run, leave a quorum, and meet nothing that needs time."""
+    """Whether the silences last all run, leave a quorum, and no other setting depends on time."""
     silences = [fault for fault in scenario.faults if isinstance(fault, Silence)]
     if any(fault.from_round > 1 or not fault.stops for fault in silences):
         return False

@@ -23,14 +23,14 @@ OWN_MODELS: Final = {"own": "local", "own_with_global": "local_with_global"}
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Site:
-    """A hospital that is a site."""
+    """A hospital whose data are those of one site of the data set."""
 
     name: str
-    """As the data spell it."""
+    """The site's name, as the data spell it."""
     share: Share
     """The hospital's private data."""
     test_rows: NDArray[np.intp]
-    """The positions of its patients' rows in T; there may be none."""
+    """The positions of the site's rows in the test set T; there may be none."""
 
 
 def list_sites(scenario: Scenario, coalition: Coalition) -> list[Site]:
@@ -62,7 +62,7 @@ def pools_public_rows(scenario: Scenario, cohort: Cohort) -> bool:
 
 
 def list_given_rows(scenario: Scenario, cohort: Cohort) -> list[list[Samples]]:
-    """For each hospital that is a site, its own patients in a drawn G and in the root set."""
+    """For each site, the rows that it gave to the shared validation set and the root set."""
     sites = cohort.sites
     if sites is None or not pools_public_rows(scenario, cohort):
         return []
@@ -81,7 +81,7 @@ def list_given_rows(scenario: Scenario, cohort: Cohort) -> list[list[Samples]]:
 def assign_rows(
     coalition: Coalition, models: Sequence[Evaluation], rows: Sequence[NDArray[np.intp]]
 ) -> Assignment:
-    """Let each model serve its rows of T. An R² has no floor there, which would hide a loss."""
+    """Assign each model its rows of T. R² is then unbounded below, so that no loss is hidden."""
     plan = coalition.plan
     is_r2 = type(plan.model.task) is Regression and plan.reported_score == "r2"
     if is_r2 and plan.semantics.compares_squared_errors:

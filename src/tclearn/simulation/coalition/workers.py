@@ -66,7 +66,7 @@ class Workers:
     count: int = 1
     """How many trainings can run at the same time."""
     engine: Engine | None = None
-    """The processes."""
+    """The pool of worker processes; None if everything runs in this process."""
     threads: Executor | None = None
     """The threads of this process."""
     code: Mapping[str, bytes] = field(default_factory=dict)
@@ -74,9 +74,9 @@ class Workers:
     checkpoints: Pins = field(default_factory=dict)
     """The digests of the files that a user's model loads."""
     stopped: Stopped = lambda: None
-    """A signal ends every wait with `Interrupted`."""
+    """Returns the signal that asks the run to stop, which ends every wait with `Interrupted`."""
     run_id: UUID = field(default_factory=uuid4)
-    """Tells the run from others that a worker of a cluster has served."""
+    """Distinguishes this run from others that a worker of a cluster has served."""
 
     def begin(self, function: Callable[..., _Result], *arguments: Any) -> Pending[_Result]:
         """Begin a call in a process. The function must be in a module, and change no argument."""

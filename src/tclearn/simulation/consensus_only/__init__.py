@@ -1,1 +1,7 @@
-"""Agreement on opaque digests with random verdicts, without training or a ledger."""
+"""Consensus-only runs: agreement on opaque digests, without training or a ledger.
+
+Such a run is called a *trial*. In `judged` mode, hospitals give random verdicts on a candidate
+before they agree; in `bare` mode, they are told which values are justified. Start with `trial.py`,
+which describes a trial, and `run.py`, which runs it. `payload.py` is a hospital's part,
+`checker.py` checks the properties, and `fast_path.py` computes fault-free trials without events.
+"""

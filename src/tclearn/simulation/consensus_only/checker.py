@@ -20,7 +20,7 @@ from ..engine.trace import short
 from .properties import Property
 
 _COMMITS = (Confirm, Externalized)
-"""Kinds that accept a commit."""
+"""The kinds of SCP statement that accept a commit."""
 
 SLOTS_KEPT_MAX = 1000
 """The number of slots whose statements are kept for the analysis of a fork."""

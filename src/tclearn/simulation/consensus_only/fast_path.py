@@ -68,7 +68,7 @@ class FlatCoalition:
     validators: Numbers
     """The hospitals that count, ascending."""
     authority: int
-    """The deciding hospital under the protocol `authority`."""
+    """The deciding hospital under the `authority` protocol."""
 
 
 def _find_flat_coalition(trial: Trial) -> FlatCoalition | None:
@@ -176,7 +176,7 @@ class _Run:
         overdue_us = trial.waits.proposal_us + trial.waits.verdict_us
         self._deadline_us = min(trial.time_limit_us, overdue_us)
         """The earliest timeout so far. The result holds only if all hospitals decide before it."""
-        self._lanes = [0] * self._count
+        self._broadcast_counts = [0] * self._count
         """By hospital, the number of its broadcasts so far, which selects its next `_delays`."""
         self._delays = self._draw()
 
@@ -191,15 +191,15 @@ class _Run:
         trial, coalition = self._trial, self.flat_coalition
         proposal = derive_proposal(_SLOT, 0)
         heard = self._broadcast_alone(_LEADER, 0, self._sizes(proposal))
-        self._validated = stated = heard + trial.waits.validate_us
-        self._over_by(trial.waits.proposal_us)
-        self._over_by(int(stated.min()) + trial.waits.verdict_us)
+        self._validated = verdict_us = heard + trial.waits.validate_us
+        self._note_timeout(trial.waits.proposal_us)
+        self._note_timeout(int(verdict_us.min()) + trial.waits.verdict_us)
         accepting = np.array([accepts(trial, _SLOT, name) for name in coalition.names])
         yes, no = (
             self._sizes(Verdict(_SLOT, proposal.candidate, accept, reason_of(accept), ()))
             for accept in (True, False)
         )
-        verdicts = self._broadcast(stated, np.where(accepting, yes, no))
+        verdicts = self._broadcast(verdict_us, np.where(accepting, yes, no))
         counted = accepting[coalition.validators]
         for value, judges, needed in (
             (proposal.accepted, coalition.validators[counted], coalition.threshold),
@@ -208,7 +208,7 @@ class _Run:
             if len(judges) >= needed:
                 # No hospital decides before its own verdict.
                 return _Justified(
-                    value, np.maximum(stated, _nth_arrival_us(verdicts, judges, needed))
+                    value, np.maximum(verdict_us, _nth_arrival_us(verdicts, judges, needed))
                 )
         return None
 
@@ -228,7 +228,7 @@ class _Run:
         """PBFT: pre-prepare or prepare, then commit."""
         value, at_us = justified.value, justified.at_us
         proposed = at_us[_LEADER] + self._next(_LEADER)
-        self._over_by(int(min(at_us.min(), proposed.min())) + self._trial.waits.view_us)
+        self._note_timeout(int(min(at_us.min(), proposed.min())) + self._trial.waits.view_us)
         prepare = np.maximum(proposed, at_us)
         sizes = self._sizes(ViewPrepare(_SLOT, 0, value)).copy()
         sizes[_LEADER] = self._sizes(PrePrepare(_SLOT, 0, value))[_LEADER]
@@ -259,15 +259,15 @@ class _Run:
         block = uniform.block_size(receivers)
         latency = load_latency(trial.network.latency)
         blocks = [-(-receivers * broadcasts // block) for broadcasts in self._count_broadcasts()]
-        drawn = np.zeros((self._count, block * max(blocks)))
+        delays = np.zeros((self._count, block * max(blocks)))
         for number, name in enumerate(self.flat_coalition.names):
             if not blocks[number]:
                 continue
             rng, end = uniform.sender_rng(trial.seed, name), block * blocks[number]
             step = end if is_batch_independent(latency) else block
             for start in range(0, end, step):
-                drawn[number, start : start + step] = draw(latency, rng, step)
-        return uniform.round_to_us(drawn)
+                delays[number, start : start + step] = draw(latency, rng, step)
+        return uniform.round_to_us(delays)
 
     def _count_broadcasts(self) -> Sequence[int]:
         """The number of broadcasts of each hospital."""
@@ -280,13 +280,13 @@ class _Run:
 
     def _broadcast(self, sent: Times, sizes: npt.NDArray[np.int64]) -> Times:
         """Let each hospital broadcast."""
-        count, receivers, lanes = self._count, self._count - 1, self._lanes
-        start = lanes[-1] * receivers
+        count, receivers, counts = self._count, self._count - 1, self._broadcast_counts
+        start = counts[-1] * receivers
         delays = self._delays[:, start : start + receivers].copy()
-        for number, lane in enumerate(lanes):
-            if lane != lanes[-1]:
-                delays[number] = self._delays[number, lane * receivers :][:receivers]
-            lanes[number] += 1
+        for number, sent_count in enumerate(counts):
+            if sent_count != counts[-1]:
+                delays[number] = self._delays[number, sent_count * receivers :][:receivers]
+            counts[number] += 1
         delays += sent[:, None]
         flat = np.empty(count * count, np.int64)
         # All but the diagonal of a square, row by row.
@@ -303,21 +303,21 @@ class _Run:
         heard = np.full((self._count, self._count), NEVER)
         row: Times = at_us + self._next(number)
         heard[number] = row
-        self._lanes[number] += 1
+        self._broadcast_counts[number] += 1
         self._waves.append(_Wave(sent, heard, sizes))
         return row
 
     def _next(self, number: int) -> Times:
         """The delays of a hospital's next broadcast to each, none to itself: int64[n]."""
         receivers = self._count - 1
-        start = self._lanes[number] * receivers
+        start = self._broadcast_counts[number] * receivers
         delays: Times = np.insert(self._delays[number, start : start + receivers], number, 0)
         return delays
 
     def _sizes(self, statement: Statement) -> npt.NDArray[np.int64]:
         return _sizes(statement, self.flat_coalition.names, self._trial.signature_bytes)
 
-    def _over_by(self, time_us: int) -> None:
+    def _note_timeout(self, time_us: int) -> None:
         """Note a timer: the event engine is needed unless all decide before it expires."""
         self._deadline_us = min(self._deadline_us, time_us)
 
@@ -367,10 +367,10 @@ class _Run:
             return None  # decided by its own verdict, or by a simultaneous message
         if at_end == 1:
             return before + 1
-        last = self._last_of_these(end, decided)
+        last = self._count_handled_at_end(end, decided)
         return None if last is None else before + last
 
-    def _last_of_these(self, end: int, decided: _Decided) -> int | None:
+    def _count_handled_at_end(self, end: int, decided: _Decided) -> int | None:
         """The number of messages that are handled in the last microsecond.
 
         Messages are handled in the order of sending. For several senders in one microsecond, that

@@ -16,7 +16,7 @@ class LateDecisions(LateVoting[Certificate]):
         complete: Callable[[Certificate], Certificate | None],
         take_over: Callable[[Certificate], None],
     ) -> None:
-        """Take the functions of the host's payload.
+        """The arguments are functions of the host's payload.
 
         Args:
             wrap: Puts the votes of other nodes into a message, if there are any.
@@ -28,7 +28,7 @@ class LateDecisions(LateVoting[Certificate]):
         self._complete = complete
         self._take_over = take_over
         self._heard: dict[str, Certificate] = {}
-        """By peer, its last certificate whose votes the node has got."""
+        """The last certificate of each peer whose votes the node has received."""
 
     def _hear(self, peer: str, decision: Certificate) -> Effects:
         self._heard[peer] = decision

@@ -1,4 +1,4 @@
-"""Minimises a trial that violates a property.
+"""Minimises a consensus-only run (trial) that violates a property.
 
 It removes slots first, then faults by delta debugging, then hospitals if the quorum rule applies to
 fewer. The result is 1-minimal: removing any one fault, slot or hospital removes the violation.
@@ -35,11 +35,11 @@ class MinimalTrial:
     trial: Trial
     outcome: TrialOutcome
     trace: tuple[str, ...]
-    """Its events, one line each."""
+    """The events of the trial, one line each."""
     command: str
-    """The command that repeats it."""
+    """The command that reproduces the trial."""
     run_count: int
-    """Trials that were run to find it."""
+    """The number of trials that were run to find this one."""
 
 
 def minimise(trial: Trial, which: Property) -> MinimalTrial:

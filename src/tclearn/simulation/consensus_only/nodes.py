@@ -1,4 +1,4 @@
-"""The nodes of a trial: each protocol's machine, with or without judging around it."""
+"""Builds the nodes of a consensus-only run (trial), with or without validation of candidates."""
 
 from collections.abc import Callable
 from functools import lru_cache
@@ -17,7 +17,7 @@ from ..engine.protocols import protocol_kind
 from .trial import Trial
 
 _KEPT = 4
-"""Compiled coalitions that are kept for the next replication of a study."""
+"""The number of compiled coalitions that are cached for the next replication of a study."""
 
 
 @lru_cache(maxsize=_KEPT)
@@ -38,7 +38,7 @@ def counted_sets(trial: Trial) -> QuorumSets:
 
 
 def authority_of(trial: Trial) -> NodeId:
-    """The certifying node of the protocol `authority`."""
+    """The node that decides under the `authority` protocol."""
     return trial.authority or trial.hospitals[0]
 
 

@@ -1,4 +1,4 @@
-"""The outcome of a trial, from either the event engine or the fast path."""
+"""The outcome of a consensus-only run (trial), from the event engine or the fast path."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -32,9 +32,9 @@ class SlotLatency:
 
     slot: int
     first_us: int
-    """Until the first correct instance decided."""
+    """The time until the first correct instance decided."""
     last_us: int | None
-    """Until the last one did; None if some did not."""
+    """The time until the last correct instance decided; None if some never did."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,11 +46,11 @@ class TrialOutcome:
     decisions: Mapping[str, tuple[Decision, ...]]
     """The decisions of each instance, by slot."""
     latencies: tuple[SlotLatency, ...]
-    """One for each slot that a correct instance decided."""
+    """The latency of each slot that a correct instance decided."""
     message_count: int
     """Messages that were sent."""
     size_bytes: int
-    """Their bytes."""
+    """The total size of the messages that were sent."""
     lost_count: int
     """Messages lost at random."""
     event_count: int
@@ -67,7 +67,7 @@ class TrialOutcome:
     """Each forked slot with its culprits; None if the signed statements contain no two
     certificates."""
     marks: Marks = NO_MARKS
-    """What was observed of a user's protocol."""
+    """The failed invariants and reached states of a custom protocol: see `own_properties`."""
     accounts: tuple[FaultAccount, ...] = field(default=(), compare=False)
     """Whether each declared fault has acted; empty if no hospital is correct, so nothing ran."""
     views: Mapping[int, int] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""Checks the properties of a user's protocol in a trial, after each step of an honest hospital."""
+"""Checks a custom protocol's properties after each honest step of a consensus-only run."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from .properties import Property
 
 
 class OwnMonitor:
-    """Collects the marks of one trial, and reports a failed invariant to its checker."""
+    """Collects the properties that fail or are reached (marks), and reports failures."""
 
     def __init__(self, properties: OwnProperties, checker: Checker, clock: Clock) -> None:
         self.marks = NO_MARKS

@@ -30,15 +30,15 @@ def discover_phases(trial: Trial) -> tuple[str, ...]:
     declared = protocol_kind(trial.protocol).phases
     if declared:
         return declared
-    heard: dict[str, None] = {}
+    phases: dict[str, None] = {}
 
     def hear(_: int, event: str, __: str, words: Mapping[str, TraceField]) -> None:
         if event == "send":
-            heard[str(words["kind"])] = None
+            phases[str(words["kind"])] = None
 
-    alone = Trial(dict.fromkeys(_HOSPITALS, two_thirds_of(_HOSPITALS)), trial.protocol)
-    alone = replace(alone, arguments=trial.arguments, time_limit_us=_TIME_US)
+    probe = Trial(dict.fromkeys(_HOSPITALS, two_thirds_of(_HOSPITALS)), trial.protocol)
+    probe = replace(probe, arguments=trial.arguments, time_limit_us=_TIME_US)
     silent: tuple[Fault, ...] = (Silence(kind="silence", hospital=_HOSPITALS[0]),)
     for faults in ((), silent):
-        run_events(replace(alone, faults=faults), hear)
-    return tuple(heard)
+        run_events(replace(probe, faults=faults), hear)
+    return tuple(phases)

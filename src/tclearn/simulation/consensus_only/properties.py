@@ -36,7 +36,7 @@ class Violation:
 
     property: Property
     reason: str
-    """One sentence."""
+    """What went wrong, in one sentence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,15 +53,15 @@ class ObservedState(Protocol):
 
     @property
     def decided(self) -> Digest | None:
-        """Its first decision."""
+        """The instance's first decision, if it has decided."""
 
     @property
     def accused(self) -> Set[NodeId]:
-        """The hospitals that it has accused of contradicting themselves."""
+        """The hospitals that the instance has accused of contradicting themselves."""
 
     @property
     def broken(self) -> str | None:
-        """A sentence on the rule that it broke by itself, if it broke one."""
+        """A message on the rule that the instance broke by itself, if it broke one."""
 
 
 def find_violation(

@@ -51,7 +51,9 @@ class RecordingPayload(TrialPayload):
         trial = self._shared.trial
         failed = self.decisions[trial.slots :]
         # These are the limits of a full run. Until the last scheduled change, any slot may pass.
-        counted = [each.slot for each in failed if each.time_us >= self._shared.plan.settled_us]
+        counted = [
+            decision.slot for decision in failed if decision.time_us >= self._shared.plan.settled_us
+        ]
         veto_count = sum(map(self._has_rejection, counted))
         limit = VETOES_PER_FOUNDER * len(trial.hospitals)
         if veto_count >= limit or len(counted) - veto_count >= limit + LATE_SLOTS_MAX:
@@ -114,7 +116,7 @@ class RecordingPayload(TrialPayload):
         self._keep(self._node, statement)
 
     def handle(self, sender: str, message: HostMessage) -> Effects:
-        """Pass statements to the node, except for proposals that no draft could bear out."""
+        """Pass statements to the node, except for proposals that no real block could match."""
         effects = []
         for effect in super().handle(sender, message):
             if isinstance(effect, Receive):

@@ -1,4 +1,4 @@
-"""Counts the silent and biased hospitals that the decision of a slot has overtaken as tested.
+"""Counts silence and bias faults as tested if a slot was decided before their hospital voted.
 
 A trial ends as soon as the correct hospitals have decided. A faulty one may by chance not yet have
 the candidate. If its fault counted as idle, a study would discard only runs that went well.

@@ -1,4 +1,4 @@
-"""The time that the timeouts of a trial must leave for a slow or split network.
+"""Fits the timeouts of a consensus-only run (trial) to a slow or partitioned network.
 
 A full run also allows for training and for the size of a model, which a trial does not have.
 """
@@ -90,7 +90,9 @@ def _find_proposing_quorum(scenario: Scenario, proposer: NodeId) -> frozenset[No
         if not isinstance(fault, Partition) or fault.start_us or len(fault.groups) != 2:
             continue
         sets = usable_quorum_sets(scenario)
-        first, second = (frozenset(sets).intersection(map(hospital_of, g)) for g in fault.groups)
+        first, second = (
+            frozenset(sets).intersection(map(hospital_of, group)) for group in fault.groups
+        )
         liars = first & second
         if all(splits(side - liars, liars, sets, deletion=True) for side in (first, second)):
             return greatest_quorum(first if proposer in first else second, sets)

@@ -1,4 +1,4 @@
-"""The definition of a trial: coalition, protocol, network, faults and length.
+"""Defines a *trial*, a consensus-only run: coalition, protocol, network, faults and length.
 
 A trial has no models, data, ledger or signatures. In *bare* mode each node receives its justified
 value at once. In *judged* mode the leader proposes a candidate, hospitals accept it with given
@@ -40,15 +40,15 @@ class TrialTimeouts:
     """The timeouts of nodes and hosts, in simulated microseconds."""
 
     proposal_us: int = 5_000_000
-    """For the leader's candidate; in bare mode, until the second value is justified."""
+    """The wait for the leader's candidate; in bare mode, until the second value is justified."""
     verdict_us: int = 5_000_000
-    """For verdicts that justify an outcome."""
+    """The wait for verdicts that justify an outcome."""
     view_us: int = 2_000_000
-    """PBFT's view 0; it doubles with each view."""
+    """The timeout of PBFT's view 0; it doubles with each view."""
     view_cap_us: int = 1_800_000_000
-    """PBFT's longest view."""
+    """The longest timeout of a PBFT view."""
     ballot_us: int = 1_000_000
-    """SCP's first nomination round and first ballot, and the increment for each later one."""
+    """The timeout of SCP's first nomination round and ballot, and the increment for later ones."""
     validate_us: int = 1_000
     """The time for validating a candidate."""
     rebroadcast_us: int = 2_000_000
@@ -60,9 +60,9 @@ class Verdicts:
     """The probabilities that a hospital accepts a candidate, in millionths."""
 
     good_ppm: int = PPM
-    """For an honest candidate."""
+    """The probability of accepting an honest candidate."""
     poisoned_ppm: int = 0
-    """For a poisoned candidate."""
+    """The probability of accepting a poisoned candidate."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +79,7 @@ class Trial:
     slots: int = 1
     """The number of consecutive decisions."""
     time_limit_us: int = 3_600_000_000
-    """T: the simulated time after which an unfinished run is undecided."""
+    """The simulated time after which an unfinished run is undecided."""
     waits: TrialTimeouts = field(default_factory=TrialTimeouts)
     mode: Literal["bare", "judged"] = "bare"
     """Whether values are justified at once, or by verdicts on a candidate."""
@@ -87,7 +87,7 @@ class Trial:
     arguments: Mapping[str, Any] = field(default_factory=dict)
     """The arguments of a user's protocol."""
     authority: NodeId | None = None
-    """The certifying node of the protocol `authority`; the first hospital by name if absent."""
+    """The node that decides under the `authority` protocol; by default the first by name."""
     signature_bytes: int = 3309
     """The size of a signature; by default that of ML-DSA-65."""
     uniform: bool = True
@@ -104,7 +104,7 @@ class Trial:
     semantics: int = CURRENT_SEMANTICS.number
     """The scenario's `data.semantics`, which says how faults are read."""
     declared_faults: tuple[Fault, ...] | None = field(default=None, compare=False)
-    """The faults before their expansion, of which the outcome has accounts; by default `faults`."""
+    """The faults before their expansion, on which the outcome reports; by default `faults`."""
 
     def __post_init__(self) -> None:
         if not 1 <= len(self.quorum_sets) <= HOSPITALS_MAX:
@@ -124,7 +124,7 @@ class Trial:
 
     @property
     def salt(self) -> int | None:
-        """What makes the digests of this trial its own; None if they are those of all trials.
+        """The salt of this trial's digests; None if it uses the same digests as all trials.
 
         SCP orders values and draws leaders by their digests, which decides whether lies succeed.
         """
@@ -152,7 +152,7 @@ def _in_order(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
 def build_trial(scenario: Scenario, *, has_early_network: bool = False) -> Trial:
     """The part of a scenario that agreement alone needs; verdicts are random.
 
-    `has_early_network` repeats a trial of the releases up to 0.6.0. They linked the hospitals in
+    `has_early_network` reproduces the trials of old stored studies. They linked the hospitals in
     the order of their names, did not fit the timeouts to the latency, and gave each pair its own
     channel if the network had a GST.
 

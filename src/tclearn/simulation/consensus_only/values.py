@@ -1,7 +1,7 @@
 """Derives the values of a trial's slots and their receivers, without a shared random stream.
 
 A slot has two values if its leader equivocates or cannot reach all hospitals: one for the receivers
-of the first proposal, and one for the rest.
+of the first proposal, and one for the rest. These two versions are the leader's *faces*, 0 and 1.
 """
 
 from collections.abc import Sequence
@@ -53,7 +53,7 @@ def derive_slot_values(slot: int, face: int = 0, salt: int | None = None) -> Slo
 
 
 def add_salt(value: Digest, salt: int | None) -> Digest:
-    """The digest that takes the place of a common one; see `Trial.salt`."""
+    """Salt a digest, so that it differs between trials; see `Trial.salt`."""
     return value if salt is None else digest(_LABEL, [value, str(salt)])
 
 

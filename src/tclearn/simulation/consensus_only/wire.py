@@ -1,4 +1,4 @@
-"""The messages of a trial, with their sizes on the wire."""
+"""The messages of a consensus-only run (trial), with their sizes on the wire."""
 
 from dataclasses import dataclass
 from functools import lru_cache
@@ -19,7 +19,7 @@ Signed = tuple[NodeId, Statement]
 """A statement with its author; a trial makes no signatures, and none can be forged."""
 
 _KEPT_MAX = 10_000
-"""Statements that a `Catalogue` holds."""
+"""The most statements that a `Catalogue` holds."""
 
 _Entry: TypeAlias = tuple[Receive, int]
 """The input that a signed statement is for its receivers, and its bytes on the wire."""
@@ -41,7 +41,7 @@ class StatementEnvelope:
     bits: tuple[int, ...] = ()
     """The bit of each event, if all are verdicts and proposals: see `relays`."""
     mask: int = 0
-    """All those bits."""
+    """The bitwise OR of `bits`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class Certificate:
 
     slot: int
     value: Digest
-    """The value that they decide."""
+    """The value that the statements decide."""
     statements: tuple[Signed, ...]
     """Statements of kinds that decide, all for the value."""
 
@@ -112,14 +112,14 @@ class Catalogue:
             for table in (self._statements, self._sizes, self._entries):
                 table.clear()
         statement = self._statements.setdefault(statement, statement)  # which keeps its id taken
-        key, like = (node, id(statement)), (len(node), id(statement))
-        if like not in self._sizes:  # a signer counts by its name's length alone
+        key, size_key = (node, id(statement)), (len(node), id(statement))
+        if size_key not in self._sizes:  # a signer counts by its name's length alone
             quorum_set = self._trust.digests[node]
-            self._sizes[like] = statement_bytes(
+            self._sizes[size_key] = statement_bytes(
                 (node, statement), quorum_set, self._signature_bytes
             )
         if key not in self._entries:
-            self._entries[key] = Receive(node, statement), self._sizes[like]
+            self._entries[key] = Receive(node, statement), self._sizes[size_key]
         return self._entries[key]
 
 

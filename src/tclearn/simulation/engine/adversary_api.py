@@ -35,7 +35,7 @@ class CoalitionView:
         return len(self.named)
 
     def convinced(self, hospital: NodeId, by: Iterable[NodeId]) -> bool:
-        """Whether some hospitals contain a quorum of a given hospital."""
+        """Whether the hospitals in `by` contain a quorum for `hospital`."""
         return self.trust.convinces(hospital, self.trust.members(by))
 
 
@@ -120,9 +120,9 @@ class Wake:
     """Wake the adversary later."""
 
     name: str
-    """Returned in `Woken`."""
+    """A label, which the adversary gets back in `Woken`."""
     delay_us: int
-    """In simulated microseconds."""
+    """The delay in simulated microseconds."""
     line: int = field(default_factory=_line, repr=False, compare=False)
 
 

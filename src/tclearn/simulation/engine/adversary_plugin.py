@@ -51,10 +51,10 @@ class Corruptible(Protocol):
     instance: str
 
     def hold(self, by: "AdversaryPlugin | None") -> int:
-        """Let an adversary control the instance, or none; return the first affected slot."""
+        """Hand the instance to an adversary, or release it; return the first affected slot."""
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
-        """Sign and send something to some instances, or to all."""
+        """Sign and send a statement to some instances, or to all if `receivers` is None."""
 
 
 Changed = Callable[[NodeId, int, bool], None]
@@ -86,15 +86,15 @@ class AdversaryPlugin:
         clock: Scheduler,
         changed: Changed,
     ) -> None:
-        """Start with no hospital corrupted; at most as many as are `named` can be at once."""
+        """Start with no hospital corrupted. The adversary's budget is the size of `named`."""
         self.ever_corrupted: set[NodeId] = set()
-        """The hospitals that it has corrupted at any time."""
+        """The hospitals that the adversary has corrupted at any time."""
         self._file = adversary
         self._clock = clock
         self._changed = changed
         self._budget = len(named)
         self._held: set[NodeId] = set()
-        """The hospitals that it controls now; never more than `_budget`."""
+        """The hospitals that the adversary controls now; never more than `_budget`."""
         self._hosts: dict[NodeId, list[Corruptible]] = {}
         """The instances of each hospital. The first sends for the adversary."""
         self._events: deque[Event] = deque()
@@ -104,7 +104,7 @@ class AdversaryPlugin:
         hospitals = tuple(sorted(trust.nodes, key=natural_sort_key))
         rng = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (must be reproducible)
         coalition = CoalitionView(hospitals, tuple(named), trust, rng)
-        self._own = adversary.calling(
+        self._adversary = adversary.calling(
             lambda: adversary.made(coalition), "during construction", STEP_SECONDS_MAX
         )
 
@@ -135,9 +135,9 @@ class AdversaryPlugin:
         self._busy, count = True, 0
         try:
             while self._events:
-                following = self._events.popleft()
-                where = f"given {type(following).__name__}"
-                for move in self._collect_moves(following, where):
+                next_event = self._events.popleft()
+                where = f"given {type(next_event).__name__}"
+                for move in self._collect_moves(next_event, where):
                     count += 1
                     if count > MOVES_MAX:
                         self._file.refuse(f"at most {MOVES_MAX} moves at once", "more")
@@ -146,15 +146,15 @@ class AdversaryPlugin:
             self._busy = False
 
     def _collect_moves(self, event: Event, where: str) -> Sequence[Any]:
-        adversary = self._own
+        adversary = self._adversary
         moves: list[Any] = self._file.calling(
             lambda: list(adversary.step(event) or ()), where, STEP_SECONDS_MAX
         )
         return moves
 
     def _carry_out(self, move: Any, where: str) -> None:
-        def refuse(sentence: str) -> Never:
-            self._file.fail(f"{sentence}, {where}", getattr(move, "line", None))
+        def refuse(message: str) -> Never:
+            self._file.fail(f"{message}, {where}", getattr(move, "line", None))
 
         match move:
             case Corrupt(hospital=hospital):

@@ -48,7 +48,7 @@ class Broadcaster:
         self._processor = processor
         self._interposer = interposer
         self._supporting: dict[Statement, Supporting] = {}
-        """What was sent with each own statement of the open slot; retransmissions carry it too."""
+        """The supporting statements of each statement sent in this slot, for retransmissions."""
         self._receivers: dict[Statement, frozenset[NodeId]] = {}
         """The receivers of each statement that is not sent to all peers."""
         self.adversary: AdversaryPlugin | None = None
@@ -56,7 +56,7 @@ class Broadcaster:
 
     @property
     def attachments(self) -> Attachments:
-        """What a peer that catches up gets with the node's statements."""
+        """The supporting statements to send with the node's own to a peer that catches up."""
         return self._supporting if self._context.proves_votes else {}
 
     @property

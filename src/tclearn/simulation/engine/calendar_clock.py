@@ -1,7 +1,7 @@
 """The clock of consensus-only trials: a calendar queue, with the same order of events as simpy.
 
 A round of broadcasts puts n² messages in flight, which would make every operation on a heap slow.
-They wait beside it, unsorted, in windows of time that are sorted one after the other.
+They wait outside it, unsorted, in windows of time that are sorted one after the other.
 
 Source: R. Brown, Calendar queues, CACM 31(10), 1988.
 """

@@ -47,7 +47,7 @@ class Clock(Courier, Protocol):
         """Whether no event is scheduled."""
 
     def remind(self, delay_us: int, act: Callable[[], None], owner: object) -> None:
-        """Call a function later that, unlike other events, is no sign of life."""
+        """Call a function later; unlike other events, the call does not count as activity."""
 
     def play(self) -> None:
         """Run events in order until none is left or the clock is stopped."""

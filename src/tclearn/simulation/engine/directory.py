@@ -1,4 +1,4 @@
-"""The directory of one run: created once, never over another run, readable by the audit alone.
+"""The directory of one run, which has all that an audit needs and never replaces another run.
 
     run.json  scenario.yaml  inputs/  ledger/<instance>/  blobs/  trace.jsonl  metrics/*.csv
 
@@ -44,17 +44,17 @@ SCENARIO_FILE = target.SCENARIO_FILE
 LOOP_STATE_FILE = "loop-state.safetensors"
 """In a hospital's private folder: the last `round.state` of a user's training loop."""
 BARRIER_STATE_FILE = "loop-state-{}.safetensors"
-"""The same at the height of the last barrier."""
+"""The state of a custom training loop at the last resume point (barrier), named by height."""
 BEHIND_STATE_FILE = BARRIER_STATE_FILE.format("{}.behind")
-"""The state of a hospital whose chain is not the scored one at that barrier."""
+"""The loop state at a resume point of a hospital whose chain is not the one being scored."""
 COLLECTED_STATE_FILE = BARRIER_STATE_FILE.format("{}.collected")
-"""The state from which a hospital trained its part of a masked sum that is open at that barrier."""
+"""The loop state from which a hospital trained for a masked sum still open at a resume point."""
 INPUTS_FOLDER = "inputs"
 """Copies of the files that the scenario names, except the data."""
 TRACE_FILE = "trace.jsonl"
 """The trace of messages and decisions."""
 METRICS_FOLDER = "metrics"
-"""Tables as CSV."""
+"""The folder of the run's CSV tables."""
 
 
 class RunStore(Protocol):
@@ -109,11 +109,11 @@ class RunStore(Protocol):
         ...
 
     def count_booked_before(self, instance: str) -> int | None:
-        """The updates that an instance had booked before resuming; None if its book was damaged."""
+        """The updates charged to an instance's privacy budget before resuming; None if unknown."""
         ...
 
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
-        """Keep a proof of misconduct; the first of a name stays."""
+        """Store a proof of misconduct, unless one of this name exists."""
         ...
 
 
@@ -168,7 +168,7 @@ class MemoryRun:
         return 0
 
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
-        """Keep a proof of misconduct; the first of a name stays."""
+        """Store a proof of misconduct, unless one of this name exists."""
         self.evidence.setdefault(name, evidence)
 
 
@@ -187,7 +187,7 @@ class RunDirectory(ResultDirectory):
         self._discarded: Discarded = {}
         """The blocks that resuming has cut off, which the run must repeat unchanged."""
         self._booked: Bookings = {}
-        """The privacy bookings of earlier attempts, from resuming until the next barrier."""
+        """The privacy budget that earlier attempts spent; kept until the next resume point."""
 
     def ledger(self, instance: str) -> Path:
         """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""
@@ -259,7 +259,7 @@ class RunDirectory(ResultDirectory):
         self._forget_loop_states()
 
     def last_barrier(self) -> Barrier:
-        """The barrier that `go_back` restores; it raises the same if there is none."""
+        """The resume point that `go_back` would restore; raises `StoreError` if there is none."""
         try:
             return read_barrier(self.path)[0]
         except StoreError as error:
@@ -269,7 +269,7 @@ class RunDirectory(ResultDirectory):
         """Restore the ledgers to their state at the last barrier.
 
         Raises:
-            StoreError: When there is none, or it cannot be done.
+            StoreError: There is no barrier, or the ledgers cannot be restored.
         """
         ledgers = self.path / LEDGER_FOLDER
         barrier, self._discarded, self._booked = restore_barrier(self.path, ledgers)
@@ -279,12 +279,12 @@ class RunDirectory(ResultDirectory):
         """Refuse a block that contradicts one which `go_back` has discarded.
 
         Raises:
-            StoreError: It does.
+            StoreError: The block contradicts a discarded one.
         """
         check_repeated(self._discarded, replica_name(instance), block)
 
     def count_booked_before(self, instance: str) -> int | None:
-        """The updates that an instance had booked on its privacy budget before `go_back`."""
+        """The updates that were charged to an instance's privacy budget before `go_back`."""
         return self._booked.get(replica_name(instance), 0)
 
     def forget(self, instance: str) -> None:

@@ -26,7 +26,7 @@ from tclearn.ledger.storage.segments import read_records
 _SIZE_MAX: Final = 2**28
 
 Discarded = Mapping[str, str]
-"""The digest of each core and verdict, by replica, height and signer."""
+"""The digest of each discarded block core and verdict, keyed by ``replica/height[/signer]``."""
 
 
 def remember_blocks(file: Path, replicas: Iterable[Path], height: int) -> Discarded:
@@ -34,7 +34,7 @@ def remember_blocks(file: Path, replicas: Iterable[Path], height: int) -> Discar
 
     Raises:
         OSError: The file cannot be read or written.
-        StoreError: It is damaged.
+        StoreError: The file is damaged.
     """
     discarded = _read_discarded(file)
     for replica in replicas:
@@ -57,7 +57,7 @@ def check_repeated(discarded: Discarded, replica: str, block: Block) -> None:
     """Check that a block agrees with the one that the replica had at its height, if it had one.
 
     Raises:
-        StoreError: It differs.
+        StoreError: The block differs.
     """
     if discarded and any(discarded.get(key, new) != new for key, new in _digests(replica, block)):
         raise StoreError(

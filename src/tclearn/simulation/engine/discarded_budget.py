@@ -19,7 +19,7 @@ _SIZE_MAX: Final = 2**20
 
 
 Bookings = Mapping[str, int | None]
-"""By replica, the most updates that any attempt has booked; None if a book could not be read."""
+"""The most updates that any attempt charged to each replica's budget; None if unreadable."""
 
 
 def remember_bookings(file: Path, replicas: Iterable[Path], barrier_copy: Path) -> Bookings:
@@ -43,7 +43,7 @@ def remember_bookings(file: Path, replicas: Iterable[Path], barrier_copy: Path) 
 
 
 def _count_bookings(path: Path) -> int | None:
-    """None if a book is missing, damaged or torn, as it may be after a power failure."""
+    """Count the updates in a budget file; None if it is missing, damaged or partly written."""
     try:
         # A simulation does not flush its books, so the update of a torn record may have been sent.
         if any(isinstance(record, TornTail) for record in read_frames(path)):

@@ -1,4 +1,4 @@
-"""The answers of state sync that are on their way over thin links.
+"""Tracks the state sync answers that are in transit over low-bandwidth links.
 
 The simulator delivers a message at once, when its last byte has arrived. A real host sees the first
 bytes much earlier. It then asks nobody for the same blocks, and declines a second copy. This module
@@ -16,7 +16,7 @@ from .overdue import OverdueWatch
 from .payload import HostMessage
 
 POLL_US: Final = 250_000
-"""The shortest interval at which a host asks for blocks. Blocks that travel faster need no care."""
+"""The shortest interval at which a host asks for blocks. Faster downloads are not tracked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,13 +35,13 @@ class Downloads:
     def __init__(
         self, clock: Scheduler, network: Network, overdue: OverdueWatch, patience_us: int
     ) -> None:
-        """Take `patience_us`, after which an answer that should be through counts as lost."""
+        """An answer counts as lost once it is `patience_us` overdue."""
         self._clock = clock
         self._network = network
         self._overdue = overdue
         self._patience_us = patience_us
         self._running: dict[str, dict[str, _Download]] = defaultdict(dict)
-        """By receiver and sender."""
+        """The downloads in progress, by receiver and sender."""
         self._first_slots: dict[str, dict[str, int]] = defaultdict(dict)
         """By receiver and sender, the slot with which the last download of blocks began."""
 

@@ -8,18 +8,18 @@ from enum import StrEnum, unique
 from typing import Final
 
 VETOES_PER_FOUNDER: Final = 3
-"""The run stops after so many vetoes in a row per founder, so that every leader has tried."""
+"""The run stops after this many consecutive vetoes per founder, so that every leader has tried."""
 LATE_SLOTS_MAX: Final = 100
-"""The further slots that may time out in a row, since a lucky delay may still let one through."""
+"""How many more slots may time out in a row, since a lucky delay may still let one through."""
 
 
 class Status(StrEnum):
     """The status of an invariant."""
 
     HELD = "held"
-    """It was not violated, and no later event can violate it."""
+    """The invariant was not violated, and no later event can violate it."""
     VIOLATED = "violated"
-    """It was violated at the named event."""
+    """The invariant was violated at the event that the finding names."""
     UNDECIDED = "undecided"
     """The run ended too early to tell."""
     ANY = "any"
@@ -63,7 +63,7 @@ class Ending(StrEnum):
 
 
 WHOLE: Final[frozenset[str]] = frozenset(Ending) - {Ending.INTERRUPTED}
-"""The endings that a replay reaches too."""
+"""The endings of a run that was not interrupted, which a replay reaches too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ class InvariantFinding:
     status: Status
     """Held, violated or undecided."""
     reason: str
-    """One sentence; where violated, it names the event."""
+    """A one-sentence explanation; for a violation, it names the event."""
     time_us: int | None = None
     """Simulated time of the violation."""
 

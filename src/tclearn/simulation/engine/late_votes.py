@@ -1,4 +1,4 @@
-"""Late votes: how a decision of SCP spreads among hosts with unlike quorum sets.
+"""Late votes: how a decision of SCP spreads among hosts with heterogeneous quorum sets.
 
 A certificate that satisfies a peer need not satisfy the host that fetches it, and a third host may
 need the vote of this one. So a host does not just copy a fetched decision:
@@ -25,7 +25,7 @@ from .payload import Effect, Effects, Fetched, Recount, Supporting, Synced, Wait
 _RECOUNT: Final = "recount"
 _COPY: Final = "copy"
 LATE_STEPS: Final = (_RECOUNT, _COPY)
-"""The keys that a payload passes on to `LateVoting.due`."""
+"""The keys of the waits for steps 2 and 3, which a payload passes on to `LateVoting.due`."""
 
 _Decision = TypeVar("_Decision")
 
@@ -64,7 +64,7 @@ class LateVoting(ABC, Generic[_Decision]):
         self._fetched[peer] = dict(decisions)
 
     def open(self, slot: int) -> Effects:
-        """Take step 1 in a slot that opens."""
+        """Give the node the fetched votes of a slot that has just opened (step 1)."""
         was_late = bool(self._sources)
         self._slot_number = slot
         self._sources = set()
@@ -72,7 +72,7 @@ class LateVoting(ABC, Generic[_Decision]):
         return (Fetched(frozenset()),) if was_late and not effects else effects
 
     def vote(self) -> Effects:
-        """After an answer, take step 1 with its decision, and try steps 2 and 3 again."""
+        """Give the node newly fetched votes of the open slot (step 1), and schedule step 2."""
         slot = self._slot_number
         effects: list[Effect] = []
         for peer, decisions in sorted(self._fetched.items()):
@@ -84,7 +84,7 @@ class LateVoting(ABC, Generic[_Decision]):
         return (*effects, Wait(0, _RECOUNT, slot), Fetched(frozenset(self._sources)))
 
     def due(self, key: str) -> Effects:
-        """Take step 2 or 3."""
+        """Recount the votes (step 2) or copy the decision (step 3), as the key says."""
         if key == _COPY:
             effects = self.adopt()
             return () if effects is None else (*effects, Synced(self._slot_number, moved=True))

@@ -1,4 +1,4 @@
-"""Decides in which round the faults see a message, and reports the message to their log.
+"""Assigns each message to a round, so that faults apply to it, and reports it to the fault log.
 
 A message without a slot, as in state sync, belongs to the latest slot that any host has opened.
 So every fault that is scheduled in rounds ends when the first hospital leaves its last round. By

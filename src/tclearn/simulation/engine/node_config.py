@@ -20,7 +20,7 @@ class Me:
     wait_us: int
     """The first timeout, in microseconds: `protocol.round_timeout`."""
     authority: NodeId | None = None
-    """The hospital that decides for all under the protocol `authority`."""
+    """The hospital that decides for all under the `authority` protocol."""
     wait_max_us: int = WAIT_US_MAX
     """The cap on a doubling timeout."""
 

@@ -44,12 +44,12 @@ def build_judging_node(
 
 
 def as_bare_node(agreement: Agreement) -> Node:
-    """An agreement as a node without judging: only for a payload that proposes no candidate."""
+    """Use an agreement as a node without validation; only for a payload without candidates."""
     return cast(Node, agreement)
 
 
 class WithoutLastTimer:
-    """An SCP node that sets no timer at the last counter, to which liars can drive it.
+    """An SCP node that sets no timer at the highest ballot counter, which attackers can force.
 
     As in stellar-core, that timer runs for half an hour, and then does nothing. A run would wait
     for it before it concludes that it has halted.

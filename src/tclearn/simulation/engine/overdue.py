@@ -3,7 +3,7 @@
 A host asks each time that both deadlines of its slot have passed. Peers are deterministic, so their
 answers change only with *progress*: a new statement, a decision or a scheduled fault. Once a host
 has asked so often since the last progress that an answer must have got through, it rests until the
-next. A run or a trial in which all hosts rest, and no other event remains, has halted.
+next progress. A run or a trial in which all hosts rest, and no other event remains, has halted.
 """
 
 from collections.abc import Callable
@@ -40,10 +40,10 @@ class OverdueWatch:
         *,
         rests: bool = True,
     ) -> None:
-        """Watch from now on. In the full runs of 0.11.0, no host `rests`."""
+        """Start watching. If `rests` is False, hosts keep asking even without progress."""
         semantics = plan.timeline.semantics
         self.interval_us = interval_us if semantics.reaches_end else 0
-        """The sum of both deadlines of a slot; 0 if no host asks, as up to 0.10.0."""
+        """The sum of both deadlines of a slot; 0 if hosts never ask about overdue slots."""
         self.progress_us = max(plan.settled_us, clock.now_us)
         """The time of the last progress. It lies ahead while a fault or a download is pending."""
         self._clock = clock
@@ -60,7 +60,7 @@ class OverdueWatch:
         """The highest probability of final loss, among the routes on which asking can help."""
         losses = self._losses()
         if 1 in losses and not self._counts_attempts:
-            return 0  # up to 0.11.0, a dead route hid the lossy ones
+            return 0  # for compatibility, a dead route hides the lossy ones
         return max(losses - {1}, default=0)
 
     @property
@@ -77,7 +77,7 @@ class OverdueWatch:
         return time_us > self.progress_us + self.attempt_count * self.interval_us
 
     def is_in_vain(self, turn_count: int) -> bool:
-        """Whether a lagging host may rest, having asked each peer so often since the progress."""
+        """Whether a host may stop after asking each peer `turn_count` times without progress."""
         return self._counts_attempts and turn_count > 0 and turn_count >= self.attempt_count
 
     def remind(self, ask: Callable[[], None], owner: object) -> None:

@@ -19,7 +19,7 @@ NO_MARKS: Final[Marks] = frozenset()
 UNCERTIFIED: Final = "uncertified"
 """The mark of a run in which an honest hospital decided without a certificate."""
 EXCUSED_STALL: Final = "excused_stall"
-"""The mark of a run that stalled after an attacker voted twice, if the file is silent on it."""
+"""The mark of a run that stalled after a double vote, if the protocol doesn't set `terminates`."""
 NOTES: Final[Mapping[str, str]] = {
     UNCERTIFIED: "some decisions had no quorum of 'commit' behind them; a full run could not "
     "certify them",
@@ -58,7 +58,7 @@ class _Property:
     name: str
     test: Plugin
     of_each: bool
-    """Whether it is asked of each hospital, instead of the list of them."""
+    """Whether the property is tested on each hospital, instead of on the list of all hospitals."""
 
     @property
     def mark(self) -> str:
@@ -99,7 +99,7 @@ class OwnProperties:
         return marks.union(new) if new else marks
 
     def failure(self, marks: Marks) -> str | None:
-        """A sentence on the first invariant that failed, if one did."""
+        """A message that names the first invariant that failed; None if none did."""
         failed = (
             prop.name for prop in self.declared if prop.kind == "always" and prop.mark in marks
         )
@@ -116,7 +116,7 @@ class OwnProperties:
 
 
 def find_properties(protocol: Plugin) -> OwnProperties:
-    """The properties of a user's class, with inherited ones, and those beside it in its file."""
+    """The properties of a custom protocol: those of its class, its base classes and its module."""
     module = sys.modules.get(getattr(protocol.made, "__module__", ""))
     members: Mapping[str, Callable[..., object] | None] = {
         name: getattr(owner, name, None) for owner in (module, protocol.made) for name in dir(owner)

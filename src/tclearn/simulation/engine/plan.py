@@ -55,7 +55,7 @@ class RunPlan:
     """A user's stateful adversary, and the hospitals that the scenario names for it. The sets above
     do not reflect its corruptions."""
     adversary_faults: tuple[Fault, ...]
-    """The faults that name this adversary."""
+    """The faults that name the stateful adversary."""
     settled_us: int
     """The time of the last scheduled change of a link or a hospital, in simulated microseconds."""
 

@@ -33,7 +33,7 @@ class PluginSnapshots:
 
 
 class _Numbers(dict[object, int]):
-    """Numbers values in the order of first use."""
+    """Assigns a number to each value, in the order of first use."""
 
     def __init__(self) -> None:
         self.values_in_order: list[object] = []

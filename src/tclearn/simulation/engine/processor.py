@@ -15,7 +15,7 @@ class Processor:
     __slots__ = ("_charges_ahead", "_clock", "down", "free_us", "signature_count", "spent")
 
     def __init__(self, clock: Scheduler, *, charges_ahead: bool = False) -> None:
-        """Charge a job when it is done or, as releases up to 0.8.0 did, when it is queued."""
+        """A job's time is counted when it is done or, with `charges_ahead`, when it is queued."""
         self.spent: dict[Work, int] = {}
         """Microseconds of computing so far, by kind of work."""
         self.signature_count = 0

@@ -52,7 +52,7 @@ from .node_config import Me
 from .plugin_snapshot import PluginSnapshots
 
 _TIMER: Final = "own/"
-"""The prefix for a user's timer whose name judging or the host also uses."""
+"""The prefix for a custom timer whose name the validating node or the host also uses."""
 _RESERVED: Final = (PROPOSAL_TIMER, VERDICT_TIMER, "host/", _TIMER)
 
 _LOG_NAME: Final = re.compile("[ -~]{1,63}")
@@ -124,11 +124,12 @@ class ProtocolPlugin:
         self.slot = 0
         """The open slot; 0 before the first."""
         self.uncertified = False
-        """Whether it has decided without a certificate."""
+        """Whether the protocol has decided a value without a certificate."""
         self.has_waited = False
         """Whether the user's object has ever set a timer; no snapshot holds this."""
         self._sent: dict[tuple[str, int], _Versions] = {}
-        """Its own messages of the open slot, also recalled ones, by phase and round."""
+        """This hospital's messages of the open slot, also those from before a crash, by phase and
+        round."""
         self._heard: dict[tuple[NodeId, str, int], _Versions] = {}
         """The received messages of the open slot, by signer, phase and round."""
 
@@ -196,8 +197,8 @@ class ProtocolPlugin:
     def _translate(self, output: Any, where: str) -> Iterator[Output]:
         """Translate an output for the shell, if it keeps to the conventions."""
 
-        def refuse(sentence: str) -> Never:
-            self._file.fail(f"{sentence}, {where}", getattr(output, "line", None))
+        def refuse(error_message: str) -> Never:
+            self._file.fail(f"{error_message}, {where}", getattr(output, "line", None))
 
         match output:
             case Record(statement=Message() | Growing() as message):
@@ -248,12 +249,14 @@ class ProtocolPlugin:
         """Why the write-ahead log cannot hold what a protocol asks for; None if it can."""
         if not isinstance(name, str) or not _LOG_NAME.fullmatch(name):
             return f"expected a name of 1 to 63 ASCII characters to persist, found {name!r:.100}"
-        if not isinstance(statements, Collection) or not all(map(self._knows, statements)):
+        if not isinstance(statements, Collection) or not all(
+            map(self._is_known_message, statements)
+        ):
             return f"expected received (sender, message) pairs, found {statements!r:.100}"
         return None
 
-    def _knows(self, pair: object) -> bool:
-        """Whether a value is a sender with a message that was received from it, or an own one."""
+    def _is_known_message(self, pair: object) -> bool:
+        """Whether `pair` is a (sender, message) that this hospital has received or sent."""
         match pair:
             case (str(sender), Message() | Growing() as message):
                 heard = self._heard.get((NodeId(sender), message.phase, message.round), ())

@@ -35,12 +35,12 @@ class ProtocolKind:
     turns: Turns | None = None
     """The choice of leaders; None for a protocol without leaders."""
     phases: tuple[str, ...] = ()
-    """The names of its kinds of statement; a trial determines them for a user's protocol."""
+    """The names of the kinds of statement; for a custom protocol, a short run finds them."""
     contradicts: Rule = contradiction
     """The rule for two statements that convict their signer."""
     terminates: bool | None = False
-    """Whether it promises a decision once the network has healed and the liars have fallen silent;
-    None if a user's file does not say."""
+    """Whether the protocol promises a decision once the network has healed and Byzantine nodes are
+    silent; None if a custom protocol does not say."""
     terminates_under_attack: bool = True
     """Whether termination, where it is checked, must also hold while the liars go on. If not, a
     livelock is a note and no violation."""

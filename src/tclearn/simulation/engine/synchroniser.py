@@ -47,11 +47,11 @@ class Inbox:
         """Remove and return the messages of a slot in order of arrival, and drop older ones."""
         if not self._waiting:
             return []
-        taken = self._waiting.pop(slot, [])
+        messages = self._waiting.pop(slot, [])
         for older in [number for number in self._waiting if number < slot]:
             del self._waiting[older]
         self._counts = Counter(sender for queued in self._waiting.values() for sender, _ in queued)
-        return taken
+        return messages
 
     def clear(self) -> None:
         """Drop everything, as a crash does."""
@@ -94,7 +94,7 @@ class Synchroniser:
         self._pause_us = context.patience_us
         """The current interval between retransmissions."""
         self._pause_max_us: int | None = None
-        """The interval from which it no longer doubles in the open slot, if there is one."""
+        """The interval at which `_pause_us` stops doubling in the open slot; None for no limit."""
         self._loses_messages = context.loses_messages
         self._message_faults = context.message_faults
         self._clock = context.clock
@@ -103,7 +103,8 @@ class Synchroniser:
         self._next_peer = 0
         """The index of the peer that is next asked for decisions, modulo their number."""
         self._vain_count = 0
-        """The requests that were sent for decisions after `_vain_since_us`."""
+        """The number of requests for decisions since `_vain_since_us`, none of which brought
+        progress."""
         self._vain_since_us = 0
 
     def restart(self) -> None:
@@ -175,21 +176,29 @@ class Synchroniser:
         peers = self._broadcaster.peers
         start = self._next_peer % max(len(peers), 1)
         rotation = (*range(start, len(peers)), *range(start))
-        free = (index for index in rotation if not self._is_needless(peers[index], self._instance))
-        chosen = next(free, None)
-        if chosen is None:
+        useful_indices = (
+            index for index in rotation if not self._is_needless(peers[index], self._instance)
+        )
+        asked_index = next(useful_indices, None)
+        if asked_index is None:
             if peers:  # the answer that is on its way may yet be lost
                 self.unanswered = True
                 self.ask_later(slot)
             return
 
-        for some in (peers[:chosen], peers[chosen : chosen + 1], peers[chosen + 1 :]):
-            everything = some == (peers[chosen],) and peers[chosen] not in self.fetched_from
+        for receivers in (
+            peers[:asked_index],
+            peers[asked_index : asked_index + 1],
+            peers[asked_index + 1 :],
+        ):
+            everything = (
+                receivers == (peers[asked_index],) and peers[asked_index] not in self.fetched_from
+            )
             request = SyncRequest(self._node, slot, everything, is_overdue=is_overdue)
             self.send_request(
-                some, request, votes_soon=is_overdue or self._inbox.latest <= slot + 1
+                receivers, request, votes_soon=is_overdue or self._inbox.latest <= slot + 1
             )
-        self._next_peer = chosen + 1
+        self._next_peer = asked_index + 1
         self._vain_count += 1
 
     def send_request(

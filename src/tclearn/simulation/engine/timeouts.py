@@ -1,4 +1,4 @@
-"""The rule by which timeouts grow, for full runs and for agreement alone."""
+"""Lengthens timeouts to what a round needs, in full and consensus-only runs."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final

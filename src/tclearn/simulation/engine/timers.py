@@ -14,7 +14,7 @@ class Timers:
     __slots__ = ("_clock", "_expire", "_number", "_running")
 
     def __init__(self, clock: Scheduler, expire: Callable[[str, int], None]) -> None:
-        """Take `expire`, which is called with the name and the slot of an expired timer."""
+        """`expire` is called with the name and the slot of each timer that expires."""
         self._clock = clock
         self._expire = expire
         self._running: dict[str, tuple[int, int, int]] = {}

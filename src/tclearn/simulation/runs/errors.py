@@ -6,5 +6,5 @@ from tclearn.config.errors import ScenarioError
 class ReportError(ScenarioError):
     """A run or a study cannot be read, compared, replayed or reported.
 
-    One sentence: what, where, what to do.
+    The message is one sentence that says what is wrong, where, and what to do.
     """

@@ -2,4 +2,7 @@
 
 Start with `base.py`. Secure aggregation uses `crypto/masking/` and `crypto/homomorphic/` for its
 arithmetic, and `ledger/secure_aggregation/` for a member's keys and disputes.
+
+To *open* a sum is to unmask or decrypt it. A *collection* is the set of masked updates that a block
+fixes before they are unmasked. An *epoch* is the period in which one set of pairwise keys is used.
 """

@@ -41,7 +41,7 @@ class Contribution:
     update: PlainUpdate | None
     """The update; None if it is hidden from this hospital."""
     entry: UpdateEntry
-    """Its entry for the ledger."""
+    """The update's entry for the ledger."""
     signature: bytes
     """The author's signature of the entry."""
     proof: bytes = b""
@@ -49,7 +49,7 @@ class Contribution:
     payload: bytes = b""
     """The opening of the commitment, masked if updates are; empty without proofs."""
     pledge: bytes = b""
-    """The file of the author's pledge; empty where updates are not hidden."""
+    """The author's commitment file for a masked update (its pledge); otherwise empty."""
     payload_signature: bytes = b""
     """The author's signature over an encrypted payload, for the key-share holders; else empty."""
 
@@ -113,7 +113,7 @@ class Aggregation(ABC):
         return True
 
     def charge_payload_signature(self) -> Effects:
-        """Spend the time for signing the payload of an own update, if it is signed apart."""
+        """Spend the time for signing this hospital's payload, if that has a separate signature."""
         return ()
 
     def note_arrivals(self, authors: Set[NodeId]) -> None:  # noqa: B027 (an optional hook)
@@ -217,7 +217,7 @@ class Aggregation(ABC):
         return file
 
     def _shown_of(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
-        """The contributions that this leader admits to have received: all, unless it hides."""
+        """The contributions that this leader admits to: all, unless it has the `hide` fault."""
         slot = self._slot
         turn = Turn(slot.scenario, slot.state, slot.number)
         updates = {part.entry.author: part.update for part in parts}

@@ -1,6 +1,7 @@
 """Passes signed key cards on to the members that do not hear their owners.
 
-A card shows whose keys its owner has received. Nothing is forwarded until one shows a gap, so a
+A key card is a member's message in the key exchange, and shows whose keys it has received.
+Nothing is forwarded until a card shows a gap, so a
 timely exchange over working links has no further messages.
 
 A member can claim false gaps. Each hospital then sends it every card at most twice; only the leader
@@ -28,7 +29,7 @@ class CardForwarding:
         self._leader = leader
         self._members = members
         self._messages: dict[NodeId, KeyMessage] = {}
-        """The fullest card of each other member."""
+        """The most complete card of each other member."""
         self._missed: dict[NodeId, set[NodeId]] = {}
         """By receiver, the owners whose cards it needs from this hospital."""
         self._sent_stages: dict[tuple[NodeId, NodeId], int] = {}
@@ -71,7 +72,7 @@ class CardForwarding:
         }
 
     def _find_stage(self, owner: NodeId, receiver: NodeId) -> int:
-        """How much of what a receiver needs is in an owner's card; 0 if it needs none of it."""
+        """Rank how much of what a receiver needs is in an owner's card; 0 if it needs none."""
         if owner not in self._messages:
             return 0
         card = self._messages[owner].card

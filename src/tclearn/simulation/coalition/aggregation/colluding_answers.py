@@ -49,7 +49,7 @@ def forge_answer(
 
 
 def replace_claim(answer: Answer, side: str, about: NodeId, value: bytes) -> Answer:
-    """An answer with another claim, if it has one of that mask."""
+    """A copy of an answer in which the claim about the mask shared with `about` is `value`."""
     claims = tuple((node, value if node == about else old) for node, old in getattr(answer, side))
     return replace(answer, own=claims) if side == "own" else replace(answer, others=claims)
 

@@ -1,4 +1,7 @@
-"""The key exchange of an epoch: hospitals exchange cards, and the leader proposes them.
+"""The key exchange of an epoch, which is the period in which one set of pairwise keys is used.
+
+Each hospital publishes a *card* with its public key, its encrypted secrets for the others, and
+commitments to the secrets that it holds. The leader proposes the members whose cards agree.
 
 Source: docs/spec/secure-aggregation.md, key periods.
 """
@@ -34,7 +37,7 @@ CARDS: Final = "cards"
 _TRIES: Final = 8
 """The number of times that a hospital sends its card in one slot."""
 _GROUPS_MAX: Final = 1024
-"""The groups of agreeing members that a leader compares. Each liar can double their number."""
+"""The most groups of agreeing members that a leader compares. Each attacker can double them."""
 
 
 class EpochExchange:
@@ -57,7 +60,8 @@ class EpochExchange:
         self._signed: dict[NodeId, SignedCard] = {}
         """The cards that the exchange holds, with their signatures."""
         self._announced = (False, False)
-        """The progress at which it last sent its card: all keys known, all secrets held."""
+        """The progress when this hospital last sent its card: (all keys known, all secrets
+        held)."""
         self._tries = 0
         """How often the timer `CARDS` has expired in this slot."""
         self._forwarding = CardForwarding(slot.node, slot.leader, members)
@@ -68,7 +72,7 @@ class EpochExchange:
 
     @handles(KeyMessage)
     def _receive(self, _: str, message: KeyMessage) -> Effects:
-        """Process another member's card, and send the own one again if it has grown."""
+        """Process another member's card, and resend this hospital's card if it has grown."""
         card = message.card
         signed = SignedCard(card.node, card.summary, message.signature)
         try:
@@ -112,7 +116,7 @@ class EpochExchange:
         return Wait(delay_us, CARDS, self._slot.number)
 
     def _keep_card(self) -> KeyCard:
-        """Return its card, after writing the secrets that it confirms to disk."""
+        """Return this hospital's card, after writing the secrets that it confirms to disk."""
         card = self._exchange.card()
         if card.held:
             self._keystore.keep(self._exchange.received)
@@ -149,10 +153,12 @@ class EpochExchange:
     def _put_to_vote(self, candidate: EpochCandidate) -> Effects:
         """Propose an epoch; with masks, together with the cards from which it follows."""
         slot = self._slot
-        own = self._keep_card()
+        own_card = self._keep_card()
         if not slot.state.genesis.masks:
             return slot.propose(candidate)
-        self._signed[slot.node] = SignedCard(slot.node, own.summary, slot.signer.sign_card(own))
+        self._signed[slot.node] = SignedCard(
+            slot.node, own_card.summary, slot.signer.sign_card(own_card)
+        )
         cards = tuple(self._signed[member] for member in candidate.members)
         return (*slot.incarnation.charge_signature(), *slot.propose(candidate, cards=cards))
 

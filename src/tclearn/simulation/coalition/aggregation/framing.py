@@ -11,7 +11,7 @@ from .clear import ClearAggregation
 
 
 class ByzantineAggregation(ClearAggregation):
-    """A Byzantine hospital's aggregation, with the faults `frame` and `hide`."""
+    """A Byzantine hospital's aggregation, with the `frame` and `hide` faults."""
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
         """Frame the victim if its update has arrived; otherwise use the updates that are shown."""

@@ -1,7 +1,7 @@
 """The stored form of an encrypted sum whose decryption a leader has requested.
 
 The updates are kept as files by their digests, as those of a proposal are (`kept_proposal`), and
-the rest beside what the hospital has opened. After a crash it asks for the same sum again.
+the rest in the hospital's log of decrypted sums. After a crash it asks for the same sum again.
 """
 
 from collections.abc import Sequence
@@ -87,7 +87,7 @@ def read_sum(
     Raises:
         BlobError: When a file is not there.
         EncodingError: When the content is damaged.
-        Violation: As well.
+        Violation: When the content does not have the expected fields.
     """
     stored = _STORED_SUM.read(decode(content))
     if not stored.attempts:

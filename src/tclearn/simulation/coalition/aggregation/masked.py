@@ -1,4 +1,4 @@
-"""Aggregation under masks. One slot decides whose updates count; `unmasking` follows in the next.
+"""Masked aggregation: one slot fixes the set of masked updates, and `unmasking` follows later.
 
 Source: docs/spec/secure-aggregation.md.
 """
@@ -74,7 +74,7 @@ class MaskedAggregation(Aggregation):
         }
 
     def check(self, message: UpdateMessage) -> Contribution:
-        """Check the proof, and that the masked update matches its author's pledge."""
+        """Check the proof, and that the masked update matches its author's commitment (pledge)."""
         file = self._check_proof(message, committed=False)
         check_direction(message.entry, file, direction_digest(self._slot.rules.direction))
         check_masked_update(
@@ -110,7 +110,7 @@ class MaskedAggregation(Aggregation):
         return [part for part in parts if part.entry.author not in omitted_authors]
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
-        """Propose the collection with its masked sum, unless too few updates arrived."""
+        """Propose the set of masked updates with their sum, unless too few updates arrived."""
         slot = self._slot
         interposer = slot.config.interposer
         authors_min = slot.state.search.authors_min(epoch_of(slot.state).threshold)

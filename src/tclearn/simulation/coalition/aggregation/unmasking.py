@@ -1,4 +1,4 @@
-"""Recovers a masked sum in the slots after its collection, with a dispute if that fails.
+"""Unmasks a sum after a block has fixed its updates (the *collection*), or finds who cheated.
 
 Each author reveals the seeds of the masks that do not cancel in the sum. For an author who stays
 silent, the others reveal their shares of its seeds. If the unmasked sum does not open the
@@ -40,7 +40,7 @@ SILENT: Final = "silent"
 
 
 class _Step(Enum):
-    """What a hospital does at most once in a slot."""
+    """The steps that a hospital takes at most once in a slot."""
 
     REVEAL_SHARES = auto()
     ANSWER = auto()
@@ -82,19 +82,19 @@ class Unmasking:
             if memory.masked_update and memory.masked_update.entry in counted
             else None
         )
-        """Its own masked update, if it still has it and that is in the sum."""
+        """This hospital's masked update, if it still has it and the update is in the sum."""
         self._taken_steps: set[_Step] = set()
         """The steps of this slot. Unlike `_progress`, they start anew with the next leader."""
         self._deadline_us = 0
         """The end of the newest wait; the timers of earlier waits are ignored."""
         self._reported: set[Digest] = set()
-        """The subjects of the evidence that it has kept."""
+        """The subjects of the evidence that this hospital has stored."""
         interposer = slot.config.interposer
         allies = () if interposer is None else interposer.allies(slot.number)
         self._allies = sorted(set(self._opening.summed.authors).intersection(allies) - {slot.node})
-        """The authors with whom it colludes; an honest hospital has none."""
+        """The authors with whom this hospital colludes; an honest hospital has none."""
         self._earlier_allies = frozenset(ally for ally in self._allies if ally < slot.node)
-        """The allies that answer before it in a dispute."""
+        """The allies that answer before this hospital in a dispute."""
 
     def begin(self) -> Effects:
         """Send this hospital's seeds."""
@@ -179,7 +179,7 @@ class Unmasking:
         """Step 2: each author reveals its masked update, once all have answered or are late."""
         awaited = self._opening.dispute.unanswered - self._progress.late
         if self._opening.failed and not awaited and self._take_step_once(_Step.REVEAL_VECTORS):
-            # Who waits for an answer in vain shows its update later, and others wait for that.
+            # An author that waits in vain for an answer reveals its update later, so wait longer.
             return (*self._show_vectors(), self._wait(times=2))
         return ()
 

@@ -1,6 +1,7 @@
 """One hospital's examination of a model against its ancestors.
 
-The author of a recall and the voters run the same code, so that findings on G are equal.
+The author of a recall and the voters run the same code, so they get the same results on the shared
+validation set G. L is a hospital's local validation set.
 """
 
 from collections.abc import Iterable
@@ -27,21 +28,21 @@ trained model responds to triggers at random."""
 _MARGIN_PPM: Final = 100_000
 """After a recall, a trigger's effect may exceed that in the good model by at most this."""
 _CONFIRMATION_PPM: Final = 50_000
-"""The level at which a voter tests one given pair of models on its own L."""
+"""The significance level at which a voter tests one pair of models on its local validation set."""
 
 
 @dataclass(frozen=True, slots=True)
 class Harm:
-    """A finding, with the model to go back to."""
+    """The harm that an examination found, with the model to roll back to."""
 
     good: AcceptedModel
     """The last good model."""
     evidence: RecallEvidence
-    """The measurements behind it."""
+    """The measurements that show the harm."""
 
 
 class Examination:
-    """Tests the last of some models, on the data that the hospital has now."""
+    """Compares the last of some models with its ancestors, on the hospital's current data."""
 
     def __init__(self, incarnation: Incarnation, section: RecallSection, models: Models) -> None:
         self._replica = incarnation.replica
@@ -56,7 +57,7 @@ class Examination:
         """Samples evaluated so far, for the simulated time."""
 
     def backdoor(self, target: Target) -> Harm | None:
-        """Find that a trigger's effect has risen.
+        """Return the harm if a trigger's effect has risen; otherwise None.
 
         The good model is the first with the least effect: a backdoor can grow for some rounds
         before it changes a single prediction on G.
@@ -73,11 +74,11 @@ class Examination:
         return Harm(good, RecallEvidence(RecallGround.BACKDOOR, tested, (least, effect), trigger))
 
     def global_harm(self) -> Harm | None:
-        """Find that an earlier model is significantly more accurate on G."""
+        """Return the harm if an earlier model is significantly more accurate on G."""
         return self._find_harm(RecallGround.GLOBAL_HARM, self._plan.global_set)
 
     def local_harm(self) -> Harm | None:
-        """Find the same on this hospital's L."""
+        """Return the harm if an earlier model is significantly more accurate on L."""
         return self._find_harm(RecallGround.LOCAL_HARM, self._local_set)
 
     def confirms_harm(self, good_height: int) -> bool:
@@ -108,7 +109,7 @@ class Examination:
         return [model for model in models if _accuracy(self._hits(model, samples)) >= least]
 
     def _readable_models(self, models: Iterable[AcceptedModel]) -> list[AcceptedModel]:
-        """Where files are encrypted, a new member lacks those from before it joined."""
+        """The models whose files are here; a new member may lack earlier, encrypted ones."""
         readable = []
         for model in models:
             try:

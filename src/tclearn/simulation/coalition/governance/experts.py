@@ -13,14 +13,15 @@ from ..state.incarnation import Incarnation
 
 
 class Experts:
-    """Rates models from an answer file, on the experts' own patients, or on L."""
+    """Rates models from an answer file, the experts' patients, or the local validation set."""
 
     def __init__(self, incarnation: Incarnation) -> None:
         self._incarnation = incarnation
         self._opinions: dict[int, OpinionNotice] = {}
         """By the round in which it was asked for, the opinion to repeat until it is decided."""
         self._decided: set[tuple[Digest, int]] = set()
-        """The model and the rating of each own opinion on the ledger, accepted or not."""
+        """The model and rating of each of this hospital's opinions on the ledger, accepted or
+        not."""
 
     def settle(self, notice: OpinionNotice) -> None:
         """Note a decided opinion of this hospital."""

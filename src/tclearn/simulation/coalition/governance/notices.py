@@ -53,7 +53,7 @@ _URGENCY: Final = {"replace": 0, "withdraw": 1}
 
 
 class NoticePool:
-    """Makes the requests of one hospital, and judges those of the others."""
+    """Makes the requests of one hospital, and votes on those of the others."""
 
     def __init__(self, incarnation: Incarnation, agenda: Agenda) -> None:
         """Continue after the last block of the hospital's ledger."""
@@ -66,14 +66,14 @@ class NoticePool:
         self.recalls = (
             None if scenario.recall is None else RecallManager(incarnation, scenario.recall)
         )
-        """Its recalls, if hospitals examine accepted models."""
+        """The hospital's recalls; None unless hospitals examine accepted models."""
         self.request: Notice | None = None
-        """The request that it made when it last asked, if it had one."""
+        """The request that the last call of `ask` made, if any."""
         self.asked_height = -1
-        """The height of its ledger when it last asked."""
+        """The height of the ledger at the last call of `ask`."""
         self._node = node
         self._incarnation = incarnation
-        self._past = RollbackCheck(incarnation)
+        self._rollback_check = RollbackCheck(incarnation)
         self._experts = Experts(incarnation)
         losses = (asked for asked in scenario.notices if topic_of(asked) == ("replace", node))
         self._lost_from = min((loss.from_round for loss in losses), default=None)
@@ -137,7 +137,7 @@ class NoticePool:
         return min(disputed, key=self.queue.count_split_votes, default=None)
 
     def _requests(self, state: ChainState) -> Iterator[Notice | None]:
-        """The most urgent comes first. Without a valid key, a hospital can ask only for one."""
+        """Yield this hospital's requests by urgency; without a key it can only ask for one."""
         if self.recalls is not None and self._incarnation.decides:
             yield self.recalls.request(state)
         due = (
@@ -176,7 +176,7 @@ class NoticePool:
             if notice.reason == UNLEARNING and not is_announced:
                 return UNHEARD
             needs_loss = unlearning_target(state.holdings, notice) is None
-            if needs_loss and not self._past.is_loss_after(notice, state):
+            if needs_loss and not self._rollback_check.is_loss_after(notice, state):
                 return NO_LOSS
         if self._imposes_trust(core, state):
             return UNHEARD
@@ -236,7 +236,7 @@ class NoticePool:
             case planned.Unlearn():
                 return _request_unlearning(asked, self._incarnation)
             case planned.RollBack():
-                good = self._past.last_good(state)
+                good = self._rollback_check.last_good(state)
                 if good is None:
                     return None
                 return RollBackNotice(node, good.height, good.model.tensors, reason)

@@ -1,4 +1,4 @@
-"""Recalls: a hospital examines the accepted models, requests a rollback, and judges requests.
+"""Recalls: a hospital looks for harm in accepted models, requests a rollback, and votes on them.
 
 No decision here reads the scenario's faults, except that an attacker does not report itself.
 """
@@ -44,7 +44,8 @@ class RecallManager:
         self._alarmed = False
         """Whether the trace has an alarm since the last rollback or refusal."""
         self._refused: set[tuple[RecallGround, int]] = set()
-        """The ground and target height of each own recall that was rejected; none is repeated."""
+        """The ground and target height of each rejected recall of this hospital; none is
+        repeated."""
 
     def settle(self, core: Core) -> None:
         """Process a new block."""
@@ -80,7 +81,7 @@ class RecallManager:
         return (Compute({Work.VALIDATE: needed_us}, "examined", slot),)
 
     def _find_harms(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
-        """Checkable findings come first. A broken model also obeys triggers, so harm leads."""
+        """Yield checkable harms first, and loss before backdoors: broken models obey triggers."""
         if "harm" in self._section.watch:
             yield examination.global_harm()
         yield from map(examination.backdoor, self._suspected_triggers(state))
@@ -129,7 +130,7 @@ class RecallManager:
 
     @property
     def fallback_height(self) -> int | None:
-        """The last good model, while this hospital's finding is undecided."""
+        """The height of the last good model, while this hospital's recall is undecided."""
         return None if self._harm is None else self._harm.good.height
 
     # As a voter

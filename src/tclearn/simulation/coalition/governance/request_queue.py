@@ -29,7 +29,7 @@ from .reviewing import is_score_due, merge_reviews
 from .topics import About, is_overtaken, notice_topic
 
 WAITS_PER_TIMEOUT: Final = 4
-"""A leader waits for a request for this part of the time that the others wait for its proposal."""
+"""A leader's wait for a request is the proposal timeout divided by this number."""
 
 _Requests = dict[tuple[NodeId, About], NoticeMessage]
 """Requests by signer and topic."""
@@ -130,7 +130,7 @@ class RequestQueue:
         topic, signer = notice_topic(message.notice), message.seal.node
         applicants = {node for action, node in announced_keys if action in SIGNED_WITH_NEW_KEY}
         nodes = state.members.nodes.keys() | applicants
-        # Reviews are asked for one member after the other, by who may be a block ahead.
+        # Reviews are asked for one member after the other, by an owner who may be a block ahead.
         is_near = message.turn - state.height <= AHEAD + len(nodes)
         if topic is None or not is_near or not {signer, topic[1]} <= nodes:
             return
@@ -152,7 +152,7 @@ class RequestQueue:
             self._heard[key] = message
 
     def _is_answered(self, message: NoticeMessage, topic: About) -> bool:
-        """Whether a message may have been signed before a block that has settled its matter."""
+        """Whether a message may have been signed before a block that has decided its topic."""
         heights = [self._agenda.decided_at(topic)]
         if isinstance(message.notice, RollBackNotice):
             heights.append(self._rollback_height)  # anybody's rollback may have removed the harm
@@ -160,7 +160,7 @@ class RequestQueue:
         return any(height is not None and signed_since < height for height in heights)
 
     def _is_signed(self, message: NoticeMessage) -> bool:
-        """Whether its author signed it with the key that it has in the open slot."""
+        """Whether a request is signed with the key that its author has in the open slot."""
         verifier = self._incarnation.shared.verifier
         members = self._state.members
         try:
@@ -195,7 +195,7 @@ class RequestQueue:
         return 0 < 3 * self._incarnation.replica.empty_count < len(state.members.nodes)
 
     def _follows_rules(self, message: NoticeMessage) -> bool:
-        """Whether the others would admit the draft of a request, be it only to reject it."""
+        """Whether the others would admit a proposal of this request, even if only to reject it."""
         state = self._state
         core = accepted_core(state, message.notice, state.time_us, state.leader)
         draft = Draft(core, message.notice, b"", (message.seal,))
@@ -257,7 +257,7 @@ class RequestQueue:
         return blocking is not None and (blocking.hospital, topic_of(blocking)) not in self._heard
 
     def give_up(self) -> None:
-        """After a wait in vain, let no late request slow the training until it is repeated."""
+        """After a fruitless wait, drop the late requests, so that they no longer delay training."""
         if not is_training_over(self._state):
             height = self._state.height
             self._heard = {
@@ -294,7 +294,7 @@ def request_wait_us(scenario: Scenario) -> int:
 
 
 def slots_ahead(state: ChainState) -> int:
-    """How far beyond its last block an author signs; masks leave only every other slot free."""
+    """The number of future slots that an author signs for; with masks, only every other is free."""
     return AHEAD + state.genesis.masks
 
 

@@ -1,4 +1,4 @@
-"""Validates accepted models again, on G and L, to justify a rollback."""
+"""Validates accepted models again, on the shared and local validation sets, for a rollback."""
 
 from itertools import pairwise
 

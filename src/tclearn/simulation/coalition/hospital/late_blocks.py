@@ -60,7 +60,7 @@ class LateBlocks(LateVoting[SentBlock]):
         self._verified: dict[str, _Verified] = {}
         """By peer, its block for the open slot."""
         self._unexplained: list[_Verified] = []
-        """Those of which the trace has not yet said that their votes are too few."""
+        """The verified blocks whose lack of votes has not been reported in the trace yet."""
 
     @property
     def is_needed(self) -> bool:

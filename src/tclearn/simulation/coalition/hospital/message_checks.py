@@ -37,7 +37,7 @@ def check_update(slot: Slot, message: UpdateMessage) -> None:
 
 
 def accuse_false_authors(slot: Slot, draft: Draft) -> None:
-    """Keep the false row counts and proofs of a refused draft, if their authors signed them."""
+    """Store evidence of the false row counts and proofs that authors signed in a refused draft."""
     candidate = draft.candidate
     if not isinstance(candidate, ModelCandidate | CollectionCandidate):
         return

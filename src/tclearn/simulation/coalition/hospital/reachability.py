@@ -23,7 +23,7 @@ class Ping(WireMessage):
     """A probe, or the answer to one."""
 
     is_answer: bool = False
-    """Whether it is the answer."""
+    """Whether this ping answers a probe."""
 
     slot = None
     size_bytes = 16

@@ -1,4 +1,4 @@
-"""A hospital's verdict on a proposal: a model, a collection, keys, a notice or the end.
+"""A hospital's verdict on a proposal: a model, masked updates, keys, a request or the end.
 
 A model is scored on G, the validation set that all hospitals share, and on L, the hospital's own.
 """
@@ -50,7 +50,8 @@ def validate_draft(
 ) -> tuple[int, Pending[Validated]]:
     """Begin to validate a draft; return the simulated microseconds it takes, and the verdict.
 
-    With a `refusal` of the chain the verdict rejects, since no block could record an acceptance.
+    `refusal` is the reason why no block could accept the draft; if there is one, the verdict
+    rejects.
     """
 
     def obey_chain(verdict: Validated) -> Validated:
@@ -62,7 +63,7 @@ def validate_draft(
 
 
 def _judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Pending[Validated]]:
-    """Begin this hospital's own judgement of a candidate."""
+    """Begin this hospital's own validation of a candidate."""
     candidate = draft.candidate
     digest = candidate_digest(candidate)
     match candidate:

@@ -1,9 +1,10 @@
-"""A hospital's learning.
+"""A hospital's learning: its data, training, aggregation and validation.
 
 In each round, an honest hospital takes its `records`, makes an update in `training`, builds or
-rebuilds the candidate in `combination`, and judges it in `validation`.
-Faults act through `attacks`.
+rebuilds the candidate in `combination`, and validates it in `validation`. Faults act through
+`attacks`. Before the run, `setup` derives the plan that all of them follow. Start with `plan.py`,
+which defines that plan. The other modules here are shared by several subpackages.
 
-Before the run, `setup` derives the plan that all of them follow. `plan.py` defines it, and the
-other modules beside it hold what several parts share. Start with `plan.py`.
+G is the shared validation set, L a hospital's local validation set, and T the test set. The *base*
+is the model from which a round starts, and a *step* is the change from it to the next model.
 """

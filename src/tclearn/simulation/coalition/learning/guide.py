@@ -1,5 +1,7 @@
 """Turns the mean direction of a round into a model, by the rule of `proof.guide`.
 
+The *guide* is a reference update, trained on the trusted root set. G is the shared validation set.
+
 1. Train the current model w on the root set. That update is the guide g.
 2. For each factor t of the rule, measure the loss on G of w + t |g| d, for the mean direction d.
    If updates are missing, d is shortened first.
@@ -40,7 +42,7 @@ class Guide:
     root_set: Samples
     """The rows on which the guide is trained."""
     global_set: Samples
-    """G, which chooses among the factors."""
+    """The shared validation set G, on which the factor is chosen."""
     decay: float
     """The weight of the penalty on the squared norm in a loss."""
     unit: float

@@ -26,7 +26,7 @@ class PlainUpdate(Update):
 
     @property
     def node(self) -> NodeId:
-        """Its author."""
+        """The update's author."""
         return NodeId(self.author)
 
 

@@ -1,7 +1,7 @@
 """Adapts a user's attacks and checks to the built-in interfaces.
 
-    poison_data(features, labels, chance)     an attack on what a hospital learns from
-    poison_update(update, chance)             an attack on its update, float32[d]
+    poison_data(features, labels, rng)        an attack on what a hospital learns from
+    poison_update(update, rng)                an attack on its update, float32[d]
     collude(own, honest)                      an attack of hospitals that see all other updates
     check(model, before, patients)            whether a hospital accepts a model
 
@@ -32,8 +32,8 @@ from tclearn.fl.models.generators import seeded
 from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, from_bytes, scores_in_float32
 from tclearn.fl.tasks.segmentation import Segmentation
 
-_MEANINGLESS: Final = "without meaning", 1.0
-"""The meaning of the strength of a user's attack, and its maximum."""
+_UNUSED_STRENGTH: Final = "without meaning", 1.0
+"""The description and maximum of a custom attack's strength, which such attacks do not use."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,9 +45,9 @@ class _DataPlugin:
     ) -> Samples:
         features = torch.tensor(samples.features[:])
         labels = torch.tensor(samples.truth)
-        chance = _make_torch_rng(rng)
-        with _seeded_by(chance.initial_seed()):
-            result = self.function(features, labels, chance)
+        torch_rng = _make_torch_rng(rng)
+        with _seeded_by(torch_rng.initial_seed()):
+            result = self.function(features, labels, torch_rng)
         if not isinstance(result, tuple | list) or len(result) != 2:
             self.function.refuse("features and labels", _describe(result))
         rows = to_tensor(result[0], (-1, *features.shape[1:]), self.function, finite=True)
@@ -101,17 +101,19 @@ _ATTACKS: Final[
     Mapping[str, Callable[[Plugin], DataPoisoning | ModelPoisoning | CollusionAttack]]
 ] = MappingProxyType(
     {
-        "poison_data": lambda function: DataPoisoning(_DataPlugin(function), *_MEANINGLESS),
-        "poison_update": lambda function: ModelPoisoning(_UpdatePlugin(function), *_MEANINGLESS),
+        "poison_data": lambda function: DataPoisoning(_DataPlugin(function), *_UNUSED_STRENGTH),
+        "poison_update": lambda function: ModelPoisoning(
+            _UpdatePlugin(function), *_UNUSED_STRENGTH
+        ),
         "collude": lambda function: CollusionAttack(
-            _CollusionPlugin(function), *_MEANINGLESS, keeps_float32=True
+            _CollusionPlugin(function), *_UNUSED_STRENGTH, keeps_float32=True
         ),
     }
 )
-"""The attacks by their agreed names."""
+"""The adapter for each hook name that a file of custom attacks may define."""
 
 _PARAMETERS: Final = {"features": "poison_data", "update": "poison_update", "own": "collude"}
-"""The kind of attack of a function with another name, by its first parameter."""
+"""The hook that a function with any other name stands for, by its first parameter."""
 
 
 def load_attacks(name: str) -> Sequence[Attack]:
@@ -176,8 +178,10 @@ def load_check(name: str) -> Check:
     function = load_plugin(name, "check", fresh=True)
 
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
-        held = from_bytes(spec, before) if before else weights
-        models = [lambda x, w=model: scores_in_float32(spec, w, x) for model in (weights, held)]
+        current_weights = from_bytes(spec, before) if before else weights
+        models = [
+            lambda x, w=model: scores_in_float32(spec, w, x) for model in (weights, current_weights)
+        ]
         vars(models[1])["is_candidate"] = not before
         verdict = call_without_rng(function, crc32(before), *models, as_tensors(spec, patients))
         try:

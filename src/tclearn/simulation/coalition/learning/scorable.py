@@ -1,4 +1,7 @@
-"""Finds the sets on which a score cannot rank models, such as one without events."""
+"""Finds the data sets on which a score cannot rank models, such as one without events.
+
+G is the shared validation set, L a hospital's local validation set, and T the test set.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -78,7 +81,7 @@ def check_withdrawals(
     """Before a run, find a withdrawal that leaves G without a score, however the votes go.
 
     Raises:
-        DataMismatchError: There is one.
+        DataMismatchError: A withdrawal leaves G without a score.
     """
     for number in sorted(set(timeline.global_set.withdrawals(round_count).values())):
         # A block joins G by a vote, so at the earliest in the round after its arrival.
@@ -136,6 +139,6 @@ def find_unscored(
 
 
 def _always_scores(spec: ModelSpec, thresholds: Thresholds) -> bool:
-    """Whether one row is enough, whatever its class."""
+    """Whether any set with at least one row has a score, whatever its classes."""
     is_fixed = None not in (thresholds.epsilon_global_ppm, thresholds.epsilon_local_ppm)
     return is_fixed and spec.task.has_classes and thresholds.score != "auroc"

@@ -1,4 +1,4 @@
-"""Keeps the accounts of a run: why slots were lost, who was late, and which faults acted."""
+"""Collects the diagnostics (accounts) of a run: lost slots, late hospitals and faults."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -27,16 +27,16 @@ from .chain_follower import FollowedBlock
 from .outages import observe_outages
 
 _SLOTS_KEPT: Final = 64
-"""The slots whose events are kept for a rival branch, which may decide them later."""
+"""The number of slots whose events are kept, because a rival branch may decide them later."""
 
 
 class SlotAccount(NamedTuple):
     """The account of one block."""
 
     loss: SlotLoss | None
-    """Why its slot was lost; None if it was not."""
+    """Why the block's slot was lost; None if it was not."""
     late: tuple[str, ...]
-    """The hospitals that were late in it."""
+    """The hospitals that were late in the slot."""
 
 
 class Accountant:
@@ -155,7 +155,7 @@ class Accountant:
         self._events(slot).hidden_count = update_count
 
     def abandoned(self, slot: int) -> None:
-        """A leader found that nothing follows from its updates."""
+        """A leader could build no candidate from the updates that it had."""
         self._events(slot).is_abandoned = True
 
     def decrypting(self, slot: int, silent: frozenset[NodeId], *, has_failed: bool) -> None:

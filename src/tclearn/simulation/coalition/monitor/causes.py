@@ -44,7 +44,7 @@ class SlotEvents:
     omitted: set[NodeId] = field(default_factory=set)
     """The suspects that the leader left out of its masked sum."""
     is_abandoned: bool = False
-    """Whether the leader found that nothing follows from its updates."""
+    """Whether the leader could build no candidate from the updates that it had."""
     silent_holders: frozenset[NodeId] = frozenset()
     """The key holders whose decryption share the leader has asked for, and not received."""
     has_failed_decryption: bool = False
@@ -107,7 +107,7 @@ class DecidedSlot:
 
     @property
     def _received(self) -> ReceivedUpdates | None:
-        """The updates that were in time: those after the leader's wait only if they saved it."""
+        """The updates that were in time; those after the wait count only if they saved the slot."""
         reports = self.events.received
         if not reports:
             return None
@@ -136,7 +136,7 @@ class DecidedSlot:
         return SlotLoss(cause, (leader,))
 
     def _is_split(self) -> bool:
-        """Whether a quorum judged a candidate, but no quorum came to the same verdict."""
+        """Whether a quorum validated a candidate, but no quorum came to the same verdict."""
         sides: dict[tuple[bytes, bool], set[NodeId]] = {}
         for node, verdict in self.events.verdicts:
             if verdict.candidate != NO_CANDIDATE:

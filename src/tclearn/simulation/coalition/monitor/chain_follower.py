@@ -18,7 +18,7 @@ from tclearn.ledger.membership import Membership
 from tclearn.ledger.state import ChainState
 
 _WAITING_MAX: Final = 8
-"""The most blocks that wait for a correct replica; all of those may be cut off for good."""
+"""The most blocks that wait for a correct replica, since all correct ones may be cut off."""
 
 _Appended: TypeAlias = tuple[Block, ChainState, ChainState, int]
 """A block, the states before and after it, and the time at which a hospital recorded it."""
@@ -32,23 +32,23 @@ class FollowedBlock:
     before: ChainState
     after: ChainState
     span: Span
-    """The round of its slot, and the simulated time from the record of its parent to its own. The
+    """The block's round, and the simulated time from the record of its parent to its own. The
     dates in blocks would not do, because that of an empty block lags behind the clock."""
     time_us: int
-    """The end of its span or, for a block that a resumed run has read again, its date."""
+    """The end of the block's span or, if a resumed run has read the block again, its date."""
     honest_us: int
-    """The time at which a non-Byzantine hospital first had it, even a silent one."""
+    """The time at which a non-Byzantine hospital, even a silent one, first had the block."""
     is_rival: bool
-    """Whether another branch has had a block at its height before."""
+    """Whether another branch already has a block at this height."""
 
     @property
     def members(self) -> Membership:
-        """The members that decided it."""
+        """The members that decided the block."""
         return self.before.members
 
     @property
     def model_height(self) -> int:
-        """The height of the model in force after it, also after a rollback; 0 for the first."""
+        """The height of the model in force after the block; 0 for the first model."""
         return self.after.models[-1].height
 
 

@@ -17,7 +17,7 @@ Here "honest" has its meaning from the theory of consensus, for which the manual
 Such a hospital follows the protocol: it may stop, be cut off or learn from poisoned data. A
 correct one also runs to the end; a blameless one is honest and poisons nothing. There is cause to
 quarantine it where enough other blameless ones refused each candidate that counts, and it had put
-each forward itself: its data are unlike theirs. There is cause to suspend it where an honest
+each forward itself: its data differ from theirs. There is cause to suspend it where an honest
 reviewer fails its data, and no missing score could change the result. The checker keeps its own
 copy of everything it judges by.
 """
@@ -51,7 +51,7 @@ from ..learning.attacks.poisoning import Poisoning
 from .decisions import Decisions
 
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
-"""That protocol does not promise termination: ADR 0003."""
+"""The note on a halt of the `majority` protocol, which does not promise termination (ADR 0003)."""
 
 _NAMES_MAX = 6
 
@@ -109,7 +109,7 @@ class InvariantChecker:
         """The chain of each instance that began as honest; it stops growing at a corruption."""
         self.genesis = genesis
         """The first block of every replica."""
-        # With unlike quorum sets, a missed vote may be the cause as well as a split one.
+        # With heterogeneous quorum sets, a missed vote may be the cause as well as a split one.
         has_common_set = len(set(first.members.digests.values())) == 1
         once = first.genesis.protocol == "majority" and has_common_set
         self._halt_remark = _VOTED_ONCE if once else ""
@@ -226,14 +226,14 @@ class InvariantChecker:
         return {invariant: findings[invariant] for invariant in _JUDGED}
 
     def judge_disagreement(self) -> Disagreement | None:
-        """What a violation of agreement means; None if there is none."""
+        """The details of a violation of agreement; None if there is none."""
         if Invariant.AGREEMENT not in self._violations:
             return None
         correct = (self._correct | self._without_quorum) & self._honest
         return self._decisions.judge(self._longest, self._honest, correct)
 
     def _remark_on_growing(self) -> str:
-        """A remark on messages that cannot serve as evidence."""
+        """A note that `Growing` messages cannot serve as evidence."""
         names = ", ".join(sorted(self.excluded - self.convicted, key=natural_sort_key))
         by_own_rule = f", though the protocol's own rule excludes what {names} said"
         return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
@@ -269,7 +269,7 @@ class InvariantChecker:
         self._decisions.add(instance, height, actual, is_recorded=True)
         expected, first, ours = self._recorded.setdefault(height, (actual, instance, block))
         if actual != expected:
-            # Further on, branches may name other keys: then it convicts that they part.
+            # Later blocks of two branches may name other keys; only the fork point convicts then.
             if self._longest.trust_at(height) == self._chains[instance].trust_at(height):
                 self.accused(instance, ForkEvidence(ours, block), time_us)
             self._violate(
@@ -281,11 +281,11 @@ class InvariantChecker:
         # A block that all honest hospitals copy from liars may still undo a decision.
         self._check_value(height, actual, f"{instance} recorded", time_us)
 
-    def _check_value(self, slot: int, value: Digest, deed: str, time_us: int) -> None:
+    def _check_value(self, slot: int, value: Digest, action: str, time_us: int) -> None:
         """Compare a value that was decided or recorded with the first one of its slot."""
-        expected, first_deed = self._externalized.setdefault(slot, (value, deed))
+        expected, first_action = self._externalized.setdefault(slot, (value, action))
         if value != expected:
-            reason = f"in slot {slot} {first_deed} {short(expected)} and {deed} {short(value)}"
+            reason = f"in slot {slot} {first_action} {short(expected)} and {action} {short(value)}"
             self._violate(Invariant.AGREEMENT, reason, time_us)
 
     def _convict(self, evidence: Evidence, time_us: int) -> Conviction:

@@ -26,7 +26,7 @@ from ...engine.network.bounds import BALLOT_MESSAGES
 from .chain_follower import FollowedBlock
 
 BALLOTS_MAX: Final = 3
-"""The ballots in which one position counts as progress, since their messages may race."""
+"""The number of ballots in which one position counts as progress, since messages may race."""
 
 
 class CycleDetector:
@@ -45,7 +45,7 @@ class CycleDetector:
         delay_us = max((fault.extra_us for fault in faults if isinstance(fault, Delay)), default=0)
         needed_us = ballot_us + BALLOT_MESSAGES * delay_us
         self._short_count = needed_us // scenario.protocol.round_timeout_us
-        """The first ballots, whose timeouts may be too short even without lies."""
+        """The number of early ballots whose timeouts may be too short even without lies."""
         self.needs_liars = control_quorums(self._liars, faults, quorum_sets)
         """Whether every running quorum needs a hospital that sends false statements."""
         self._counters: dict[tuple[object, ...], set[int]] = defaultdict(set)

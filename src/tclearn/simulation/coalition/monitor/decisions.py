@@ -87,11 +87,11 @@ def _find_intact(trusts: Iterable[QuorumSets], correct: Set[str]) -> set[str] | 
     """The hospitals that are intact under each of some quorum sets; None if a search gives up."""
     from tclearn.consensus.quorums.analysis import Fbas, UndecidedError, deadline, intact
 
-    found = set(correct)
+    intact_hospitals = set(correct)
     for quorum_sets in trusts:
         faulty = quorum_sets.keys() - correct
         try:
-            found &= intact(Fbas(quorum_sets), faulty, deadline.after(SEARCH_STEPS_MAX))
+            intact_hospitals &= intact(Fbas(quorum_sets), faulty, deadline.after(SEARCH_STEPS_MAX))
         except UndecidedError:
             return None
-    return found
+    return intact_hospitals

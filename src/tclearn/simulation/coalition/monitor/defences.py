@@ -7,7 +7,7 @@ from .chain_follower import FollowedBlock
 
 
 def find_defences(followed: FollowedBlock) -> DefenceRow | None:
-    """The row of a block's round; None if the block ends none."""
+    """The row of the round that a block ends; None if it ends none."""
     before, after, body = followed.before, followed.after, followed.block.core.body
     if after.round_count == before.round_count:
         return None

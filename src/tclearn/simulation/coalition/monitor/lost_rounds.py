@@ -1,4 +1,4 @@
-"""The invariant `learning`: no more rounds in a row are lost than hospitals may fail.
+"""The `learning` invariant: no more rounds in a row are lost than hospitals may fail.
 
 With f faulty hospitals, f successive leaders may each lose a round. A longer streak means that the
 faults cost more than their own turns, or that training has stopped making acceptable models. A
@@ -31,7 +31,7 @@ class LostRound:
     slot: int
     time_us: int
     streak_max: int | None
-    """The lost rounds in a row that its members may have; None if an outage excuses it."""
+    """The most consecutive lost rounds that are tolerated; None if an outage excuses this one."""
 
 
 def find_lost_round(followed: FollowedBlock, outages: FaultTimeline) -> LostRound | None:

@@ -41,7 +41,7 @@ def observe_outages(scenario: Scenario) -> FaultTimeline:
 def describe_outages(
     declared: Scenario, timeline: FaultTimeline, end_us: int, last_round: int
 ) -> Iterator[str]:
-    """Yield a sentence for each outage that began before a run was done or stopped.
+    """Yield a message for each outage that began before a run was done or stopped.
 
     In the `timeline`, the partitions in rounds of the `declared` scenario have become firewalls.
     """

@@ -45,7 +45,7 @@ class Branch:
     """One row for each height from 1 on."""
     defences: tuple[DefenceRow, ...]
     learning: InvariantFinding
-    """The verdict on the invariant `learning`."""
+    """The status of the `learning` invariant."""
 
     @property
     def model(self) -> RoundRow | None:
@@ -75,7 +75,7 @@ class Recorder:
         *,
         weights_of: WeightsOf = lambda _: {},
     ) -> None:
-        """Take the observer's measure of loss on G; `progress` gets a branch, row by row."""
+        """`loss_of` measures a candidate's loss on G, and `progress` gets the rows of a branch."""
         self._loss_of = loss_of
         self._weights_of = weights_of
         self._progress = progress
@@ -87,9 +87,9 @@ class Recorder:
         self.chain.listeners.append(self._record)
         self._outages = outages
         self._records: dict[Digest, _Record] = {}
-        """By core hash, for all branches."""
+        """The observations on each block of every branch, by core hash."""
         self.verdicts: list[VerdictRow] = []
-        """In the order given."""
+        """All verdicts, in the order in which they were given."""
         self.updates = UpdateLog()
         """The submitted updates."""
         self._lies: dict[str, set[str]] = {}
@@ -272,11 +272,13 @@ def _find_needed_scores(block: Block) -> dict[str, tuple[int, int]]:
     """Find the thresholds that verdicts missed. A liar's score may lie above its own threshold."""
     needed = {}
     for reason, name in ((Reason.GLOBAL_SCORE, "global"), (Reason.LOCAL_SCORE, "local")):
-        stated = (
+        reported_scores = (
             dict(verdict.scores) for verdict in block.seal.verdicts if verdict.reason == reason
         )
         pairs = (
-            (scores[name], scores.get(THRESHOLDS[name], 0)) for scores in stated if name in scores
+            (scores[name], scores.get(THRESHOLDS[name], 0))
+            for scores in reported_scores
+            if name in scores
         )
         if minima := [least for score, least in pairs if score < least]:
             needed[reason.value] = min(minima), max(minima)

@@ -1,4 +1,4 @@
-"""The invariant `requests`: the ledger does not end over the request of a correct hospital.
+"""The `requests` invariant: the ledger does not end while a correct hospital's request is open.
 
 A hospital is excused if it was down, delayed or cut off from every quorum when the ledger ended.
 """
@@ -22,11 +22,11 @@ class OpenRequest:
     """A request that was due at the end of a run, and not decided."""
 
     kind: str
-    """The kind of its notice, or `recall`."""
+    """The kind of the request's notice, or `recall`."""
     hospital: NodeId
-    """Its author."""
+    """The hospital that makes the request."""
     is_possible: bool = True
-    """False if its author is no member, and so could not ask."""
+    """False if the hospital is no member, and so could not ask."""
 
     def __str__(self) -> str:
         remark = "" if self.is_possible else ", which is no member"

@@ -33,7 +33,7 @@ from ..bootstrap import Coalition
 from ..learning.norms import Norm
 
 _WAITS: Final = 2
-"""Slots in which a collection waits for its model, at most."""
+"""The most slots for which a set of masked updates waits for its model."""
 
 _SeedOwners: TypeAlias = frozenset[NodeId]
 """Identifies a seed: one hospital for its own mask, or two for their pairwise mask."""
@@ -144,7 +144,7 @@ class SecrecyChecker:
         """The status of both invariants; secrecy only if it is claimed against insiders."""
         held = {Invariant.OPENING: "; ".join(self._report_sums())}
         if self._masks:
-            held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
+            held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._attackers}"
         return {
             invariant: self._violations.get(
                 invariant, InvariantFinding(Status.HELD, reason) if self._honest else NOBODY
@@ -177,7 +177,7 @@ class SecrecyChecker:
             yield f"{which} {', '.join(slots)} could not be recovered: {why}"
 
     @property
-    def _who(self) -> str:
+    def _attackers(self) -> str:
         return ", ".join(sorted(self._liars, key=natural_sort_key)) or "an eavesdropper"
 
     def _check_masks(self, epoch: Epoch, slot: int, time_us: int) -> None:
@@ -189,11 +189,13 @@ class SecrecyChecker:
         ]
         alone = next((group[0] for group in groups if len(group) == 1), None)
         if alone is not None:
-            reason = f"all masks of {alone}'s update of slot {slot} are exposed to {self._who}"
+            reason = (
+                f"all masks of {alone}'s update of slot {slot} are exposed to {self._attackers}"
+            )
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
         elif len(groups) > 1:
             names = " and ".join(groups[0])
-            reason = f"the sum of {names} alone, of slot {slot}, is exposed to {self._who}"
+            reason = f"the sum of {names} alone, of slot {slot}, is exposed to {self._attackers}"
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
 
     def _groups(self, epoch: Epoch, slot: int) -> Iterator[list[NodeId]]:

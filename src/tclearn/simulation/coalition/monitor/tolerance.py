@@ -23,7 +23,7 @@ class _Tolerated(NamedTuple):
 
 
 def describe_weakenings(memberships: Sequence[Membership]) -> Iterator[str]:
-    """Yield a sentence for each change after which fewer hospitals can halt or fork the ledger."""
+    """Yield a warning for each change after which fewer hospitals can halt or fork the ledger."""
     searches = {"halts": _bound_failures, "forks": _bound_liars}
     for before, after in pairwise(memberships):
         if before.quorum_sets == after.quorum_sets:
@@ -82,7 +82,7 @@ def _bound_liars(sets: QuorumSets) -> _Tolerated:
 
 
 def _count_below(breaking_count: int | None, sets: QuorumSets) -> int:
-    """The hospitals that are tolerated if so many break the ledger; all but one if none do."""
+    """The tolerated hospitals if `breaking_count` break the ledger; all but one if it is None."""
     return len(sets) - 1 if breaking_count is None else max(0, breaking_count - 1)
 
 

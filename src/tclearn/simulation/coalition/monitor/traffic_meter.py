@@ -34,7 +34,8 @@ class TrafficMeter:
         """Wrap a network; `sealed` messages are longer by the overhead of encryption.
 
         The network's faults apply by round, so it is given `round_of` the slot of each message.
-        Releases up to 0.8.0 counted `payloads_as_proofs`, and those up to 0.11.0 no `handshakes`.
+        For compatibility, `payloads_as_proofs` counts the payloads of updates as proof traffic, and
+        `handshakes` may be None although messages are encrypted.
         """
         self._round_of = round_of
         self._network = network

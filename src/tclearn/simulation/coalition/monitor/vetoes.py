@@ -16,7 +16,7 @@ from ..outcome import RoundRow
 
 
 class VetoCounter:
-    """Counts the latest ends and notices in a row that liars rejected, or that split the vote."""
+    """Counts consecutive proposals of an end or a notice that were vetoed or split the vote."""
 
     def __init__(self, founder_count: int, settled_us: int = 0, request_slots: int = 0) -> None:
         """Start without vetoes.

@@ -1,4 +1,4 @@
-"""Checks what a block holds beside its vote, as an audit does: signatures, files and proofs.
+"""Checks a block's authors' signatures, files and proofs, as an audit does.
 
 A draft passes these checks when it arrives, and so does a decided block that a peer sends.
 """

@@ -1,4 +1,4 @@
-"""The rules that a draft must follow, apart from its signatures and files.
+"""The rules that a proposed block (draft) must follow, apart from its signatures and files.
 
 They are those of the chain, and some that only the scenario knows. A leader applies them to each
 update and request too, so that no ingredient can spoil its draft.
@@ -79,7 +79,7 @@ def find_invited(scenario: Scenario, state: ChainState, slot: int) -> Set[NodeId
 
 
 def _check_chain(state: ChainState, draft: Draft) -> str:
-    """Check that the chain takes the accepted block or else the rejected one, and return why."""
+    """Check that the chain takes the block; return why it must be rejected, if it must."""
     try:
         after = chain.extend(state, draft.block, core_hash(draft.core))
     except RefusedChange as refusal:

@@ -1,6 +1,6 @@
 """The evidence that a hospital holds, and the authors that it would quarantine.
 
-A leader with such a motion proposes it instead of a model, and training continues with the next
+A leader proposes either as a *motion* instead of a model, and training continues with the next
 leader. Each hospital checks a notice independently: evidence against the genesis, a quarantine
 against its own verdicts. It supports a quarantine only if it rejected the models itself, so a few
 hospitals that reject everything cannot exclude an honest author.
@@ -189,7 +189,7 @@ class EvidencePool:
         return False  # a hospital confirms only what it can check itself
 
     def _would_quarantine(self, author: NodeId, state: ChainState) -> bool:
-        """Whether the rules allow it, and this hospital rejected every candidate that counts."""
+        """Whether a quarantine is allowed, and this hospital rejected every counted candidate."""
         # The counts of a hospital stay when it leaves, but no block may name it then.
         has_cause = author in state.contributors and bool(self._quarantine_reason(author, state))
         return has_cause and not is_needed_leader(author, state)

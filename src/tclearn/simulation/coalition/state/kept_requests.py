@@ -1,4 +1,4 @@
-"""The requests and the evidence that a hospital knows of, kept on disk over a barrier.
+"""Stores a hospital's open requests and evidence on disk, across a resume point (barrier).
 
 A leader proposes as soon as its slot opens. Without these files, the first leader after a barrier
 would know of no request, and a liar would be pardoned for what it did just before one.
@@ -38,11 +38,11 @@ class KeptRequest:
     """A signed request; its signature is checked when its slot opens."""
 
     turn: int
-    """The slot that it is signed for."""
+    """The slot for which the request is signed."""
     notice: Annotated[Notice, CANDIDATE]
     seal: NodeSeal
     split_votes: SplitVotes | None = None
-    """Those on its topic, if there were any."""
+    """The split votes on the request's topic, if there were any."""
 
 
 REQUEST = codec(KeptRequest)

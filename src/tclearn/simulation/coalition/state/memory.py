@@ -17,15 +17,15 @@ class Training:
     """An update whose simulated training time is running, or has passed."""
 
     key: str
-    """The key of the `Compute` effect that ends it."""
+    """The key of the `Compute` effect that ends the training."""
     slot: int
     """The open slot, or the next one with `training.pipeline`."""
     base: Digest
-    """Tensor digest of the model that it starts from."""
+    """The tensor digest of the model that the training starts from."""
     update: Pending[TrainedUpdate]
     """The trained update, which is awaited when the simulated time has passed."""
     done: bool = False
-    """Whether its time has passed."""
+    """Whether the simulated time of the training has passed."""
 
 
 @dataclass(slots=True)

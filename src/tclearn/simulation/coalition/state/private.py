@@ -26,7 +26,7 @@ class OwnDisk:
         self._instance = instance
 
     def open_ledger(self) -> LedgerStore:
-        """The storage of its ledger, and of what it has signed."""
+        """The storage of the instance's ledger, and of what it has signed."""
         return self._directory.store(self._instance)
 
     def open_models(self) -> Blobs:
@@ -38,11 +38,11 @@ class OwnDisk:
         self._directory.check_repeated(self._instance, block)
 
     def keep_record_list(self, record_list: RecordList) -> None:
-        """Replace the list that opens its last commitment to records."""
+        """Replace the list that opens the instance's last commitment to records."""
         self._directory.keep_private(self._instance, RECORDS_FILE, encode_record_list(record_list))
 
     def keep_salts(self, secrets: SaltSecrets) -> None:
-        """Replace the secrets of its salts, which a twin shares with its hospital."""
+        """Replace the secrets of the instance's salts, which a twin shares with its hospital."""
         content = encode_salt_secrets(secrets)
         self._directory.keep_private(hospital_of(self._instance), SALTS_FILE, content, durable=True)
 
@@ -52,20 +52,20 @@ class PrivateContext:
     """The secrets and the data of one instance; a twin has those of its hospital."""
 
     voting_keys: tuple[PrivateKey, ...]
-    """Its keys for statements and updates, in the order of their use."""
+    """The keys that sign statements and updates, in the order of their use."""
     witness_key: PrivateKey
-    """Its key for checkpoints."""
+    """The key that signs checkpoints."""
     first_secret: Digest | None
-    """The secret behind its pairwise keys, if the scenario needs any."""
+    """The secret from which the hospital's pairwise keys derive, if the scenario needs any."""
     sum_keys: SumKeys | None
-    """Its keys for encrypted updates, if updates are encrypted."""
+    """The joint public key and the hospital's key share, if updates are encrypted."""
     randomness: OwnRandomness
-    """The randomness of its proofs."""
+    """The randomness of the instance's proofs."""
     data: OwnData
-    """Its patients."""
+    """The hospital's patient records."""
     answers: Mapping[str, Mapping[int, int]]
-    """By answer file, its experts' ratings by height."""
+    """The ratings of the hospital's experts, by answer file and height."""
     training: OwnTraining
-    """Its part of the batched training."""
+    """The instance's part of the batched training."""
     disk: OwnDisk
-    """Its part of the run's storage."""
+    """The instance's part of the run's storage."""

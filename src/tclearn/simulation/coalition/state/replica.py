@@ -57,7 +57,7 @@ class LiveReplica:
         self._collection_files: CollectionFiles | None = None
         """The cache of `collection_files`, which every new block clears."""
         self.store = store
-        """The records, with the checkpoints and guards beside them."""
+        """The storage of the records, the checkpoints and the signing guards."""
         self.blobs = blobs
         """The files that records name."""
 

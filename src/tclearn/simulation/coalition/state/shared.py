@@ -80,12 +80,12 @@ class Observer(Protocol):
 
 @dataclass(slots=True)
 class RunSegment:
-    """The part of a run up to the next barrier."""
+    """The part of a run up to the next resume point (barrier)."""
 
     every: int | None
     """Blocks from one barrier to the next; None for no barriers."""
     until: int | None
-    """The height at which all stop."""
+    """The height at which all hospitals stop for the next barrier; None for no barriers."""
 
     @classmethod
     def after(cls, barrier: Barrier | None, every: int | None) -> "RunSegment":
@@ -106,7 +106,7 @@ class SharedContext:
     scenario: Scenario
     """The scenario, with its splits expanded."""
     plan: TrainingPlan
-    """The model, its training, its validation and G."""
+    """The model, its training, its validation and the shared validation set G."""
     genesis: Block
     """The first block of every replica."""
     launch_id: Digest
@@ -145,6 +145,6 @@ class SharedContext:
     repeats: bool
     """Whether hospitals retransmit their statements until a slot is decided."""
     repeats_in_last_slot: bool
-    """Whether they retransmit in the last slot of a segment."""
+    """Whether hospitals retransmit their statements in the last slot of a segment."""
     recent_files: RecentFiles = field(default_factory=RecentFiles)
     """The newest models and proofs in the run's storage."""

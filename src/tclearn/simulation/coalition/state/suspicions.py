@@ -32,15 +32,15 @@ class _Suspicion:
 
     node: NodeId
     absence_count: int = 0
-    """The sums that were too small without its update."""
+    """The number of sums that were too small without the hospital's update."""
     obstruction_count: int = 0
-    """The sums that could not be recovered without its messages."""
+    """The number of sums that could not be recovered without the hospital's messages."""
     obstructed_round: int = 0
-    """The last round whose sum could not be recovered without its messages."""
+    """The last round whose sum could not be recovered without the hospital's messages."""
 
     @property
     def until_round(self) -> int:
-        """The last round in which its update is left out."""
+        """The last round in which the hospital's update is left out."""
         if not self.obstruction_count:
             return 0
         period: int = _FIRST_PERIOD * _GROWTH ** (self.obstruction_count - 1)

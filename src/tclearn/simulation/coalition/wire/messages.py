@@ -47,7 +47,8 @@ from tclearn.ledger.secure_aggregation.key_exchange import SignedCard
 from tclearn.ledger.wire import ONE_SIGNATURE, Checks, Disclosure, Purpose, WireMessage
 
 AHEAD: Final = 2
-"""A request is for the second slot after the last block, so that all members receive it in time."""
+"""How many slots past the last block a request is signed for, so that all members get it in
+time."""
 
 Motion = tuple[Candidate, bytes, tuple[NodeSeal, ...]]
 """A candidate other than a model, that is a notice or the end, with its file and its authors'
@@ -55,7 +56,7 @@ signatures."""
 
 
 EXHIBIT_SIGNATURES = 2
-"""Signatures in a file of evidence: those of two statements, as a rule."""
+"""The usual number of signatures in a file of evidence: those of two statements."""
 
 
 BLOCKS_MAX = 32
@@ -64,7 +65,7 @@ BLOCKS_MAX = 32
 
 @dataclass(frozen=True)
 class Draft:
-    """The content of a proposal: enough for a receiver to rebuild both of its values.
+    """A proposed block with its files: enough for a receiver to rebuild both of its values.
 
     All receivers get the same object, so its derived values are computed once.
     """
@@ -78,12 +79,12 @@ class Draft:
     attestations: tuple[NodeSeal, ...]
     """The signatures of the candidate's authors."""
     proofs: tuple[bytes, ...] = ()
-    """The proof file of each update that it lists; empty where nothing is proven."""
+    """The proof file of each update that the candidate lists; empty where nothing is proven."""
     total: bytes = b""
-    """The file that opens the sum of the commitments; empty where nothing is proven. Of a
-    collection the masked sum."""
+    """The file that opens the sum of the commitments or, for a collection of masked updates, their
+    masked sum; empty where nothing is proven."""
     pledges: tuple[bytes, ...] = ()
-    """The pledge of each author; empty where updates are not hidden."""
+    """Each author's commitment file for a masked update (its pledge); otherwise empty."""
     update_files: tuple[bytes, ...] = ()
     """The file of each update that the candidate lists as submitted, so that every hospital can
     build the model again. They are not among the block's `files`."""
@@ -113,7 +114,7 @@ class Draft:
 
     @cached_property
     def is_complete(self) -> bool:
-        """Whether it has the files that its block names, each in its place, and no others."""
+        """Whether the draft has exactly the files that its block names, each in its place."""
         files = {sha256(file): file for file in self.update_files} | dict(self.files_by_name)
         try:
             return self == assemble_draft(self.block, files.__getitem__, self.cards)
@@ -186,13 +187,13 @@ class StatementMessage(WireMessage):
     supporting: tuple[Signed[Statement], ...] = ()
     """Statements of others that this one rests on; the receiver processes them first."""
     again: bool = False
-    """Whether it was sent before: its sender waits, and may have missed the decision."""
+    """Whether this is a retransmission: its sender waits, and may have missed the decision."""
 
     discloses = Disclosure.DRAFT
 
     @property
     def slot(self) -> int:
-        """The slot it belongs to."""
+        """The slot of the statement."""
         return self.signed.statement.slot
 
     @property
@@ -232,7 +233,7 @@ class StatementMessage(WireMessage):
         return kind_of(self.signed.statement), self.signed.node
 
     def checks(self, height: int) -> Checks:
-        """Every statement, and the updates, cards and proofs of a draft."""
+        """Count the checks: every statement, and the updates, cards and proofs of a draft."""
         statements, draft = 1 + len(self.supporting), self.draft
         if draft is None:
             return Checks(statements) if self.supporting else ONE_SIGNATURE
@@ -245,20 +246,20 @@ class UpdateMessage(WireMessage):
 
     slot: int
     base: Digest
-    """Tensor digest of the model it was trained from."""
+    """The tensor digest of the model from which the update was trained."""
     entry: UpdateEntry
     """Author, digest and sample count."""
     delta: bytes
     """The update: float32, little endian; empty if the payload contains it."""
     signature: bytes
-    """The author's, over ``tclearn/update/v1``."""
+    """The author's signature, with the label ``tclearn/update/v1``."""
     proof: bytes = b""
     """The proof file; empty where nothing is proven."""
     payload: bytes = b""
     """The opening of the commitment, which reveals the update to the leader: a total file of one
     update. With secure aggregation it is masked or encrypted."""
     pledge: bytes = b""
-    """The file of the author's pledge; empty where updates are not hidden."""
+    """The author's commitment file for a masked update (its pledge); otherwise empty."""
     payload_signature: bytes = b""
     """The author's signature over an encrypted payload, for the key-share holders; else empty."""
 
@@ -290,7 +291,7 @@ class UpdateMessage(WireMessage):
         return "update", self.entry.author
 
     def checks(self, height: int) -> Checks:
-        """The author's signatures and its norm proof."""
+        """Count the checks: the author's signatures and its norm proof."""
         encrypted = 1 if self.payload_signature else 0
         return Checks(1 + encrypted, 1 if self.proof else 0, encrypted)
 
@@ -313,7 +314,7 @@ class DraftRequest(WireMessage):
         return len(self.value) + 16
 
     def checks(self, height: int) -> Checks:
-        """Nothing: it is not signed."""
+        """Return no checks, because the request is not signed."""
         return Checks()
 
 
@@ -322,7 +323,7 @@ class NoticeMessage(WireMessage):
     """A hospital asks the leader of a slot to put a notice to the vote there."""
 
     turn: int
-    """The slot that it is signed for."""
+    """The slot for which the notice is signed."""
     notice: Notice
     seal: NodeSeal
 
@@ -343,7 +344,7 @@ class MissedAnswer(WireMessage):
     node: NodeId
     """The answering hospital."""
     height: int
-    """The height of its replica."""
+    """The height of the answering hospital's replica."""
     blocks: tuple[tuple[bytes, tuple[bytes, ...]], ...]
     """The payloads of consecutive blocks, each with its files. If models are for members only,
     a non-member gets only the files from the time when it was one."""
@@ -365,7 +366,7 @@ class MissedAnswer(WireMessage):
         )
 
     def checks(self, height: int) -> Checks:
-        """Its statements, and the blocks that the receiver does not have yet."""
+        """Count the checks of the statements, and of the blocks that the receiver lacks."""
         parts = [message.checks(height) for message in self.statements]
         parts += [_checks_of_block(payload, height) for payload, _ in self.blocks[:BLOCKS_MAX]]
         return Checks(sum(part.signatures for part in parts), sum(part.proofs for part in parts))
@@ -397,11 +398,11 @@ class HeadMessage(WireMessage):
     """The owner of the log."""
     checkpoint: Checkpoint
     cosignature: Cosignature
-    """The owner's own."""
+    """The owner's signature of the checkpoint."""
     old_size: int
     """The size at which the owner believes this witness to have cosigned last."""
     proof: tuple[Digest, ...]
-    """The consistency proof from that size."""
+    """The consistency proof from `old_size` to the checkpoint."""
 
     slot = None
     purpose = Purpose.CHECKPOINT
@@ -446,7 +447,7 @@ class ReviewRequest(WireMessage):
     owner: NodeId
     """The owner of the data."""
     images: bytes
-    """All of them: float32, little endian, image by image."""
+    """The training images: float32, little endian, image by image."""
     data: Digest
     """The commitment to the images with their labels."""
 
@@ -460,7 +461,7 @@ class ReviewRequest(WireMessage):
         return len(self.images) + len(self.data) + 48
 
     def checks(self, height: int) -> Checks:
-        """Nothing: it is not signed."""
+        """Return no checks, because the request is not signed."""
         return Checks()
 
 
@@ -487,5 +488,5 @@ class ReviewSums(WireMessage):
         return len(self.sums.moments) + len(self.data) + 88
 
     def checks(self, height: int) -> Checks:
-        """Nothing: it is not signed."""
+        """Return no checks, because the message is not signed."""
         return Checks()

@@ -1,4 +1,4 @@
-"""Draws the nonces under which hospitals sign after barriers (`ledger.format.restart`).
+"""Draws the nonces under which hospitals sign after resume points (`ledger.format.restart`).
 
 The nonces come from the operating system, so that no two continuations of a run share them. Like
 the launch, they enter only signatures and seals, and never a core or the trace.
@@ -36,7 +36,7 @@ class Restarts:
         self._launch_id = launch_id(genesis)
         self._witness_keys = witness_keys
         self._nonces: dict[int, Digest] = {}
-        """By the number of barriers before their slots."""
+        """The nonces, by the number of barriers that precede their slots."""
         self._proofs: dict[tuple[Digest, NodeId], bytes] = {}
         """The proofs of possession of the last barrier; every hospital asks for the same."""
 

@@ -78,7 +78,7 @@ class Signer:
 
     @property
     def next_key(self) -> PublicKey:
-        """The key that it would change to; the one in use if it has no other."""
+        """The key that this hospital would change to; the one in use if it has no other."""
         later = self._keys[self._keys.index(self._key) + 1 :]
         return (later[0] if later else self._key).public_key
 
@@ -89,7 +89,7 @@ class Signer:
             StoreError: When it cannot be kept; it is not signed then.
         """
         (needed,) = required_attestations(notice, self._launch_id, slot, NO_PARENT)
-        # Of itself it says one thing in a slot, and one of the data of each other member.
+        # In one slot, a node signs one notice of its own, and one review of each member's data.
         kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
         try:
             signature = self._release(
@@ -100,7 +100,7 @@ class Signer:
         return NodeSeal(self._node, signature)
 
     def _key_for(self, notice: Notice) -> PrivateKey:
-        """A replacement key signs for itself: the old one may be in a thief's hands."""
+        """The key that signs a notice. A new key signs for itself: the old one may be stolen."""
         match notice:
             case MembershipNotice(action=Action.REPLACE, member=Member(voting_key=new)):
                 return next((key for key in self._keys if key.public_key == new), self._key)
@@ -183,7 +183,7 @@ class Signer:
             raise self._conflict(error) from None
 
     def sign_false_answer(self, answer: Answer) -> bytes:
-        """Sign a Byzantine answer; like `sign_lie`, this passes by the guard."""
+        """Sign a Byzantine answer; like `sign_lie`, this bypasses the double-signing guard."""
         return sign_value(self._key, ANSWER_LABEL, answer_fields(answer, self._launch_id))
 
     def sign_card(self, card: KeyCard) -> bytes:

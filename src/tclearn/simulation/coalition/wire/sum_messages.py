@@ -16,9 +16,9 @@ from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 TERM_LABEL: Final = "tclearn/sum-term/v1"
 """Domain label and FIPS 204 context of an author's signature over its encrypted update."""
 REQUEST_LABEL: Final = "tclearn/sum-request/v1"
-"""The same, of a leader's signature over its request."""
+"""Domain label and FIPS 204 context of a leader's signature over its request."""
 PART_LABEL: Final = "tclearn/sum-part/v1"
-"""The same, of a holder's signature over its decryption share."""
+"""Domain label and FIPS 204 context of a holder's signature over its decryption share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,10 +27,10 @@ class SumTerm:
 
     author: NodeId
     update: Digest
-    """Its entry on the ledger: the digest of its commitment."""
+    """The update's entry on the ledger: the digest of its commitment."""
     payload: bytes
     signature: bytes
-    """The author's, over ``tclearn/sum-term/v1``."""
+    """The author's signature, with the label ``tclearn/sum-term/v1``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,11 +43,11 @@ class SumRequest(WireMessage):
     attempt: int
     """The number of other sets of holders that were asked for this sum before."""
     responders: tuple[NodeId, ...]
-    """The holders that decrypt it."""
+    """The holders that are asked to decrypt the sum."""
     terms: tuple[SumTerm, ...]
     """The encrypted updates, sorted by author."""
     signature: bytes
-    """The leader's, over ``tclearn/sum-request/v1``."""
+    """The leader's signature, with the label ``tclearn/sum-request/v1``."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.CIPHERTEXTS
@@ -71,11 +71,11 @@ class PartialMessage(WireMessage):
     """The open slot."""
     author: NodeId
     attempt: int
-    """That of the request."""
+    """The attempt number of the request that this share answers."""
     partial: bytes
-    """Residues, flooded and masked."""
+    """The decryption share, as residues with flooding noise and masks added."""
     signature: bytes
-    """The holder's, over the request and this share."""
+    """The holder's signature over the request and this share."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.NOTHING

@@ -1,4 +1,9 @@
-"""The simulated network: one way to open it, and a fast path where all links are alike."""
+"""The simulated network.
+
+Start with `resolve_links` and `open_network` here. `network` routes messages over a `topology`,
+with one `channel` for each pair of instances. `uniform` is a fast path for networks whose links are
+all alike. `bounds` estimates the delays from which timeouts are derived.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -34,7 +39,7 @@ __all__ = [
 ]
 
 _GRAPH_CACHE_SIZE = 4
-"""Graphs that are kept for the next replication of a study."""
+"""The number of graphs that are cached for the next replication of a study."""
 
 
 class Network(Protocol):
@@ -65,7 +70,7 @@ class Network(Protocol):
         """The time that bandwidths and queues would add to a message that is sent now."""
 
     def is_carrying(self, sender: str, receiver: str) -> bool:
-        """Whether the last message of a pair, if it takes `transfer_us`, has set out unhindered."""
+        """Whether a pair's last message, if its transfer takes time, is really in transit."""
 
     def losses(self) -> set[float]:
         """The probabilities of final loss on the routes that have been used."""

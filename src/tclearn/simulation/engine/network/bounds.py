@@ -19,11 +19,11 @@ from .topology import Routes, latency_over
 from .uplink import MICROBITS
 
 STATEMENT_COUNT: Final = 12
-"""What a hospital sends to each peer in a slot: its verdict, votes, checkpoint and cosignature."""
+"""The messages from a hospital to each peer in a slot: verdict, votes, checkpoint, cosignature."""
 BALLOT_MESSAGES: Final = 4
-"""The messages in a row that a ballot or a view takes."""
+"""The number of consecutive message delays that a ballot or a view takes."""
 LAG_MESSAGES: Final = 3
-"""The messages in a row by which a hospital may learn of a decision later than another."""
+"""The number of message delays by which one hospital may learn of a decision after another."""
 _SECOND_US: Final = 1_000_000
 
 
@@ -34,22 +34,22 @@ class NetworkBounds:
     mean_us: int
     """The mean latency."""
     tail_us: float
-    """What a rare delay adds to the mean."""
+    """The amount by which a rare, long delay exceeds the mean."""
     route_us_per_byte: float
     """The time for one byte over all links of a route."""
     uplink_us_per_byte: float
     """The time for one byte over an uplink."""
     resending_us: int
-    """What a rare series of losses adds to a message."""
+    """The delay that a rare series of losses adds to a message."""
     final_loss: float
     """The probability that a message is lost together with its retransmissions."""
 
     def latency_us(self, message_count: int) -> int:
-        """The latency of messages that follow each other; their tails add as deviations do."""
+        """The total latency of consecutive messages; their tails add like standard deviations."""
         return ceil(message_count * self.mean_us + sqrt(message_count) * self.tail_us)
 
     def transfer_us(self, size_bytes: int, receiver_count: int = 1) -> int:
-        """What the size of a message adds, until the last of its receivers has it."""
+        """The time to transmit a message to the last of its receivers, without latency."""
         us_per_byte = self.route_us_per_byte + receiver_count * self.uplink_us_per_byte
         return ceil(size_bytes * us_per_byte)
 
@@ -67,7 +67,7 @@ def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
     tail_of = cache(lambda latency: rare_delay_us(latency) - mean_us(latency))
     draw_count = 2 if section.reordering_ppm else 1
     uplinks = filter(None, map(section.uplink_of, hospitals))
-    passing = min(prod(1 - link.loss_ppm / PPM for link in route) for route in routes)
+    delivery_probability = min(prod(1 - link.loss_ppm / PPM for link in route) for route in routes)
     return NetworkBounds(
         mean_us=draw_count * max(sum(mean_us(link.latency) for link in route) for route in routes),
         tail_us=draw_count
@@ -77,8 +77,8 @@ def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
             for route in routes
         ),
         uplink_us_per_byte=max((MICROBITS / rate for rate in uplinks), default=0),
-        resending_us=_resending_us(section, 1 - passing),
-        final_loss=final_loss(1 - passing, section.retransmit_us),
+        resending_us=_resending_us(section, 1 - delivery_probability),
+        final_loss=final_loss(1 - delivery_probability, section.retransmit_us),
     )
 
 
@@ -118,7 +118,7 @@ def _list_routes(links: Links) -> Iterator[tuple[_Link, ...]]:
 
 
 def _resending_us(section: NetworkSection, loss: float) -> int:
-    """The waits before all retransmissions that are not rare; without any, longer than a run."""
+    """The total wait for all likely retransmissions; longer than any run if losses are final."""
     if section.retransmit_us is None:
         return DURATION_MAX_US if loss else 0
     likely = (retries for retries in range(RETRIES_MAX) if loss ** (retries + 1) > RARE)

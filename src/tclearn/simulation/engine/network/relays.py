@@ -1,4 +1,4 @@
-"""What crashes do to the routes of others, if a crashed hospital relays nothing.
+"""Routes around crashed hospitals, for networks in which a crashed hospital relays nothing.
 
 Messages take the best route around the hospitals that are down. Where there is none, the crashes
 act as a partition that holds messages.

@@ -50,7 +50,7 @@ _Path: TypeAlias = tuple[str, ...]
 _ATTEMPTS_MAX: Final = 1000
 """The most random regular graphs that are drawn until one is connected."""
 _DEAD_COST_US: Final = DURATION_MAX_US**2
-"""What a dead link adds to the cost of a route: more than the latency of any detour."""
+"""The cost that a dead link adds to a route: more than the latency of any detour."""
 
 
 def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
@@ -80,21 +80,21 @@ def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) ->
     for first, second in pairs:
         graph.add_edge(first, second, latency=latency_of(first, second), **common)
     for edge in (*(edges or ()), *network.links):
-        _set_own_properties(graph, edge)
+        _override_properties(graph, edge)
     return graph
 
 
-def _set_own_properties(graph: "nx.Graph[str]", edge: Edge) -> None:
+def _override_properties(graph: "nx.Graph[str]", edge: Edge) -> None:
     """Replace the properties of a link by those that an edge states."""
-    own, properties = edge.link, graph.edges[edge.first, edge.second]
-    if own.latency is not None:
-        properties["latency"] = load_latency(own.latency)
+    overrides, properties = edge.link, graph.edges[edge.first, edge.second]
+    if overrides.latency is not None:
+        properties["latency"] = load_latency(overrides.latency)
         graph.graph["measured"].pop((edge.first, edge.second), None)
         graph.graph["measured"].pop((edge.second, edge.first), None)
-    if own.loss_ppm is not None:
-        properties["loss_ppm"] = own.loss_ppm
-    if own.bandwidth_bits_per_s is not None:
-        properties["bandwidth_bits_per_s"] = own.bandwidth_bits_per_s
+    if overrides.loss_ppm is not None:
+        properties["loss_ppm"] = overrides.loss_ppm
+    if overrides.bandwidth_bits_per_s is not None:
+        properties["bandwidth_bits_per_s"] = overrides.bandwidth_bits_per_s
 
 
 def latency_over(graph: "nx.Graph[str]", link: Link) -> LinkLatency:
@@ -154,12 +154,12 @@ def _draw_random_regular(degree: int, hospitals: Sequence[str], seed: int) -> li
     count = len(hospitals)
     dense = 2 * degree >= count
     for attempt in range(_ATTEMPTS_MAX):
-        drawn: nx.Graph[int] = nx.random_regular_graph(
+        random_graph: nx.Graph[int] = nx.random_regular_graph(
             count - 1 - degree if dense else degree,
             count,
             seed=stream_seed(seed, "topology", attempt),
         )
-        graph = nx.complement(drawn) if dense else drawn
+        graph = nx.complement(random_graph) if dense else random_graph
         if nx.is_connected(graph):
             return [
                 (hospitals[low], hospitals[high]) for low, high in sorted(map(sorted, graph.edges))

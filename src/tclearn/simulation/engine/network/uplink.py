@@ -12,7 +12,7 @@ class Uplink:
     """The queue that all messages of one hospital share."""
 
     def __init__(self, bits_per_s: int, crashes_us: Sequence[int] = ()) -> None:
-        """Take the times at which the hospital crashes, which empties the queue."""
+        """`crashes_us` are the times at which the hospital crashes, which empties the queue."""
         self._bits_per_s = bits_per_s
         self._crashes_us = sorted(crashes_us)
         self._free_us = 0.0

@@ -1,4 +1,4 @@
-"""The warnings that follow from a run's accounts: hospitals that missed out, and idle faults."""
+"""Warns of hospitals that missed out on rounds, and of faults that never acted."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import compress
@@ -20,17 +20,21 @@ _OFTEN: Final = 1 / 4
 
 
 def warn_of_hospitals(scenario: Scenario, accounts: Accounts) -> Iterator[str]:
-    """Yield sentences on honest hospitals that were often late, had no keys, or were stranded."""
-    honest = {name: each for name, each in accounts.hospitals.items() if not each.byzantine}
+    """Yield warnings on honest hospitals that were often late, had no keys, or were stranded."""
+    honest = {
+        name: account for name, account in accounts.hospitals.items() if not account.byzantine
+    }
     late = {name: e for name, e in honest.items() if e.late and e.late >= _OFTEN * e.due}
     if late:
-        late_count = sum(each.late for each in late.values())
-        due = plural(sum(each.due for each in late.values()), "update")
+        late_count = sum(account.late for account in late.values())
+        due = plural(sum(account.due for account in late.values()), "update")
         remedy = _remedy_lateness(scenario, accounts, late)
         yield f"{late_count} of {due} of {_list(late)} did not come in time; {remedy}"
-    if missed_counts := {name: each.keyless for name, each in honest.items() if each.keyless}:
+    if missed_counts := {
+        name: account.keyless for name, account in honest.items() if account.keyless
+    }:
         yield _describe_keyless(scenario, missed_counts)
-    if stranded := [name for name, each in honest.items() if each.stranded]:
+    if stranded := [name for name, account in honest.items() if account.stranded]:
         yield (
             f"faulty hospitals left {_list(stranded)} without a quorum;"
             " 'tclearn quorums' shows whom each hospital depends on"
@@ -38,10 +42,12 @@ def warn_of_hospitals(scenario: Scenario, accounts: Accounts) -> Iterator[str]:
 
 
 def warn_of_idle_faults(accounts: Accounts) -> Iterator[str]:
-    """Yield a sentence for each kind of fault that was declared and never acted."""
-    idle = [each for each in accounts.faults if not each.acted]
-    for kind in dict.fromkeys(each.kind for each in idle):
-        names = _list(name for each in idle if each.kind == kind for name in each.hospitals)
+    """Yield a warning for each kind of fault that was declared and never acted."""
+    idle = [account for account in accounts.faults if not account.acted]
+    for kind in dict.fromkeys(account.kind for account in idle):
+        names = _list(
+            name for account in idle if account.kind == kind for name in account.hospitals
+        )
         fault = f"a fault '{kind}' of {names}" if names else f"a fault '{kind}'"
         yield f"{fault} never acted, so this run does not test it: {OCCASIONS[kind].value}"
 

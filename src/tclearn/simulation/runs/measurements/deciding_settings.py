@@ -25,13 +25,13 @@ _EFFECTIVE_SHARE_MIN: Final = 0.5
 def find_deciding_settings(
     scenario: Scenario, cohort: Cohort, outcome: Outcome
 ) -> dict[Deciding, str]:
-    """Return the findings that apply to a run, each with a sentence that gives its figures."""
-    sentences = {
+    """Return the findings that apply to a run, each with a message that gives its figures."""
+    messages = {
         Deciding.POISONERS: _describe_poisoners(scenario, outcome),
         Deciding.WEIGHTS: describe_equal_weights(scenario, cohort),
         Deciding.REJECTIONS: _describe_rejections(scenario, outcome),
     }
-    return {finding: sentence for finding, sentence in sentences.items() if sentence}
+    return {finding: message for finding, message in messages.items() if message}
 
 
 def _describe_poisoners(scenario: Scenario, outcome: Outcome) -> str:

@@ -1,4 +1,4 @@
-"""Measures recalls from the files of a run, which survive a resumption."""
+"""Measures a run's recalls of harmful models, from its files, which survive a resumption."""
 
 from collections.abc import Callable
 from itertools import takewhile
@@ -26,16 +26,18 @@ def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcom
         else:
             recorded_us.setdefault(line["height"], line["time_us"])
     recalls, rejected = [], 0
-    for each in rollbacks(directory.ledger(outcome.scored_instance)):
-        evidence, author = each.notice.recall, each.notice.author
-        earlier = [line for line in alarms if line["height"] < each.height]
-        answered = [line for line in earlier if each.accepted or line["at"] == author]
+    for rollback in rollbacks(directory.ledger(outcome.scored_instance)):
+        evidence, author = rollback.notice.recall, rollback.notice.author
+        earlier = [line for line in alarms if line["height"] < rollback.height]
+        answered = [line for line in earlier if rollback.accepted or line["at"] == author]
         alarms = [line for line in alarms if line not in answered]
-        if evidence is not None and each.accepted:
-            since = (line["time_us"] for line in answered if line["height"] > each.notice.height)
-            times = min(since, default=each.time_us), recorded_us[each.height]
-            recalls.append(_measure_recall(each, evidence, directory, coalition, *times))
-        rejected += evidence is not None and not each.accepted
+        if evidence is not None and rollback.accepted:
+            since = (
+                line["time_us"] for line in answered if line["height"] > rollback.notice.height
+            )
+            times = min(since, default=rollback.time_us), recorded_us[rollback.height]
+            recalls.append(_measure_recall(rollback, evidence, directory, coalition, *times))
+        rejected += evidence is not None and not rollback.accepted
     waiting = {line["at"] for line in alarms if not _is_rekeyed(line, outcome)}
     return Drill(tuple(recalls), rejected, tuple(sorted(waiting)))
 

@@ -52,7 +52,7 @@ def measure_gain(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> 
             models = [model.rows for model in on_test.baselines[baseline] if model.rows]
             assignments[key] = assign_rows(coalition, models, [rows] * len(models))
 
-    judge = _Judge(
+    comparison = _GainComparison(
         score=score,
         compares_with_alone=bool(sites) and pools_public_rows(scenario, coalition.cohort),
         may_claim_gain=not (plan.semantics.doubts_gains and rejects_most_rounds(outcome)),
@@ -64,10 +64,10 @@ def measure_gain(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> 
             key: assign_to_sites(coalition, [site], [assignment.models[position]])
             for key, assignment in assignments.items()
         }
-        site_rows.append(judge.compare(site.name, at_site))
+        site_rows.append(comparison.compare(site.name, at_site))
     return Gain(
         metric=score,
-        total=judge.compare(None, assignments),
+        total=comparison.compare(None, assignments),
         sites=tuple(site_rows),
         hospital_count=len(scenario.hospitals),
         trained_counts={key: len(assignments[key].models) for key in OWN_MODELS},
@@ -92,12 +92,12 @@ def _evaluate_constant(coalition: Coalition, site: Site, score: Score) -> Evalua
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Judge:
-    """How one run compares its models."""
+class _GainComparison:
+    """The rules by which a run compares the coalition's model with the hospitals' own."""
 
     score: Score
     compares_with_alone: bool
-    """Whether a site that stays out would have no G."""
+    """Whether a site that stays out of the coalition would have no shared validation set."""
     may_claim_gain: bool
     """False if the vote has kept an early model, whose lead may be luck."""
     states_rows: bool

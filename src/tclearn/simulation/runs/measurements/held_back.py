@@ -1,4 +1,7 @@
-"""Warns where the floor or the step limit has held a run back, or may have hidden bad data."""
+"""Warns where the floor or the step limit has held a run back, or may have hidden bad data.
+
+The *floor* is the score on the shared validation set G that the first accepted model must reach.
+"""
 
 import math
 from collections import Counter
@@ -26,7 +29,7 @@ from .rejected_rounds import advise_on_noise, list_honest_rounds
 
 _NAMES_MAX: Final = 12
 _REPEATED: Final = 2
-"""One bad update or one lost first round happens by chance."""
+"""The fewest bad updates or lost first rounds that are worth a warning; one may be chance."""
 _HARMFUL_SHARE: Final = 1 / 4
 """The least share of a hospital's updates that must be harmful for it to be named."""
 _LATE_SHARE: Final = 1 / 3
@@ -43,7 +46,7 @@ _LIFT: Final = "set validation.checks to [global, local], which gives up the lim
 
 
 def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence for each side effect of the floor and the step limit, with its remedy."""
+    """Yield a warning for each side effect of the floor and the step limit, with its remedy."""
     yield from _warn_of_floor(scenario, coalition, outcome)
     if coalition.plan.step_limit is None:
         if asks_for_step_limit(scenario):
@@ -57,17 +60,17 @@ def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome
     used = [row for row in honest if row.fate is UpdateOutcome.ACCEPTED]
     if any(row.origin.kept_share < 1 for row in used):
         # The first of these that applies also explains those after it.
-        sentence = (
+        warning = (
             _describe_scarce_classes(coalition)
             or _describe_tight_limit(used)
             or _describe_late_rise(scenario, outcome, used)
         )
-        if sentence:
-            yield sentence
+        if warning:
+            yield warning
 
 
 def _warn_of_floor(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence if the first vote refused honest candidates repeatedly, or all of them."""
+    """Yield a warning if the first vote refused honest candidates repeatedly, or all of them."""
     accepted = (row.height for row in outcome.rounds if row.type is RecordType.ACCEPTED)
     first_accepted = min(accepted, default=math.inf)
     scores = [
@@ -101,7 +104,7 @@ def _warn_of_harmful_updates(updates: Sequence[UpdateRow]) -> Iterator[str]:
     made = Counter(row.instance for row in updates)
     harmful = Counter(row.instance for row in updates if row.origin.is_whole_harmful)
     # Two mild losses also happen to honest hospitals, unlike one that keeps an update whole.
-    grave = {
+    severe = {
         row.instance
         for row in updates
         if row.origin.is_whole_harmful and row.origin.kept_share == 1
@@ -110,7 +113,7 @@ def _warn_of_harmful_updates(updates: Sequence[UpdateRow]) -> Iterator[str]:
         f"{name} ({harmful[name]} of {made[name]})"
         for name in sorted(harmful, key=natural_sort_key)
         if harmful[name] >= max(_REPEATED, _HARMFUL_SHARE * made[name])
-        and (name in grave or harmful[name] > _REPEATED)
+        and (name in severe or harmful[name] > _REPEATED)
     ]
     if named:
         yield (

@@ -24,12 +24,12 @@ LOOSE_FACTOR: Final = 4
 def warn_of_loose_bound(
     scenario: Scenario, plan: TrainingPlan, updates: Sequence[UpdateRow]
 ) -> Iterator[str]:
-    """Yield a sentence with the typical honest norm and a better setting, if the bound is loose."""
+    """Yield a warning with the typical honest norm and a better setting, if the bound is loose."""
     proof = scenario.proof
     is_filtered = scenario.selection is not None or scenario.admission is not None
     is_plain_mean = scenario.training.scheme == "fedavg" and plan.takes_mean and not is_filtered
-    honest = [row.origin.norm for row in updates if not row.origin.poisoned]
-    norms = [each for each in honest if 0 < each < math.inf]
+    honest_norms = [row.origin.norm for row in updates if not row.origin.poisoned]
+    norms = [each for each in honest_norms if 0 < each < math.inf]
     if proof is None or scenario.has_guide or not is_plain_mean or not norms:
         return
     typical = median(norms)

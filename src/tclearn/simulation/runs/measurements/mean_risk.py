@@ -16,7 +16,7 @@ _TOLERATED_SHARE: Final = 1 / 5
 
 
 def warn_of_mean_risk(scenario: Scenario, rows: Evaluation | None) -> Iterator[str]:
-    """Yield a sentence if a run that reports the AUROC states wrong risks, which that hides."""
+    """Yield a warning if the predicted risks are off on average, which an AUROC hides."""
     if scenario.validation.report != "auroc" or rows is None:
         return
     risk, rate = rows.measure_risk()
@@ -24,8 +24,8 @@ def warn_of_mean_risk(scenario: Scenario, rows: Evaluation | None) -> Iterator[s
         return
     patients = rows.samples.patients
     patient_count = len(rows.samples if patients is None else np.unique(patients))
-    chance = CLEAR_ERRORS * math.sqrt(rate * (1 - rate) / patient_count)
-    if abs(risk - rate) > max(chance, _TOLERATED_SHARE * min(rate, 1 - rate)):
+    sampling_margin = CLEAR_ERRORS * math.sqrt(rate * (1 - rate) / patient_count)
+    if abs(risk - rate) > max(sampling_margin, _TOLERATED_SHARE * min(rate, 1 - rate)):
         direction = "high" if risk > rate else "low"
         cause = _guess_cause(scenario, understates_rare_class=(risk < rate) == (rate < 1 / 2))
         yield f"the predicted risks are too {direction} on average; {cause}"

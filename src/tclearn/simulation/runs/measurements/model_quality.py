@@ -21,9 +21,9 @@ from ...coalition.held_out import quality_score
 from ...coalition.learning.validation.first_model import score_constant
 
 CLEAR_ERRORS: Final = 2
-"""The standard errors of a difference that a clear loss exceeds."""
+"""The number of standard errors that a difference must exceed to be a clear loss."""
 CLEAR_LOSS_PPM: Final = 20_000
-"""A smaller loss is never clear, however many patients show it."""
+"""The smallest loss of score that can be clear, however many patients show it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +56,7 @@ class Comparison:
 
 
 def warn_of_bad_model(coalition: Coalition, on_test: HeldOutScores) -> Iterator[str]:
-    """Yield a sentence if the final model loses on T to a simple alternative, and any remedy."""
+    """Yield a warning if the final model loses on T to a simple alternative, and any remedy."""
     plan = coalition.plan
     task = plan.model.task
     test_set = coalition.cohort.test_set
@@ -97,7 +97,7 @@ def _list_better_models(
 
 
 def _warn_of_one_class(coalition: Coalition, rows: Evaluation) -> Iterator[str]:
-    """Yield a sentence if a classifier gives every patient the same class; it may still rank."""
+    """Yield a warning if a classifier gives every patient the same class; it may still rank."""
     if rows.predictions is None or not np.isfinite(rows.predictions).all():
         return
     label, *others = np.unique(rows.predictions.argmax(axis=1))

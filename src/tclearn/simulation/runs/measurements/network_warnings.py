@@ -19,7 +19,7 @@ from ...engine.network.relays import find_relays
 def warn_of_short_timeouts(
     scenario: Scenario, coalition: Coalition, outcome: Outcome
 ) -> Iterator[str]:
-    """Yield a sentence for each timeout that an honest round may exceed."""
+    """Yield a warning for each timeout that an honest round may exceed."""
     # The estimate is cautious, so it is worth a warning only if something was indeed late.
     if not any(map(_shows_lateness, outcome.rounds)):
         return
@@ -31,7 +31,7 @@ def warn_of_short_timeouts(
 
 
 def foresee_short_timeouts(scenario: Scenario, coalition: Coalition) -> Iterator[str]:
-    """Yield a sentence for each timeout that encrypted updates may exceed, before the run.
+    """Yield a warning for each timeout that encrypted updates may exceed, before the run.
 
     They are far larger than the model, so a user cannot guess how long a round takes.
     """
@@ -49,7 +49,7 @@ def _shows_lateness(row: RoundRow) -> bool:
 
 
 def warn_of_network(scenario: Scenario, end_us: int, slot_count: int) -> Iterator[str]:
-    """Yield sentences on how the files of a network were read, and on relays in spite of faults."""
+    """Yield warnings on how the files of a network were read, and on relays in spite of faults."""
     network = scenario.network
     yield from note_network_files(network, scenario.hospitals)
     if network.graph == "complete":

@@ -1,4 +1,4 @@
-"""Measures the final model and the baselines on T, and writes the folder ``test-set`` of a run.
+"""Scores the final model and the baselines on the test set T, and writes a run's ``test-set``.
 
 Studies do none of this. The predictions are patients' data, so only the owner may read the folder.
 """
@@ -39,7 +39,7 @@ from ..summary_parts.performance import (
 )
 
 SITES_MAX: Final = 100
-"""With more sites in T, only all of T is scored."""
+"""The most sites that are scored one by one; with more, only the whole test set is."""
 
 
 def write_performance(
@@ -51,7 +51,7 @@ def write_performance(
     if outcome.on_test is None or outcome.on_test.rows is None:
         return None
     metrics, test_set = list_metrics(spec, reported, cohort.target_names), cohort.test_set
-    own = outcome.on_test.rows
+    final_model = outcome.on_test.rows
     models = outcome.on_test.baselines or {}
     baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
     own_models: dict[str | None, dict[str, list[Evaluation]]] = {
@@ -70,10 +70,10 @@ def write_performance(
     resamples, scores = count_resamples(len(test_set)), list[SiteScore]()
     for number, (site, rows) in enumerate(group_by_site(cohort)):
         rng = stream(scenario.seed, f"bootstrap/{number}")
-        intervals = own.intervals(metrics, rows, resamples, rng)
+        intervals = final_model.intervals(metrics, rows, resamples, rng)
         rivals = (sampled | own_models[site]) if site in own_models else baselines
         for metric, interval in zip(metrics, intervals, strict=True):
-            score = own.score(metric, rows)
+            score = final_model.score(metric, rows)
             scores.append(
                 SiteScore(
                     site=site,
@@ -88,18 +88,18 @@ def write_performance(
         scores = [replace(each, row_count=None) for each in scores]
     tables = {
         SCORES_FILE: csv_text(tabulate_scores(scores)),
-        PREDICTIONS_FILE: csv_text(tabulate_predictions(own, cohort, metrics[0])),
+        PREDICTIONS_FILE: csv_text(tabulate_predictions(final_model, cohort, metrics[0])),
     }
     with directory.writing():
         for name, text in tables.items():
             write_private(directory.path / name, text.encode())
     states_risk = coalition.plan.semantics.states_mean_risk
-    mean_risk, observed_rate = own.measure_risk() if states_risk else (None, None)
+    mean_risk, observed_rate = final_model.measure_risk() if states_risk else (None, None)
     return Performance(
         positive=name_positive_class(cohort, metrics),
         resamples=resamples,
         scores=tuple(scores),
-        cut_off=None if own.cut_off is None else own.cut_off.probability,
+        cut_off=None if final_model.cut_off is None else final_model.cut_off.probability,
         mean_risk=mean_risk,
         observed_rate=observed_rate,
     )

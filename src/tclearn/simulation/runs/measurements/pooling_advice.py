@@ -19,12 +19,13 @@ from ...coalition.evaluation import score_on_test
 from .deciding_settings import describe_equal_weights
 
 _FEW_STEPS: Final = 2
-"""A single step closed no more of the gap, in twice the rounds, and has no momentum. Three steps
-in the same rounds close no more either: see docs/results/learning.md."""
+"""The number of local steps that is advised. A single step closed no more of the gap, in twice the
+rounds, and has no momentum. Three steps in the same rounds close no more either: see
+docs/results/learning.md."""
 _ROUNDS_FACTOR: Final = 5
 """How much longer the second control trains."""
 _STEPS_MAX: Final = 10_000
-"""A run with more steps in all gets no control, which would take long."""
+"""The most training steps of a run for which a control is trained; more would take long."""
 _UNDEFENDED: Final = "gives up that defence against poisoning"
 
 

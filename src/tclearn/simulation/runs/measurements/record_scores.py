@@ -1,4 +1,4 @@
-"""Measures on T what arrivals gained and what unlearning cost, from the ledger of a run."""
+"""Measures on the test set T what new records gained and what unlearning cost, from a ledger."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
@@ -71,8 +71,8 @@ def measure_records(
     try:
         years = tuple(_years(scenario, coalition.random_secret, moments, score))
     except DataMismatchError as misfit:
-        # Only the key is kept: the sentence may count patients, and the summary can be shared.
-        path, _sentence = misfit.args
+        # Only the key is kept: the message may count patients, and the summary can be shared.
+        path, _message = misfit.args
         misfit_key = dotted(path)
     return RecordsResult(
         years=years,
@@ -126,11 +126,18 @@ def _years(
     without_arrivals = scenario.model_copy(update={"data": unused})
     baseline = _undisturbed_models(without_arrivals, secret, ends.keys())
     for number, moment in ends.items():
-        ours, theirs = score(moment.model, number), score(baseline[number], number)
-        if ours is not None and theirs is not None:
+        coalition_score, first_data_score = (
+            score(moment.model, number),
+            score(baseline[number], number),
+        )
+        if coalition_score is not None and first_data_score is not None:
             year = -(-number // length)
             yield YearScore(
-                year=year, round=number, rows=moment.rows, coalition=ours, first_data=theirs
+                year=year,
+                round=number,
+                rows=moment.rows,
+                coalition=coalition_score,
+                first_data=first_data_score,
             )
 
 

@@ -15,7 +15,7 @@ from ...coalition.outcome import Outcome, RoundRow
 
 
 def list_honest_rounds(outcome: Outcome) -> list[RoundRow]:
-    """Return the blocks that judge a model into whose round no poisoned update went."""
+    """Return the blocks that decide on a model whose round had no poisoned update."""
     # A masked model comes one block after its updates, so rounds are compared instead of slots.
     round_of = {row.height + 1: row.round_count for row in outcome.rounds}
     poisoned = {round_of.get(row.slot, 0) for row in outcome.updates if row.origin.poisoned}
@@ -27,7 +27,7 @@ def list_honest_rounds(outcome: Outcome) -> list[RoundRow]:
 
 
 def count_candidates(outcome: Outcome) -> int:
-    """Return the number of blocks that judge a model."""
+    """Return the number of blocks that decide on a model."""
     return sum(row.global_score is not None for row in outcome.rounds)
 
 
@@ -47,7 +47,7 @@ def rejects_most_rounds(outcome: Outcome) -> bool:
 
 
 def warn_of_rejected_rounds(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence with the commonest reason and its remedy, if most rounds were rejected."""
+    """Yield a warning with the commonest reason and its remedy, if most rounds were rejected."""
     if any(fault.byzantine for fault in scenario.faults):
         return  # the reasons may be lies
     if not rejects_most_rounds(outcome):

@@ -16,7 +16,7 @@ The module of each warning has its limits as constants. A run warns in these cas
 - A hospital's updates often exceed the step limit and would fail on G if unclipped, which suggests
   wrong units or non-IID data.
 - The norm bound is loose. The root set has few events, or its reference update diverges or changes
-  nothing. The floor or the step limit holds learning back, or the trial gave no step limit.
+  nothing. The floor or the step limit holds learning back, or calibration gave no limit.
 - A timeout is too short, routes lead through a crashed hospital or across a partition, or links
   take no length or speed from their graph file.
 - A request stays open, or a withdrawal is refused or leaves no rows. A change of membership lowers
@@ -57,7 +57,7 @@ _NAMES_MAX: Final = 12
 
 
 def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence for each sign that the run's model or settings are poor."""
+    """Yield a warning for each sign that the run's model or settings are poor."""
     is_finished = outcome.ending is Ending.FINISHED
     has_result = is_finished or outcome.accepted_count > 0
     yield from (f"data: {remark}" for remark in coalition.cohort.marker_remarks)
@@ -95,7 +95,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
 
 
 def _warn_of_quarantines(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence that names the honest hospitals which were quarantined, and the remedy."""
+    """Yield a warning that names the honest hospitals which were quarantined, and the remedy."""
     honest = sorted(outcome.quarantined_honest, key=natural_sort_key)
     if not honest:
         return
@@ -107,7 +107,7 @@ def _warn_of_quarantines(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
 
 
 def _warn_of_divergence(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence that names the hospitals whose honest training gave NaN or infinity."""
+    """Yield a warning that names the hospitals whose honest training gave NaN or infinity."""
     honest = [row for row in outcome.updates if not row.origin.poisoned]
     diverged = [row.instance for row in honest if row.origin.diverged]
     if not diverged:

@@ -1,4 +1,4 @@
-"""Warns of a guide that has too little to learn from, or that has learned nothing."""
+"""Warns of a reference update (guide) that has too little data, or has learned nothing."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -12,11 +12,11 @@ from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome
 
 EVENTS_MIN: Final = 10
-"""A rule of thumb; no measurement has chosen it."""
+"""The fewest events of a root set without a warning: a rule of thumb, not a measured limit."""
 
 
 def warn_of_weak_guide(coalition: Coalition, outcome: Outcome) -> Iterator[str]:
-    """Yield a sentence for a root set with few events, and one for guides without length."""
+    """Yield a warning for a root set with few events, and one for guides without length."""
     if coalition.plan.guide is None:
         return
     count, words = _count_rarest(coalition.cohort)

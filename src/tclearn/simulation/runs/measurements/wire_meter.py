@@ -41,12 +41,12 @@ class WireMeter(Wiretap):
         """Count a frame."""
         if self.counted is None:
             return
-        now = _is_plaintext(frame.body)
-        later = now or any(read_frames([frame], self._without_x25519))
+        is_readable = _is_plaintext(frame.body)
+        is_readable_later = is_readable or any(read_frames([frame], self._without_x25519))
         self.counted = WireBytes(
             self.counted.sent + frame.size,
-            self.counted.readable + now * frame.size,
-            self.counted.readable_later + later * frame.size,
+            self.counted.readable + is_readable * frame.size,
+            self.counted.readable_later + is_readable_later * frame.size,
         )
 
     def _without_x25519(self, one: str, other: str) -> SessionKeys | None:

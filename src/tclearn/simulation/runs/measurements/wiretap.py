@@ -39,7 +39,7 @@ from ...coalition.monitor.handshakes import SESSION_EPOCH
 from ...engine.trace import TraceField
 
 KIND: Final = "kind"
-"""Under this key a value on the wire says what it is."""
+"""The key under which an encoded value names its type."""
 MESSAGE_SIZE_MAX: Final = 2**30
 """The most bytes of a message. A request for a decryption holds the updates of all hospitals."""
 _MESSAGE: Final = "message"
@@ -53,9 +53,9 @@ class WireFrame:
     """One message on the wire."""
 
     sender: str
-    """The instance that sent it."""
+    """The instance that sent the message."""
     receivers: tuple[str, ...]
-    """Those that it went to."""
+    """The instances that the message went to."""
     body: bytes
     """The message: in plaintext, or encrypted once for all receivers."""
     records: tuple[bytes, ...]
@@ -74,9 +74,9 @@ class RecordedHandshake:
     link: Link
     """The chain, epoch, instances and cipher suite of the session."""
     offered: bytes
-    """The first message."""
+    """The first message of the handshake."""
     answered: bytes
-    """The second."""
+    """The second message of the handshake."""
 
 
 class Wiretap:
@@ -94,9 +94,9 @@ class Wiretap:
             suite: The cipher suite of the messages; None for plaintext.
         """
         self.frames: list[WireFrame] = []
-        """In the order in which they were sent."""
+        """The recorded frames, in the order in which they were sent."""
         self.exchanges: dict[tuple[str, str], RecordedHandshake] = {}
-        """By the two instances, sorted."""
+        """The recorded handshakes, by the sorted pair of instances."""
         self._seed, self._chain, self._keys, self._suite = seed, chain, keys, suite
         self._sent_count = 0
         self._sessions: dict[tuple[str, str], SessionKeys] = {}
@@ -137,7 +137,7 @@ class Wiretap:
     def broken_session(
         self, exchange: RecordedHandshake, *, x25519_only: bool = False
     ) -> SessionKeys:
-        """The same keys from the recorded handshake, for an attacker who breaks its fresh KEM key.
+        """The session keys as an attacker derives them who breaks the handshake's KEM key.
 
         Raises:
             ChannelError: The attacker breaks X25519 only, and that is not enough.

@@ -35,10 +35,10 @@ def resume_points(path: Path) -> Mapping[str, Resume]:
         if report["verdict"] == Judgement.INVALID.value or report["level"] < Level.L2:
             raise StoreError(f"{path}: expected a report of level L2 or above, without findings")
         return {
-            each["node"]: _parse_end(each, str(path))
-            for each in report["replicas"]
+            replica["node"]: _parse_end(replica, str(path))
+            for replica in report["replicas"]
             # A copy that was kept elsewhere has no coverage, and is no replica of the run.
-            if "covered" not in each or each["covered"]["checkpoint"] is not None
+            if "covered" not in replica or replica["covered"]["checkpoint"] is not None
         }
     except (ValueError, KeyError, TypeError, RecursionError):
         raise StoreError(f"{path} is not the JSON report of an audit") from None

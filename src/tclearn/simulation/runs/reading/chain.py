@@ -15,7 +15,7 @@ _NAMES_MAX: Final = 5
 
 
 def open_chain(run: Path) -> Reference:
-    """Choose the replica that stands for a run, and write the remarks on that choice to stderr.
+    """Choose the replica that stands for a run, and warn on stderr about that choice if needed.
 
     Raises:
         StoreError: When ``run`` is not a run directory.

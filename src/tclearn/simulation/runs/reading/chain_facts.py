@@ -12,7 +12,7 @@ from ..stored.walk import walk_sound
 
 @dataclass(slots=True)
 class ChainFacts:
-    """The facts of the slots, as far as the ledger can be read."""
+    """The round of each slot, and which slots were undone or held no round."""
 
     rounds: dict[int, int] = field(default_factory=dict)
     """The round of learning, by slot. Notices and the steps of a masked round take slots too."""

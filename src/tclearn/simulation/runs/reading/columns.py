@@ -47,18 +47,18 @@ def read_columns(
     short = [number for number, row in enumerate(rows, 2) if len(row) != len(header)]
     if short:
         raise _damage_error(path, f"row {short[0]} does not have {len(header)} values")
-    read = {}
+    table = {}
     for name, kind in columns.items():
         place = header.index(name)
         try:
-            read[name] = [_PARSERS[kind](row[place]) for row in rows]
+            table[name] = [_PARSERS[kind](row[place]) for row in rows]
         except (ValueError, KeyError):
             raise _damage_error(
                 path, f"column {name} holds a value that is not of type {kind}"
             ) from None
-        if kind == "whole" and None in read[name]:
+        if kind == "whole" and None in table[name]:
             raise _damage_error(path, f"column {name} has an empty cell")
-    return read
+    return table
 
 
 def _parse_integer(cell: str) -> int | None:

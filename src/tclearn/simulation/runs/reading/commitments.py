@@ -18,36 +18,49 @@ def find_differences(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]
             Code.MODEL_DIFFERS, _describe_model(rebuilt.model), _describe_model(recorded.model)
         )
     if recorded.format.has_launch and rebuilt.frozen != recorded.frozen:
-        expected, actual = (_describe_data("frozen tensors", e.frozen) for e in (recorded, rebuilt))
+        expected, actual = (
+            _describe_data("frozen tensors", genesis.frozen) for genesis in (recorded, rebuilt)
+        )
         yield Violation(Code.FROZEN_DIFFERS, expected, actual)
 
 
 def find_changed_lists(rebuilt: Genesis, recorded: Genesis) -> list[NodeId]:
     """The hospitals whose withdrawal lists, or whose secrets, are not the committed ones."""
-    ours, theirs = rebuilt.data.blocks, recorded.data.blocks
+    rebuilt_blocks, recorded_blocks = rebuilt.data.blocks, recorded.data.blocks
     # The digests of the lists are keyed with secrets that can depend on the data.
-    if ours is None or theirs is None or ours.sets != theirs.sets:
+    if (
+        rebuilt_blocks is None
+        or recorded_blocks is None
+        or rebuilt_blocks.sets != recorded_blocks.sets
+    ):
         return []
-    lists, committed = ours.withdrawals or {}, theirs.withdrawals or {}
-    return sorted((e for e in lists if lists[e] != committed.get(e)), key=natural_sort_key)
+    lists, committed = rebuilt_blocks.withdrawals or {}, recorded_blocks.withdrawals or {}
+    return sorted(
+        (node for node in lists if lists[node] != committed.get(node)), key=natural_sort_key
+    )
 
 
 def _compare_data(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]:
-    ours, theirs = _data_commitments(rebuilt), _data_commitments(recorded)
-    for what in sorted(ours.keys() | theirs.keys()):
-        expected, stated = ours.get(what), theirs.get(what)
-        if expected != stated:
+    rebuilt_digests, recorded_digests = _data_commitments(rebuilt), _data_commitments(recorded)
+    for what in sorted(rebuilt_digests.keys() | recorded_digests.keys()):
+        expected, recorded_digest = rebuilt_digests.get(what), recorded_digests.get(what)
+        if expected != recorded_digest:
             yield Violation(
-                Code.DATA_DIFFERS, _describe_data(what, expected), _describe_data(what, stated)
+                Code.DATA_DIFFERS,
+                _describe_data(what, expected),
+                _describe_data(what, recorded_digest),
             )
-    if ours == theirs and rebuilt.data.blocks != recorded.data.blocks:
+    if rebuilt_digests == recorded_digests and rebuilt.data.blocks != recorded.data.blocks:
         yield Violation(Code.DATA_DIFFERS, "the blocks of these data", "others")
 
 
 def _data_commitments(genesis: Genesis) -> dict[str, Digest]:
-    """The commitments to data, by what they are of."""
-    train = {f"training samples of {each.node}": each.train for each in genesis.data.hospitals}
-    local = {f"L of {each.node}": each.local for each in genesis.data.hospitals}
+    """The commitments to data, by a description of each data set."""
+    train = {
+        f"training samples of {hospital.node}": hospital.train
+        for hospital in genesis.data.hospitals
+    }
+    local = {f"L of {hospital.node}": hospital.local for hospital in genesis.data.hospitals}
     root = {} if genesis.guide is None else {"the root set": genesis.guide.root_set}
     return {"G": genesis.data.global_set, **root, **train, **local}
 

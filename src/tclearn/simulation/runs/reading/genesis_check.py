@@ -68,7 +68,7 @@ class Contradiction:
 
     @property
     def depends_on_inputs(self) -> bool:
-        """Whether other data, or a model of another size, would explain it."""
+        """Whether other data, or a model of another size, would explain the difference."""
         return _is_listed(self.path, _FROM_INPUTS)
 
 
@@ -94,13 +94,15 @@ def find_contradictions(scenario: Scenario, rebuilt: Genesis, block: Block) -> l
 def _compare(path: str, expected: object, found: object) -> Iterator[Contradiction]:
     if expected == found or _is_listed(path, EXCEPTIONS):
         return
-    ours = split_value(expected)
-    theirs = split_value(found)
-    if ours is None or theirs is None:
+    expected_parts = split_value(expected)
+    recorded_parts = split_value(found)
+    if expected_parts is None or recorded_parts is None:
         yield Contradiction(path, expected, found)
         return
-    for name in {**ours, **theirs}:
-        yield from _compare(f"{path}.{name}".removeprefix("."), ours.get(name), theirs.get(name))
+    for name in {**expected_parts, **recorded_parts}:
+        yield from _compare(
+            f"{path}.{name}".removeprefix("."), expected_parts.get(name), recorded_parts.get(name)
+        )
 
 
 def _is_listed(path: str, patterns: Iterable[str]) -> bool:

@@ -41,9 +41,9 @@ class Entry:
     block: Block
     core_hash: Digest
     record: StoredRecord
-    """Its place."""
+    """The stored record of the block, with its place in the replica's files."""
     norm: NormRule | None
-    """The norm rule in the genesis of its replica."""
+    """The norm rule in the genesis of the block's replica."""
 
 
 def find_replica(run: Path, replica: str) -> Path:
@@ -143,9 +143,9 @@ class ModelAt:
     state: ChainState
     """The chain at that time."""
     withdrawn_at: int | None
-    """Height of the record by which it was withdrawn later, if it was."""
+    """The height of the later block that withdrew the model, if one did."""
     affected: tuple[NodeId, ...]
-    """The authors of the updates that were withdrawn with it, sorted."""
+    """The authors of the updates that were withdrawn with the model, sorted."""
 
 
 def model_at(directory: Path, when: str) -> ModelAt:
@@ -155,37 +155,41 @@ def model_at(directory: Path, when: str) -> ModelAt:
         StoreError: The replica cannot be read, or ends earlier.
     """
     position = ChainPosition.parse(when)
-    then, last = None, None
+    state_then, last = None, None
     authors: dict[int, tuple[NodeId, ...]] = {}
     for step in walk(directory):
         if isinstance(step, BrokenBlock):
             raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
         core, last = step.block.core, step.after
         if position.includes(last):
-            then = last
+            state_then = last
         if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
             authors[core.height] = tuple(each.author for each in core.body.updates)
         if core.type is RecordType.ROLL_BACK and isinstance(core.body, RollBackNotice):
             back_to = core.body.height
             lost = {node for at, by in authors.items() if at > back_to for node in by}
-            if then is not None and last is not then and then.models[-1].height > back_to:
+            if (
+                state_then is not None
+                and last is not state_then
+                and state_then.models[-1].height > back_to
+            ):
                 affected = tuple(sorted(lost, key=natural_sort_key))
-                return ModelAt(then.models[-1], then, core.height, affected)
+                return ModelAt(state_then.models[-1], state_then, core.height, affected)
             authors = {at: by for at, by in authors.items() if at <= back_to}
-    if last is None or then is None:
+    if last is None or state_then is None:
         raise StoreError(f"{directory} contains no block")
     position.check_reached(last, directory)
-    return ModelAt(then.models[-1], then, None, ())
+    return ModelAt(state_then.models[-1], state_then, None, ())
 
 
 @dataclass(frozen=True, slots=True)
 class RatedModel:
-    """A model with the opinions of it."""
+    """A model with the experts' ratings of it."""
 
     height: int
-    """Where it was accepted; 0 for the first model."""
+    """The height at which the model was accepted; 0 for the first model."""
     global_score: int | None
-    """Its recorded score on G, in millionths."""
+    """The model's recorded score on the shared validation set G, in millionths."""
     ratings: Mapping[str, int]
     """By expert, the last opinion, in millionths."""
 

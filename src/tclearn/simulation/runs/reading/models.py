@@ -40,7 +40,7 @@ class RecordedModel:
     file: bytes
     """The weights, without FedAdam's moments and the notes of aggregation rules."""
     height: int
-    """Where it was accepted; 0 for the first model."""
+    """The height at which the model was accepted; 0 for the first model."""
     chain: ChainState
     """The chain at the height that was asked for; by default at its end."""
     withdrawn_at: int | None = None
@@ -67,11 +67,13 @@ def recorded_model(reference: Reference, height: int | None = None) -> RecordedM
     if height is not None and not 0 <= height <= end.height:
         raise ReportError(f"{replica} ends at height {end.height}; give a height that it has")
     try:
-        then = model_at(replica, str(end.height if height is None else height))
+        model_then = model_at(replica, str(end.height if height is None else height))
     except StoreError as error:
         raise ReportError(str(error)) from None
-    file = BlobStore(reference.run / BLOBS_FOLDER).get(then.state.model.file)
-    return RecordedModel(without_extras(file), then.model.height, then.state, then.withdrawn_at)
+    file = BlobStore(reference.run / BLOBS_FOLDER).get(model_then.state.model.file)
+    return RecordedModel(
+        without_extras(file), model_then.model.height, model_then.state, model_then.withdrawn_at
+    )
 
 
 def read_end(reference: Reference) -> ChainState:

@@ -19,15 +19,15 @@ class PackedRun:
     """An archive of a run."""
 
     path: Path
-    """Its file."""
+    """The file of the archive."""
     size_bytes: int
-    """The size of that file."""
+    """The size of the archive."""
     file_count: int
-    """The files in it."""
+    """The number of files in the archive."""
     unpacked_bytes: int
-    """Their size together."""
+    """The total size of the files in the archive, unpacked."""
     shared: bool
-    """Whether it holds a shared copy; otherwise it is as sensitive as the data."""
+    """Whether the archive holds a shared copy; otherwise it is as sensitive as the data."""
 
 
 def pack_run(

@@ -46,13 +46,13 @@ class PrivateInputs:
 
     @property
     def suspects(self) -> str:
-        """Words to append to a difference that these files can cause."""
+        """A hint that names the private files, to append to a difference that they can cause."""
         files = [file for _, file in self._lists.values()]
         files += [f"{HOSPITALS_FOLDER}/*/{SALTS_FILE}"] * (self.secrets is not None)
         return f" (check {', '.join(files)})" if files else ""
 
     def drop_lists(self, path: Sequence[str | int], reason: str) -> bool:
-        """Go on without the list at a path of the scenario, or else without all; False if none."""
+        """Drop the withdrawal list at a scenario path, or else all; False if none is in use."""
         entries = list(self.scenario.withdraw)
         in_use = [number for number in self._lists if entries[number].file is not None]
         for number in [each for each in in_use if each in path] or in_use:

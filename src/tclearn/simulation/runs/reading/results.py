@@ -73,9 +73,9 @@ class RunResult(Displayable):
         self.facts = facts
         """The summary as typed values."""
         self.stopped_by = stopped_by
-        """The signal that interrupted it, as far as this process knows."""
+        """The signal that interrupted the run, as far as this process knows."""
         self.anchor = anchor
-        """Where it left its anchor, as far as this process knows."""
+        """The file to which the run wrote its anchor, as far as this process knows."""
         self._allows_code = allow_code
         self._read_scenario = scenario
         self._reference: Reference | None = None
@@ -122,7 +122,7 @@ class RunResult(Displayable):
 
     @property
     def has_tables(self) -> bool:
-        """Whether it wrote its tables: a run does when it stops, not when it is killed."""
+        """Whether the run wrote its tables: it does when it stops, but not when it is killed."""
         return (self.path / METRICS_FOLDER).is_dir()
 
     @property
@@ -318,14 +318,14 @@ def load_run(directory: str | Path) -> RunResult:
 
 
 def _read_run(path: Path) -> RunResult:
-    stated = read_summary_json(path)
-    facts = parse_summary(stated, path)
+    summary_json = read_summary_json(path)
+    facts = parse_summary(summary_json, path)
     if facts.shared:
         raise ReportError(
             f"{path} is a shared copy, without scenario and tables; tclearn audit, report and "
             "ledger read it"
         )
-    return RunResult(path, stated, facts, _read_scenario(path))
+    return RunResult(path, summary_json, facts, _read_scenario(path))
 
 
 def _read_scenario(run: Path) -> Scenario:

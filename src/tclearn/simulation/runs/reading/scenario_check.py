@@ -33,12 +33,12 @@ def check_scenario(scenario: Scenario, genesis: Genesis) -> None:
     if genesis.format.number < FIRST_RECOMPUTED_FORMAT:
         return
     try:
-        stated = committed_scenario_digest(scenario, genesis.format.number)
+        stored_digest = committed_scenario_digest(scenario, genesis.format.number)
     except ScenarioError as error:
         raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
-    if stated != genesis.scenario:
+    if stored_digest != genesis.scenario:
         expected = f"the scenario of digest {genesis.scenario.hex()} that the genesis names"
-        actual = f"one of {stated.hex()}, with the files that it names"
+        actual = f"one of {stored_digest.hex()}, with the files that it names"
     elif scenario.data.semantics != genesis.semantics:
         expected = f"data.semantics {genesis.semantics}, as in the genesis"
         actual = str(scenario.data.semantics)

@@ -29,7 +29,7 @@ KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
 
 
 AGREE: Final = 0.5
-"""The share of those who did not volunteer at first and agree to join a study now."""
+"""The share of the people who did not volunteer at first that agree to join a study later."""
 
 
 def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str, Screening]:

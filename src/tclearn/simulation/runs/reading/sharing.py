@@ -68,13 +68,13 @@ class SharedCopy:
     """A copy of a run's public files."""
 
     path: Path
-    """Its directory."""
+    """The directory of the copy."""
     file_count: int
     size_bytes: int
     report: AuditReport
-    """Its audit, at the highest level that it supports."""
+    """The audit of the copy, at the highest level that it supports."""
     warnings: tuple[str, ...]
-    """What its receivers can learn or do, in sentences."""
+    """Warnings on what the receivers of the copy can learn or do."""
 
 
 class _CopyDirectory(ResultDirectory):
@@ -279,12 +279,16 @@ def _copy_file(source: Path, target: Path) -> None:
 
 
 def _public_summary(result: RunResult) -> dict[str, Any]:
-    stated = result.facts.as_json()
-    summary: dict[str, Any] = {key: stated[key] for key in _PUBLIC_KEYS if key in stated}
-    if (agreement := stated.get("verdicts", {}).get(Invariant.AGREEMENT)) is not None:
+    full_summary = result.facts.as_json()
+    summary: dict[str, Any] = {
+        key: full_summary[key] for key in _PUBLIC_KEYS if key in full_summary
+    }
+    if (agreement := full_summary.get("verdicts", {}).get(Invariant.AGREEMENT)) is not None:
         summary["verdicts"] = {Invariant.AGREEMENT: agreement}  # the audit compares it
-    if "disagreement" in stated:
-        summary["disagreement"] = stated["disagreement"]  # it says whether replicas must differ
+    if "disagreement" in full_summary:
+        summary["disagreement"] = full_summary[
+            "disagreement"
+        ]  # it says whether replicas must differ
     return {**summary, "shared": True}
 
 

@@ -1,4 +1,4 @@
-"""The private file with a run's fitted preprocessing. It names rare categories, so no copy has it.
+"""The file with a run's fitted preprocessing. It names rare categories, so it is never shared.
 
 At the end of the run, it also gets the cut-off of the final model.
 

@@ -21,13 +21,13 @@ class Ancestor:
     """An accepted model from which the current one descends."""
 
     height: int
-    """The height of its record."""
+    """The height of the block that accepted the model."""
     round: int
-    """Its round of learning."""
+    """The round of learning that produced the model."""
     time_us: int
-    """When it was proposed."""
+    """The simulated time at which the model was proposed."""
     records: Mapping[NodeId, int]
-    """The training records behind each update."""
+    """The number of training records behind each author's update."""
     rekeyed: frozenset[NodeId]
     """The founders that had changed their key by then."""
 
@@ -38,9 +38,9 @@ class Rollback:
 
     notice: RollBackNotice
     height: int
-    """The height of its record."""
+    """The height of the block that decided the request."""
     time_us: int
-    """When it was proposed."""
+    """The simulated time at which the request was proposed."""
     accepted: bool
     votes: Mapping[str, tuple[NodeId, ...]]
     """The verdicts in this replica: `checked`, `trusted`, `for` without a basis, or `against`."""
@@ -55,7 +55,7 @@ class Rollback:
     users: tuple[NodeId, ...]
     """The members while a withdrawn model was current."""
     new_keys: tuple[NodeId, ...]
-    """Those of them whose key changed in that time."""
+    """The members of `users` whose key changed while a withdrawn model was current."""
 
     @property
     def records(self) -> dict[NodeId, int]:
@@ -67,7 +67,7 @@ class Rollback:
 
 
 def restored_heights(replica: Path) -> Mapping[int, int]:
-    """By height of a rollback, that of the restored model, as far as the ledger can be read."""
+    """Map the height of each readable rollback to the height of the model that it restored."""
     return {
         step.after.height: step.after.models[-1].height
         for step in walk_sound(replica)

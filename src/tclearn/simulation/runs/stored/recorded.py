@@ -66,8 +66,8 @@ def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, byte
             digests[site or "sha256"] = sha256
         else:
             name = _add_copy(file, _read_checkpoints(file, scenario), files)
-            _, meant = file_part(section[path[-1]])
-            section[path[-1]] = f"{INPUTS_FOLDER}/{name}{meant}"
+            _, name_suffix = file_part(section[path[-1]])
+            section[path[-1]] = f"{INPUTS_FOLDER}/{name}{name_suffix}"
     for index, each in enumerate(scenario.withdraw):
         if each.fraction_ppm is None:
             place = private_file(run, str(each.hospital), _list_name(index))
@@ -79,10 +79,10 @@ def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
     """Yield hospital, file name and content of each list of patients in a packed scenario."""
     from tclearn.loading.consent import listed_ids  # loads numpy
 
-    for index, each in enumerate(scenario.withdraw):
-        if each.fraction_ppm is None:
-            lines = (f"{patient}\n" for _, patient in listed_ids(each, scenario.data.patient))
-            yield str(each.hospital), _list_name(index), "".join(lines).encode()
+    for index, withdrawal in enumerate(scenario.withdraw):
+        if withdrawal.fraction_ppm is None:
+            lines = (f"{patient}\n" for _, patient in listed_ids(withdrawal, scenario.data.patient))
+            yield str(withdrawal.hospital), _list_name(index), "".join(lines).encode()
 
 
 def _list_name(index: int) -> str:
@@ -266,11 +266,11 @@ def _add_copy(file: Path, checkpoints: Mapping[str, bytes], files: dict[str, byt
     return folder + name
 
 
-def _free_name(name: str, content: bytes, taken: Mapping[str, bytes | None]) -> str:
+def _free_name(name: str, content: bytes, existing_files: Mapping[str, bytes | None]) -> str:
     """A name that every system can hold, and that no other content has."""
     name = make_portable(name)
     free, number = name, 1
-    while _collides(free, content, taken):
+    while _collides(free, content, existing_files):
         number += 1
         free = f"{number}-{name}"
     return free

@@ -1,4 +1,4 @@
-"""The fault `sabotage`: hospitals that know secure aggregation, and try to lose its rounds.
+"""The `sabotage` fault: hospitals that exploit secure aggregation to make its rounds fail.
 
 Each class replaces an honest one while the fault is active, so honest code knows no tactic. Start
 with `saboteur`, which all of them share. Source: docs/spec/secure-aggregation.md, sabotage.

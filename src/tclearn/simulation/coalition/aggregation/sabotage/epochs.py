@@ -14,7 +14,7 @@ from .saboteur import Saboteur
 
 
 class SabotagedExchange(EpochExchange):
-    """The tactics `false-keys`, `covert-keys`, `small-epoch` and `false-epoch`."""
+    """A key exchange under `false-keys`, `covert-keys`, `small-epoch` or `false-epoch`."""
 
     def __init__(self, slot: Slot) -> None:
         super().__init__(slot)
@@ -57,5 +57,7 @@ class SabotagedExchange(EpochExchange):
         honest = self._saboteur.find_honest(candidate.members)
         if len(honest) <= 1:
             return candidate
-        true = candidate.commitment(*honest[-2:])
-        return replace(candidate, pairs=candidate.pairs.replace(true, sha256(true)))
+        true_commitment = candidate.commitment(*honest[-2:])
+        return replace(
+            candidate, pairs=candidate.pairs.replace(true_commitment, sha256(true_commitment))
+        )

@@ -12,7 +12,7 @@ from ...state.slot import Slot
 
 
 def is_sabotaging(slot: Slot) -> bool:
-    """Whether this hospital has the fault `sabotage` in the round of a slot."""
+    """Whether this hospital has the `sabotage` fault in the round of a slot."""
     interposer = slot.config.interposer
     if interposer is None:
         return False
@@ -33,16 +33,16 @@ class Saboteur:
         return sorted(self._faults.keys() & nodes)
 
     def find_honest(self, nodes: Iterable[NodeId]) -> list[NodeId]:
-        """The hospitals among some that do not sabotage, sorted."""
+        """The hospitals in `nodes` that do not sabotage, sorted."""
         return sorted(set(nodes) - self._faults.keys())
 
     def is_first(self, nodes: Iterable[NodeId]) -> bool:
-        """Whether it is the first saboteur among some; one suffices, and spares the others."""
+        """Whether this is the first saboteur in `nodes`, who acts so that the rest need not."""
         return self.find_saboteurs(nodes)[:1] == [self._slot.node]
 
     @property
     def is_needed(self) -> bool:
-        """Whether the honest key holders alone are too few for a sum."""
+        """Whether a sum needs saboteurs, because the honest key holders alone are too few."""
         state = self._slot.state
         honest = self.find_honest(filter(state.search.admits, build_roster(state).nodes))
         return len(honest) < count_summed_min(self._slot.scenario, state)
@@ -55,7 +55,7 @@ class Saboteur:
 
     @property
     def spares_leader(self) -> bool:
-        """Whether it helps the leader that has chosen the key holders, to be chosen again."""
+        """Whether to help the leader who chose the key holders, so as to be chosen again."""
         state = self._slot.state
         return "covert-keys" in self.tactics and epoch_of(state).round_count == state.round_count
 

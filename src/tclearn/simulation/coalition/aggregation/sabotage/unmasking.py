@@ -27,7 +27,8 @@ class SabotagedUnmasking(Unmasking):
         self._tactics = self._saboteur.tactics
         self._authors = self._opening.summed.authors
         self._awaits_draw = False
-        """Whether it keeps its vectors until it has all others, and so knows the draw."""
+        """Whether it withholds its vectors until it has all others, and so knows which masks are
+        checked."""
         if "common-mask" in self._tactics:
             self._allies = self._saboteur.find_saboteurs(set(self._authors) - {slot.node})
             self._earlier_allies = frozenset(ally for ally in self._allies if ally < slot.node)
@@ -107,13 +108,13 @@ class SabotagedUnmasking(Unmasking):
         return () if self._awaits_draw else super()._show_vectors()
 
     def _find_cheats(self) -> Effects:
-        """As the last colluder, show the vectors only if the draw spares the false claims."""
+        """As the last colluder, reveal the vectors only if the checks miss the false claims."""
         node, dispute = self._slot.node, self._opening.dispute
         if not self._awaits_draw or self._hidden is None or dispute.unseen != {node}:
             return ()
         self._awaits_draw = False
         if node != self._saboteur.find_saboteurs(build_roster(self._slot.state).nodes)[-1]:
             return ()  # it has forged too, and the colluder who would back it was left out
-        drawn = dispute.draw({**dispute.responses, node: self._hidden.response})
-        backed = map(pair_of, self._allies, [*self._allies[1:], node])
-        return super()._show_vectors() if set(backed).isdisjoint(drawn) else ()
+        checked_pairs = dispute.draw({**dispute.responses, node: self._hidden.response})
+        forged_pairs = map(pair_of, self._allies, [*self._allies[1:], node])
+        return super()._show_vectors() if set(forged_pairs).isdisjoint(checked_pairs) else ()

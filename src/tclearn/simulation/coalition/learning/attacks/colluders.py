@@ -45,12 +45,12 @@ class VoteLimits:
 
 @dataclass(frozen=True, slots=True)
 class Sender:
-    """What decides how the update of an author arrives."""
+    """The facts about an author that affect how its update reaches the leader."""
 
     instance: str
-    """The instance that sends it; a hospital with a twin has two."""
+    """The instance that sends the update; a hospital with a twin has two."""
     sample_count: int
-    """The number of rows that it claims."""
+    """The number of rows that the author claims."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -62,7 +62,7 @@ class ObservedRound:
     """
 
     builder: ModelBuilder
-    """The leader's way from updates to a model, with this round's G."""
+    """The builder that the leader uses, with this round's shared validation set G."""
     slot: int
     honest: torch.Tensor
     """The updates of the round's honest authors, shown or not, float32[h, n_params]."""
@@ -73,7 +73,7 @@ class ObservedRound:
     allies: Set[NodeId]
     """The colluders."""
     own_set: Samples
-    """Their training records."""
+    """The colluders' training records."""
     limits: VoteLimits
 
     @property
@@ -115,7 +115,7 @@ class ObservedRound:
         return self.builder.build(self._list_updates(submitted))
 
     def step_of(self, submitted: torch.Tensor) -> torch.Tensor:
-        """The step to that model, float32[n_params]; zero if no update is admitted."""
+        """The step to the model of `preview`, float32[n_params]; zero if no update is admitted."""
         weights, _ = split_extras(self.preview(submitted).tensors)
         if not weights:
             return torch.zeros_like(self.base)
@@ -228,7 +228,7 @@ class ObservedRound:
         return model if has_filter or self._passes_vote(weights, model) else None
 
     def _passes_vote(self, weights: Weights, model: torch.Tensor) -> bool:
-        """Whether the colluders' own validator would accept a model on G; it is given twice."""
+        """Whether the colluders would accept a model on G; `model` is `weights`, flattened."""
         plan = self.plan
         limits = self.limits
         step = subtract_base(plan.model, model, self.base)

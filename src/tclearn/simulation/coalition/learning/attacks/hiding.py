@@ -1,4 +1,4 @@
-"""The fault `hide`: which updates of a round a malicious leader shows."""
+"""The `hide` fault: which updates of a round a malicious leader shows."""
 
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from ..combination.sum_sizes import count_summed_min
 from ..participation import sample_authors
 
 _VICTIMS_MAX: Final = 6
-"""The hospitals that adaptive attackers try as victims; each costs a search for their update."""
+"""The most hospitals that adaptive attackers try as victims; each needs a search for an update."""
 
 Deltas: TypeAlias = Mapping[NodeId, torch.Tensor]
 """The updates of a round by author, each float32[n_params]."""

@@ -1,4 +1,4 @@
-"""From the trainings of a round to the updates that colluders submit instead of their own.
+"""Computes the updates that colluders submit, from the updates trained in a round.
 
 Colluders see the honest updates here, outside of any message. This is the worst case of the
 literature.
@@ -48,9 +48,9 @@ class JointAttack:
 
     attack: Attack
     instance: str
-    """The colluder."""
+    """The colluder that computes the attack."""
     threshold: AcceptanceThreshold
-    """The acceptance threshold of its hospital."""
+    """The acceptance threshold of that colluder's hospital."""
     plan: TrainingPlan
     """The settings of learning, with this round's G."""
     slot: int
@@ -60,7 +60,7 @@ class JointAttack:
     norm: Norm | None
     """The norm rule at this round's bound; None without proofs."""
     turn: Turn | None
-    """Who leads and who contributes; an audit has none, and guesses."""
+    """The round's leader and authors; None in an audit, which guesses them."""
     jobs: Mapping[str, TrainingJob]
     """The jobs of all instances, with this round's records."""
     deltas: Mapping[str, Pending[torch.Tensor]]
@@ -108,8 +108,10 @@ class JointAttack:
     def _derive_from_honest(self) -> Deltas:
         """The updates of an attack that needs no trainings of colluders, records or rules."""
         honest = torch.stack([self.deltas[sender].result() for sender in self._honest])
-        scene = AttackerKnowledge(honest, honest[:0], lambda _: True, dtype=self.plan.model.dtype)
-        delta = round_to_grid(collude(self.attack, scene))
+        knowledge = AttackerKnowledge(
+            honest, honest[:0], lambda _: True, dtype=self.plan.model.dtype
+        )
+        delta = round_to_grid(collude(self.attack, knowledge))
         allies = (sender for sender in self._senders if self.attack in self._attacks(sender))
         return {NodeId(hospital_of(ally)): delta for ally in allies}
 

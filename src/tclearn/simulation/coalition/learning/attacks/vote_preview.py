@@ -1,6 +1,7 @@
 """Lets an attacking leader try its steps on the whole vote before it submits one.
 
-A real attacker could only estimate the verdicts on the other hospitals' sets L. Knowing them is the
+A real attacker could only estimate the verdicts on the others' local validation sets (L).
+Knowing them is the
 worst case, against which the step limit is measured. The user's own checks are not foreseen.
 """
 
@@ -39,14 +40,14 @@ class Voters:
 
     trust: CompiledQuorumSets
     local_sets: Mapping[NodeId, Samples]
-    """The L of each."""
+    """The local validation set L of each voter."""
     records: Mapping[NodeId, OwnRecords] | None
-    """The records of each, if they arrive or are withdrawn during the run."""
+    """Each voter's records; None unless records arrive or are withdrawn during the run."""
     timeline: FaultTimeline
     """The faults, which may dictate or withhold verdicts."""
 
     def after(self, state: ChainState) -> "Voters":
-        """The voters with the sets L of the round after a chain."""
+        """The voters with the local validation sets of the round that follows `state`."""
         if self.records is None:
             return self
         local_sets = {node: self.records[node].share(state).local for node in self.local_sets}
@@ -64,7 +65,7 @@ def attack_vote(
 ) -> torch.Tensor:
     """The most harmful step that wins the vote, or no step; `threshold` is the leader's own."""
     (trained,) = observed.deltas.values()
-    known = LeaderKnowledge(
+    knowledge = LeaderKnowledge(
         spec=observed.plan.model,
         base=observed.base,
         own_set=sample_records(observed.own_set),
@@ -79,7 +80,7 @@ def attack_vote(
         node: _threshold_on(local_set, observed, threshold)
         for node, local_set in voters.local_sets.items()
     }
-    for step in VOTE_ATTACKS[goal](known):
+    for step in VOTE_ATTACKS[goal](knowledge):
         if voters.has_quorum(_find_accepting(step, observed, voters, thresholds)):
             return step
     return torch.zeros_like(observed.base)
@@ -88,9 +89,9 @@ def attack_vote(
 def _find_length_max(observed: ObservedRound) -> float:
     """The least of the step limit, `validation.length` and the norm bound."""
     limits = observed.limits
-    usual = math.inf if limits.step_max is None else limits.step_max / MILLION
+    validation_max = math.inf if limits.step_max is None else limits.step_max / MILLION
     bound = math.inf if observed.norm is None else observed.norm.quantizer.clip
-    return min(limits.lengths_max[0], usual, bound)
+    return min(limits.lengths_max[0], validation_max, bound)
 
 
 def _threshold_on(

@@ -29,10 +29,10 @@ from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from ..plugins import call_without_rng, to_tensor
 
 KEY_BYTES_MAX: Final = 100
-"""The longest key of a state. With it, the header of a file has room for all its tensors."""
+"""The longest key of `round.state`, so that a model file's header has room for all tensors."""
 _RESERVED_TENSORS: Final = 4
 """FedAdam's two moments, the weights of the updates, and the centre of `centred-clipping`."""
-_FORM: Final = (
+_USAGE: Final = (
     "a rule is a function of updates and faulty, and optionally of round and the keys of "
     "combination.arguments"
 )
@@ -40,7 +40,7 @@ _FORM: Final = (
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class RuleRound(PublicRound):
-    """The argument `round` of `combine` and `mix`: what attacks get as `public`, and more."""
+    """The `round` argument of `combine` and `mix`; it extends what attacks get as `public`."""
 
     authors: tuple[str, ...]
     """The author of each row; empty after a `mix` that changes the number of rows."""
@@ -68,7 +68,7 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
     signature = _read_signature(function)
     parameters = _list_parameters(signature, argument_names)
     round_parameter = signature.parameters.get("round") if "round" in parameters else None
-    # A rule of release 0.8.0 may have a setting of this name, such as `round=3`.
+    # A rule may have a setting of this name instead, such as `round=3`.
     takes_round = round_parameter is not None and (
         round_parameter.default is None or round_parameter.default is round_parameter.empty
     )
@@ -77,7 +77,7 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
     try:
         signature.bind("updates", "faulty", **dict.fromkeys(keywords))
     except TypeError as error:
-        function.fail(f"{function.name}{_spell(signature)}: {error}; {_FORM}")
+        function.fail(f"{function.name}{_format_parameters(signature)}: {error}; {_USAGE}")
 
     def run(updates: torch.Tensor, inputs: RuleInputs) -> torch.Tensor:
         reports: list[Any] = []
@@ -119,12 +119,14 @@ def check_round_is_third(function: Plugin) -> None:
     """
     signature = _read_signature(function)
     if "round" in list(signature.parameters)[:2]:
-        function.fail(f"{function.name}{_spell(signature)}: round must follow faulty; {_FORM}")
+        function.fail(
+            f"{function.name}{_format_parameters(signature)}: round must follow faulty; {_USAGE}"
+        )
 
 
 def _read_signature(function: Plugin) -> inspect.Signature:
     if inspect.isclass(function.made) or not callable(function.made):
-        function.fail(f"{function.name} is no function; {_FORM}. It keeps values in round.state")
+        function.fail(f"{function.name} is no function; {_USAGE}. It keeps values in round.state")
     try:
         return inspect.signature(function.made)
     except ValueError:  # compiled functions have none
@@ -146,12 +148,12 @@ def _list_parameters(signature: inspect.Signature, offered: Collection[str]) -> 
     return frozenset(names.difference(positional[:2]))
 
 
-def _spell(signature: inspect.Signature) -> str:
+def _format_parameters(signature: inspect.Signature) -> str:
     return f"({', '.join(signature.parameters)})"
 
 
 def _make_round(inputs: RuleInputs, report: Callable[[Any], None]) -> RuleRound | None:
-    """The argument `round`; None in the runs of releases whose model files have no state."""
+    """Build the `round` argument; None if the run's model files cannot hold a rule's state."""
     facts = inputs.facts
     if facts is None or not facts.spec.has_rule_notes:
         return None

@@ -1,6 +1,7 @@
 """Applies the step limit: authors shorten their updates, and votes refuse a longer step.
 
-No score stops an attacker who fits G. The limit keeps its step near an honest length, and short
+No score stops an attacker who fits the shared validation set G.
+The limit keeps its step near an honest length, and short
 when few rounds are left to undo it. `step_trial` sets the limit. Source: docs/spec/step-limit.md.
 """
 
@@ -29,7 +30,7 @@ from tclearn.fl.validation.validate import (
 from ..plan import MeasuredStep, TrainingPlan
 
 TIMES_TOLERANCE: Final = 3
-"""The loss on G, in tolerances, beyond which an update is not shortened."""
+"""An update that loses more than this many tolerances of score on G is not shortened."""
 _AUTHOR_SHARE: Final = 0.99
 """The share of a limit that authors use, so that no machine's rounding takes them over it."""
 
@@ -39,14 +40,14 @@ class Shortening:
     """What an author did with an update that was too long; the default is for any other."""
 
     kept_share: float = 1.0
-    """The share of its weights' length that was kept."""
+    """The length of the shortened weight update, as a share of its original length."""
     whole_loss_ppm: int | None = None
     """The score on G that the whole update would lose; None if that was not measured."""
     tolerance_ppm: int = 0
     """The loss that the vote on G tolerates."""
 
     def exceeds(self, tolerances: int) -> bool:
-        """Whether the whole update would lose more than so many tolerances."""
+        """Whether the unshortened update would lose more than this many tolerances."""
         loss_ppm = self.whole_loss_ppm
         return loss_ppm is not None and loss_ppm > tolerances * self.tolerance_ppm
 

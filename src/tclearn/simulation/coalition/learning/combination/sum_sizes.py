@@ -28,7 +28,7 @@ def count_encrypted_min(scenario: Scenario) -> int:
 
 
 def count_colluders_max(scenario: Scenario, openers: int | None = None) -> int:
-    """The most colluders that a joint key withstands, with these `openers` or the scenario's.
+    """The most colluders that a joint key withstands if `openers` holders decrypt each sum.
 
     Even with the leader among them, they get one sum in a round, with two honest updates or more.
     """

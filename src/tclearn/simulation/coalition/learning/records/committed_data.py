@@ -32,11 +32,11 @@ class CommittedData:
         keyed: bool = True,
         states_quality: bool = True,
     ) -> None:
-        """Take the hospitals' `secrets` if salts are random; otherwise they derive from `seed`.
+        """Salts come from the hospitals' `secrets` if there are any, and otherwise from `seed`.
 
         Args:
             lists: By hospital, the ids of each of its withdrawal lists.
-            keyed: False for a ledger before format 6, which has no keyed digests.
+            keyed: False for a ledger whose format has no keyed digests.
             states_quality: False with differential privacy: a block's quality has no noise.
         """
         self._lists = lists or {}

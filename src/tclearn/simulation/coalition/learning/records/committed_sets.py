@@ -45,17 +45,17 @@ class BlockRules:
     """When the blocks of a run arrive, and what a commitment to one states."""
 
     calendar: Calendar | None
-    """None if the hospitals never get a second block."""
+    """The schedule of arrivals; None if the hospitals never get a second block."""
     image_shape: tuple[int, ...]
     """The channels and sides of a record that is an image; otherwise empty."""
     keyed: bool
-    """False for a ledger before format 6, which has no keyed digests."""
+    """Whether the digests of records are keyed; not every ledger format has that."""
     states_quality: bool
-    """False with differential privacy: a block's quality has no noise."""
+    """Whether a commitment states the block's quality; not under differential privacy."""
 
 
 class CommittedSet:
-    """A training set, an L or G, with the salts of its blocks."""
+    """A training set or a validation set, with the salts of its blocks."""
 
     def __init__(self, records: RecordSet, salts: SetSalts, rules: BlockRules) -> None:
         self.records = records
@@ -101,7 +101,7 @@ class CommittedSet:
         return self.records.records
 
     def _quality(self, rows: Rows) -> float:
-        """Of square images the variance that is not noise; else the cells that have a value."""
+        """The share of variance that is not noise for square images, or else of filled cells."""
         if not len(rows):
             return 0
         _, *sides = self._rules.image_shape or (0,)
@@ -111,12 +111,12 @@ class CommittedSet:
 
 
 class GlobalRecords(CommittedSet):
-    """G over the rounds of a run; all hospitals share it."""
+    """The shared validation set G over the rounds of a run."""
 
     def __init__(self, records: RecordSet, salts: SetSalts, rules: BlockRules) -> None:
         super().__init__(records, salts, rules)
         self._scores: dict[tuple[Samples, Digest], int] = {}
-        """In millionths, by the version of G and the digest of the model file."""
+        """Cached scores in millionths, by the version of G and the digest of the model file."""
         self._last_checked: Samples | None = None
         """The latest G that has passed `_check_withdrawals`."""
 

@@ -33,15 +33,15 @@ class OwnRecords:
 
     node: NodeId
     train: CommittedSet
-    """Its training set."""
+    """The hospital's training set."""
     local: CommittedSet
-    """Its L."""
+    """The hospital's local validation set L."""
     experts: RecordSet | None
-    """The patients on whom only its experts rate models, if there are any."""
+    """The patients on whom only the hospital's experts rate models, if there are any."""
     global_set: GlobalRecords
-    """G."""
+    """The shared validation set G."""
     salts: SeedSalts | RandomSalts
-    """The salts of its commitment in each round."""
+    """The salts of the hospital's commitment in each round."""
 
     # Sets
 
@@ -60,7 +60,7 @@ class OwnRecords:
         return len(rows_after) < len(rows_before)
 
     def expert_set(self, state: ChainState) -> Samples | None:
-        """The patients of its experts who have arrived and have consent, if it has any."""
+        """The experts' patients who have arrived and consent; None without experts."""
         if self.experts is None:
             return None
         return self.experts.at(self.train.count_available(state), state.round_count + 1)
@@ -85,7 +85,7 @@ class OwnRecords:
         return samples, digest("tclearn/reviewed-blocks/v1", [*roots])
 
     def patients(self, state: ChainState) -> Mapping[int, frozenset[int]]:
-        """By block, the patients that it trains on. Each keeps one number in all blocks."""
+        """The numbers of the training patients, by block. A patient has one number in all."""
         train = self.train.records
         rows = train.rows(*self._position(state))
         blocks = train.blocks[rows]

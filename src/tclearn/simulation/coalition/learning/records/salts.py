@@ -26,11 +26,11 @@ class SetSalts:
     """The secrets behind the commitments to one set of records."""
 
     key: Digest
-    """Keys the digests of its records."""
+    """The key for the digests of the set's records."""
     source: Digest
-    """The secret from which its salts derive."""
+    """The secret from which the set's salts derive."""
     label: str = "block"
-    """Separates the blocks of two sets that have the same source."""
+    """A label that separates the blocks of two sets with the same source."""
 
     def block_root(self, number: int, listed: Records) -> Digest:
         """The root of a block of the set."""
@@ -42,7 +42,7 @@ def derive_set_salts(
 ) -> Mapping[RecordSet, SetSalts]:
     """Derive salts from the seed and all records of all sets; the seed alone reveals nothing.
 
-    Unless `keyed`, the salts of a set depend on no other set, as before format 6.
+    Unless `keyed`, the salts of a set depend on no other set.
     """
     everything = sets_digest(sets)
     salts = {}

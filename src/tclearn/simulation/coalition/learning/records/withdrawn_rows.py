@@ -1,4 +1,4 @@
-"""Which training rows a hospital keeps after notices of withdrawal; a ledger has their number."""
+"""Chooses the training rows that remain after a withdrawal; the ledger has only their number."""
 
 import numpy as np
 from numpy.typing import NDArray

@@ -1,4 +1,4 @@
-"""What is decided once, before a run: the plan, the first model, and trials of both.
+"""Prepares a run: the training plan, the first model, the step limit and tests of custom code.
 
 Start with `planning.py`.
 """

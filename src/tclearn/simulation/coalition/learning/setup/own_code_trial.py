@@ -1,7 +1,7 @@
-"""Tries a user's model, loop, rules and checks before a run: each must repeat its results.
+"""Tests before a run that a custom model, loop, rules and checks give reproducible results.
 
-Otherwise honest hospitals would reject each other's candidates, and no audit could repeat the run.
-A trial shows faults, not their absence. Stored runs are not tried, so that they always open.
+Otherwise honest hospitals would reject each other's candidates, and audits would fail.
+These tests show faults, not their absence. Stored runs are not tested, so that they always open.
 """
 
 from collections.abc import Callable, Sequence
@@ -41,7 +41,7 @@ from ..plan import TrainingPlan
 from ..plugins import load_check
 
 _BATCHES: Final = 2
-"""The batches on which a loop is tried first."""
+"""The number of batches on which a loop is tested first."""
 _REMEMBERS: Final = (
     "gives two results for one input, so hospitals would disagree; does it keep a value between "
     "calls, such as a global variable?"
@@ -86,7 +86,7 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
 
 
 def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bool:
-    """Whether a trial shows that a user's loop keeps values from round to round outside its state.
+    """Whether a custom loop is seen to keep values between rounds outside `round.state`.
 
     A copy of its file is tried, so that the trial leaves no values in the loop that trains. A copy
     that fails shows nothing: it may look for its own classes in the model, and find none.
@@ -102,7 +102,7 @@ def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bo
 
 
 def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str | None:
-    """Repeat the first two rounds, as a hospital and its auditor will; a warning, or None."""
+    """Train two rounds twice, as a hospital and its auditor will; return a warning or None."""
     # A loop that cannot train a baseline should fail now, and not after the last round.
     hospital = NO_HOSPITAL if scenario.training.baselines == "all" else scenario.hospitals[0]
     training = replace(plan.training, epochs=1, steps=None, device="cpu")
@@ -131,7 +131,7 @@ def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, cohort: Coho
     train(samples, 1, second[0], {})  # as another hospital would, this overwrites global variables
     if _are_same(second, train(samples, 2, *first)):
         return None
-    # Release 0.3.0 runs such a loop, so it is not refused. Only L5 and resuming repeat it.
+    # Such a loop still runs, so this is no error. Only an L5 audit and resuming must reproduce it.
     return f"warning: in round 2, {loop.name} {_LOOP_DIFFERS}"
 
 
@@ -185,7 +185,7 @@ def _try_rule(
 
 
 def _draw_updates(count: int, length: int, rng: torch.Generator) -> torch.Tensor:
-    """Rows of unlike lengths, some of them similar: most rules weigh independent ones alike."""
+    """Random updates of varied lengths, some correlated, so that rules weigh them unequally."""
     rows = torch.randn(count, length, generator=rng)
     scales = torch.logspace(-3, -1, count)[torch.randperm(count, generator=rng)]
     likeness = 3 * torch.rand(count, 1, generator=rng)

@@ -15,9 +15,11 @@ from tclearn.fl.models.operations import count_built_in
 from tclearn.loading.scenario import iter_files
 
 _AUTO_PARAMETERS_MAX: Final = 10_000
-"""Beyond this, matrix products outweigh the overhead of a step, and float64 doubles their time."""
+"""The largest model for which `auto` means float64. Beyond it, matrix products outweigh the
+overhead of a step, and float64 doubles their time."""
 _AUTO_OPERATIONS_MAX: Final = 200_000
-"""The operations of one prediction. torch has no fast convolutions for float64."""
+"""The most operations per prediction for which `auto` means float64, which has no fast convolutions
+in torch."""
 
 
 def is_portable(scenario: Scenario, model: ModelSpec) -> bool:
@@ -42,14 +44,14 @@ def is_portable(scenario: Scenario, model: ModelSpec) -> bool:
 def is_built_in_on_cpu(scenario: Scenario) -> bool:
     """Whether only built-in code on the CPU computes the values of a run.
 
-    Any own file counts, because allowed code can change whatever the process computes.
+    Any custom code counts, because it can change whatever the process computes.
     """
     has_own_code = any(is_plugin(file.name) for _, file in iter_files(scenario))
     return scenario.training.device == "cpu" and not has_own_code
 
 
 def is_portable_run(scenario: Scenario, model: ModelSpec) -> bool:
-    """Whether a whole run agrees between processors. Own code gets float32 with any model."""
+    """Whether a whole run agrees between processors. Custom code always gets float32."""
     return model.is_portable and is_built_in_on_cpu(scenario)
 
 

@@ -48,13 +48,13 @@ class PrivacyLoss:
     rows_max: int
     """The most training rows that one patient has."""
     patient_epsilon: float | None
-    """At level `record`, a bound for a patient with several rows; None where none is computed."""
+    """At `record` level, a bound for a patient with several rows; None where none is computed."""
     weak_delta: tuple[str, ...]
     """Hospitals with 1 / delta rows or patients or more: publishing one would satisfy delta."""
     not_covered: tuple[str, ...]
     """Other outputs of this run that depend on patients. Every version compares these phrases."""
     budget: InvariantFinding
-    """The verdict on the invariant `budget`."""
+    """The status of the `budget` invariant."""
 
 
 def calibrate_privacy(
@@ -69,7 +69,7 @@ def calibrate_privacy(
     if section is None:
         return None
     level = _level(section, cohort)
-    # At the level `hospital`, the whole update is noised once, and nothing is sampled.
+    # At `hospital` level, the whole update is noised once, and nothing is sampled.
     sampling = 1.0
     steps = 1
     if level != "hospital":
@@ -233,7 +233,7 @@ def privacy_loss(
 
 
 def budget_findings(loss: PrivacyLoss | None) -> Mapping[Invariant, InvariantFinding]:
-    """The verdict on `budget`, in a run that has one."""
+    """The status of the `budget` invariant; empty without differential privacy."""
     return {} if loss is None else {Invariant.BUDGET: loss.budget}
 
 

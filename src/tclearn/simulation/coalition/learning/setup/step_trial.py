@@ -1,6 +1,8 @@
-"""Sets the step limit of a run, by a trial training of the first model on G.
+"""Calibrates the step limit of a run by training the first model on the shared validation set G.
 
-The trial reads no private row, and ends before the first round, so no candidate can move the limit.
+This calibration run, called the *trial* here, reads no private row. It ends before the first round,
+so no candidate can move the limit.
+
 Source: docs/spec/step-limit.md.
 """
 
@@ -27,18 +29,19 @@ from tclearn.ledger.format.step_limit import StepLimit
 from ..plan import TrainingPlan, first_weights
 
 TIMES_TRIAL: Final = 4
-"""The first limit, as a multiple of the trial's mean step if it falls, and else of its longest."""
+"""The initial limit, as a multiple of the trial's mean step, or of its longest step if the limit
+does not fall over the rounds."""
 TRIAL_ROUNDS_MAX: Final = 100
-"""The trial of a longer run takes this many of its rounds, evenly spaced."""
+"""The most rounds of a trial; those of a longer run are sampled at even intervals."""
 _LIMIT_MAX: Final = 2**50
-"""In millionths; a trial with longer steps has diverged."""
+"""The largest limit, in millionths; a trial with longer steps has diverged."""
 
 TrialProgress: TypeAlias = Callable[[int, int], None]
 """Receives the number of the trial's rounds that are done, and of all."""
 
 
 def asks_for_step_limit(scenario: Scenario) -> bool:
-    """Whether the founders of a scenario make the trial."""
+    """Whether a scenario has a step limit, which its founders then calibrate."""
     is_checked = scenario.data.behaviour.limits_steps and "step" in scenario.validation.checks
     # Training on G does not tell how long the noise of hospital-level privacy makes a step.
     is_noised = scenario.privacy is not None and scenario.privacy.level == "hospital"
@@ -48,7 +51,7 @@ def asks_for_step_limit(scenario: Scenario) -> bool:
 def find_step_limit(
     scenario: Scenario, plan: TrainingPlan, first: Cohort, progress: TrialProgress
 ) -> StepLimit | None:
-    """Make the trial; None if the scenario has none, or if it learns nothing or diverges.
+    """Calibrate the limit; None if there is none, or the trial learns nothing or diverges.
 
     `first` has the data of round 1.
 
@@ -84,7 +87,7 @@ def adopt_step_limit(scenario: Scenario, recorded: StepLimit | None) -> StepLimi
 
 
 def _count_falling_rounds(scenario: Scenario) -> int | None:
-    """None where the limit stays: new data and rollbacks need long steps in late rounds too."""
+    """The rounds over which the limit falls; None if new data or rollbacks keep it constant."""
     joins_or_undoes = any(
         isinstance(notice, Join | RollBack | Unlearn) for notice in scenario.notices
     )

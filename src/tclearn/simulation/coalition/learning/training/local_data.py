@@ -26,23 +26,24 @@ class OwnData:
 
     instance: str
     share: Share
-    """Its training set and its L."""
+    """The hospital's training set and its local validation set L."""
     expert_set: Samples | None
-    """The patients on whom only its experts rate models, if there are any."""
+    """The patients on whom only the hospital's experts rate models, if there are any."""
     records: OwnRecords | None
-    """If records arrive or are withdrawn, the sets of each round, which replace those above."""
+    """The sets of each round, which replace `share` and `expert_set` if records arrive or are
+    withdrawn; otherwise None."""
     respects_consent: bool
-    """False if it keeps training on patients who withdrew."""
+    """False if the hospital keeps training on patients who withdrew."""
 
 
 class LocalData:
-    """One instance's training set, L and G, which its trainer, prover and validator share."""
+    """One instance's training and validation sets, for its trainer, prover and validator."""
 
     def __init__(self, own: OwnData, plan: TrainingPlan, training: OwnTraining) -> None:
         self.instance = own.instance
         self.node = NodeId(hospital_of(own.instance))
         self.plan = plan
-        """The plan, with the G of this round."""
+        """The plan, with this round's shared validation set G."""
         self._own = own
         self._share = own.share
         """The training set and the L of this round."""
@@ -54,7 +55,7 @@ class LocalData:
 
     @property
     def local_set(self) -> Samples:
-        """The L of this round."""
+        """This round's local validation set L."""
         return self._share.local
 
     @property
@@ -72,7 +73,7 @@ class LocalData:
 
     @property
     def lacks_consent(self) -> bool:
-        """Whether its training set has records whose consent was withdrawn."""
+        """Whether the training set has records whose consent was withdrawn."""
         if self._committed is None or self._own.respects_consent:
             return False
         records, state = self._committed
@@ -80,7 +81,7 @@ class LocalData:
 
     @property
     def train_count(self) -> int:
-        """Samples it trains on, as others see it in the weight and the timing of its update."""
+        """The number of training samples, as others see it in an update's weight and timing."""
         if self._committed is None:
             return len(self._share.train)
         records, state = self._committed
@@ -88,7 +89,7 @@ class LocalData:
 
     @property
     def validate_count(self) -> int:
-        """Samples it validates a candidate on: G and L."""
+        """The number of samples on which a candidate is validated: G and L together."""
         count = len(self.plan.global_set) + len(self._share.local)
         return count if self._committed is None else rounded_count(count)
 
@@ -123,14 +124,14 @@ class LocalData:
         return {0: frozenset(patients.tolist())}  # all records are in one block
 
     def commit_to_records(self) -> DataStatement | None:
-        """The commitment that goes with its next update; None unless data are kept in blocks."""
+        """The commitment for the next update; None unless data are kept in blocks."""
         if self._committed is None:
             return None
         records, state = self._committed
         return records.statement(state)
 
     def under_review(self, slot: int) -> tuple[Samples, Digest]:
-        """The samples that its reviewers judge in a slot, and the digest that names them."""
+        """The samples that reviewers score in a slot, and the digest that names them."""
         if self._committed is None:
             samples = self._training.samples(slot)
             return samples, samples_digest(samples)

@@ -32,13 +32,13 @@ class OwnTraining:
         drawn: bool,
         turn: Turn | None,
     ) -> Pending[TrainingResult]:
-        """Begin its update of a model in a slot; `BatchTraining.begin` explains the arguments."""
+        """Begin the instance's update in a slot; `BatchTraining.begin` explains the arguments."""
         return self._batch.begin(
             self._instance, slot, base_file, threshold, norm=norm, drawn=drawn, turn=turn
         )
 
     def samples(self, slot: int, part: Samples | None = None) -> Samples:
-        """Its training set in a slot, or a `part` of it, with its faults applied."""
+        """The instance's training set in a slot, or a `part` of it, with its faults applied."""
         return self._batch.samples(self._instance, slot, part)
 
     def restrict(self, samples: Samples) -> None:
@@ -46,21 +46,21 @@ class OwnTraining:
         self._batch.restrict(self._instance, samples)
 
     def renew(self, samples: Samples, global_set: Samples) -> None:
-        """Take the training set and the G of its next round."""
+        """Set the training set and the shared validation set for the next round."""
         self._batch.renew(self._instance, samples, global_set)
 
     def follow(self, before: ChainState, core: Core, after: ChainState) -> None:
-        """Carry its client momentum, or the state of a user's loop, over a block."""
+        """Carry the client momentum, or the state of a custom loop, over a block."""
         self._batch.states.follow(self._instance, before, core, after)
 
     # As an attacker
 
     def poisonings(self, slot: int) -> list[Poisoning]:
-        """Its attacks in a slot; none if it is honest."""
+        """The instance's attacks in a slot; none if it is honest."""
         return self._batch.poisonings(self._instance, slot)
 
     def without_attacks(self) -> "OwnTraining":
-        """Its training in a round in which it holds back its attacks."""
+        """The instance's training for a round in which it holds back its attacks."""
         return OwnTraining(self._batch.without_attacks(self._instance), self._instance)
 
     def agreed_authors(self, slot: int) -> Set[NodeId] | None:

@@ -20,7 +20,7 @@ from .local_data import LocalData
 from .trainer import TrainedUpdate
 
 _WIDENING = 12
-"""The factor on the randomness of the fault `long-randomness`: enough to spoil a sum of five."""
+"""The factor by which the `long-randomness` fault scales randomness; it spoils a sum of five."""
 
 
 class OwnRandomness:
@@ -45,7 +45,7 @@ class Prover:
     def __init__(
         self, data: LocalData, rules: RoundRules, randomness: OwnRandomness, *, widens: bool = False
     ) -> None:
-        """A cheat that `widens` draws the randomness of its commitments too wide."""
+        """With `widens`, an attacker draws the randomness of its commitments too wide."""
         self._data = data
         self._rules = rules
         self._randomness = randomness
@@ -108,7 +108,7 @@ class Prover:
 
 
 def commit_widely(params: Params, values: Ints, randomness: bytes) -> Opening:
-    """Commit as `commit` does, with the randomness of the fault `long-randomness`."""
+    """Commit as `commit` does, with the randomness of the `long-randomness` fault."""
     payload = commit(params, values, randomness).payload
     payload[:, params.width :] *= _WIDENING
     return commit_payload(params, payload)

@@ -21,35 +21,35 @@ from tclearn.ledger.rule_notes import UpdateWeights
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """The origin of an update."""
+    """How an update came about, as only its author and the observer know it."""
 
     norm: float
     """The Euclidean norm after training and attack; NaN if an entry is NaN."""
     sent_norm: float
     """The norm as submitted: with norm proofs, after clipping and rounding to integers."""
     over_bound: bool
-    """Whether it exceeded the norm bound; it was then clipped, unless it is forged."""
+    """Whether the update exceeded the norm bound; it was then clipped, unless it is forged."""
     poisoned: bool
-    """Whether its author attacked."""
+    """Whether the update's author attacked."""
     forged: bool
-    """Whether its author ignored the norm bound."""
+    """Whether the update's author ignored the norm bound."""
     integers: NDArray[np.int64] | None = field(default=None, repr=False, compare=False)
-    """The same in integers, int64[n_params], where norms are proven; no table keeps it."""
+    """The submitted update in integers, int64[n_params], if norms are proven; no table keeps it."""
     statistics_norm: float | None = None
     """The part of `norm` that running statistics have; None for a model without them."""
     rounding_error: float = 0.0
     """The distance of the integers from the clipped update, as a share of its norm."""
     diverged: bool = False
-    """Whether its training gave values that are not finite."""
+    """Whether training gave values that are not finite."""
     lacks_consent: bool = False
-    """Whether it was trained on records whose consent was withdrawn."""
+    """Whether the update was trained on records whose consent was withdrawn."""
     kept_share: float = 1.0
     """The share of the trained update's length that its author kept for the step limit."""
     whole_loss: int | None = None
     """If the trained update was too long, the score on G that its whole form would lose, in
     millionths; None if that was not measured."""
     is_whole_harmful: bool = False
-    """Whether that loss exceeds the tolerance on G."""
+    """Whether `whole_loss` exceeds the tolerance on the shared validation set G."""
 
 
 @unique
@@ -68,24 +68,24 @@ class UpdateOutcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class UpdateRow:
-    """One update."""
+    """One submitted update, as a row of the result tables."""
 
     slot: int
     instance: str
     origin: Origin
     refused_by: tuple[str, ...]
-    """The instances that found its proof invalid."""
+    """The instances that found the update's proof invalid."""
     fate: UpdateOutcome
     is_postponed: bool
-    """Whether its slot postponed the round, so that it could not enter a model."""
+    """Whether the update's slot postponed the round, so that it could not enter a model."""
     weight: float | None = None
-    """Its weight in the step of its candidate; None if the rules have reported none."""
+    """The update's weight in the step of its candidate; None if the rules have reported none."""
     dropped_from: UpdateOutcome | None = None
-    """If its weight is 0, the outcome of that candidate."""
+    """The outcome of the candidate in which the update had weight 0; otherwise None."""
 
     @property
     def listed_fate(self) -> UpdateOutcome:
-        """Its fate as the blocks show it, which do not know the weights."""
+        """The update's outcome as the blocks show it, which do not record the weights."""
         return self.dropped_from or self.fate
 
 

@@ -1,4 +1,4 @@
-"""From a candidate model to a hospital's verdict.
+"""Validates a candidate model, which gives a hospital's verdict on it.
 
 Start with `validator.py`.
 """

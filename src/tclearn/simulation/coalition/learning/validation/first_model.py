@@ -1,7 +1,8 @@
-"""Decides what votes compare a candidate with while no model is accepted.
+"""Decides what a candidate is compared with until the first one is accepted.
 
 A pretrained first model is protected like an accepted one. Random weights only set a floor: if they
-happen to score well on G, they would block every round of honest training. No score tells the two
+happen to score well on the shared validation set G, they would block every round of honest
+training. No score tells the two
 apart, so the seed does.
 """
 
@@ -35,7 +36,7 @@ def is_reference(plan: TrainingPlan, file: bytes) -> bool:
 
 
 def find_floor(plan: TrainingPlan, file: bytes) -> int:
-    """The score on G that stands for the best one while the first model is no reference.
+    """The score on G that candidates are held to if the first model is not pretrained.
 
     Random weights may be lucky, and a slow learner starts below a constant, so it is the lower of
     these two scores, in millionths.
@@ -51,7 +52,7 @@ def find_floor(plan: TrainingPlan, file: bytes) -> int:
 
 
 def score_constant(plan: TrainingPlan, samples: Samples, score: Score) -> int | None:
-    """Score the prediction that fits G without seeing any feature, in millionths; or None."""
+    """The score, in millionths, of the constant prediction that fits G best; or None."""
     spec = plan.model
     output = spec.task.constant_output(plan.global_set.truth, spec.output_shape)
     try:
@@ -65,12 +66,12 @@ def _lowers_score_on_purpose(plan: TrainingPlan) -> bool:
 
 
 def _is_pretrained(spec: ModelSpec, file: bytes) -> bool:
-    """Whether a module that was built from another seed is the model in this file too."""
+    """Whether the model in this file is independent of the seed, and so is pretrained."""
     if spec.net is None:
         return False
     if spec.net.ignores_seed is not None:
         return spec.net.ignores_seed
-    # Earlier releases compare the weights, although those of an adapter are random.
+    # Without that flag, compare the weights, although those of an adapter are random.
     first = from_bytes(spec, file)
     other = spec.net.read(spec.net.module)
     return all(torch.equal(first[name], other[name]) for name in first)

@@ -1,4 +1,4 @@
-"""One hospital's validation of candidate models, on G and on its own L.
+"""One hospital's validation of candidates, on the shared validation set G and its local set L.
 
 A `Validator` is a value, like the state of the chain that it follows: each `with_` method returns
 the validator for the next candidate. An audit can therefore follow both branches of a fork.
@@ -36,7 +36,7 @@ from .first_model import find_floor, is_reference
 FIRST_THRESHOLD: Final = AcceptanceThreshold(best_global_ppm=0, last_local_ppm=0)
 """The threshold before any model is known, which every score reaches."""
 _ESTIMATES_MAX: Final = 2
-"""Scores on L that are remembered: those of the current model and of one candidate."""
+"""The number of cached scores on L: those of the current model and of one candidate."""
 
 
 def stated_scores(validation: Validation) -> dict[str, int]:
@@ -50,9 +50,9 @@ class Validator:
     """Decides for one hospital whether a candidate is good enough to follow the current model."""
 
     plan: TrainingPlan
-    """G, and the checks and tolerances for candidates."""
+    """The training plan, with G and the checks and tolerances for candidates."""
     local_set: Samples
-    """The hospital's own L."""
+    """The hospital's local validation set L."""
     threshold: AcceptanceThreshold = FIRST_THRESHOLD
     """What the next candidate must reach."""
     _on_l: dict[bytes, Estimate] = field(default_factory=dict, init=False, repr=False)
