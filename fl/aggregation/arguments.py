@@ -1,7 +1,7 @@
-"""The checks of the values in `combination.arguments`. They need no torch.
+"""Checks the values in `combination.arguments`, without importing torch.
 
-A check gets a value, and what its rule tolerates if all updates arrive. It returns what was
-expected, or None if the value is valid.
+A check receives a value, and its rule's fault tolerance when all updates arrive. It returns a
+description of the expected value, or None if the value is valid.
 """
 
 from collections.abc import Callable

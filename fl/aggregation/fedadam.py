@@ -24,7 +24,8 @@ _Vector = NDArray[np.float64]
 _GROWTH_MAX: Final = 2.0
 """An aggregate is clipped to this multiple of the joint norm of the earlier, decayed ones."""
 _STALE_RATIO: Final = 3.0
-"""The moments start anew if the root of the second one is this many times an aggregate's norm."""
+"""The moments are reset if the root of the second moment exceeds an aggregate's norm by this
+factor."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,9 +38,10 @@ class FedAdam:
     beta2: float
     """The decay of the second moment."""
     tau: float
-    """Added to the root of the second moment."""
+    """The constant that is added to the square root of the second moment."""
     limits_moments: bool = True
-    """False up to release 0.3.0, where every aggregate enters the moments in full."""
+    """Whether the two limits of `_limit` apply; otherwise every aggregate enters the moments in
+    full."""
 
     def advance(
         self, spec: ModelSpec, base_file: bytes, aggregate: torch.Tensor, *, retry: bool
@@ -51,7 +53,7 @@ class FedAdam:
         step again. Running statistics always change by the plain aggregate.
 
         Raises:
-            WeightsError: The base holds no model of ours.
+            WeightsError: `base_file` is not a valid model file for `spec`.
         """
         weights, moments = read_with_extras(spec, base_file)
         first, second = (moments[name].numpy().astype(np.float64) for name in MOMENTS)

@@ -17,7 +17,7 @@ _ROWS_MIN: Final[Mapping[object, tuple[int, int]]] = {
     "multi-krum": (2, 3),
     "bulyan": (4, 3),
 }
-"""The a and b of each rule that needs a·f + b rows."""
+"""The pair (a, b) for each rule that needs a·f + b rows."""
 
 UNWEIGHTED_RULES: Final = ("mean", "geometric-median", "centred-clipping")
 """The built-in rules that do not report the weight of each update."""
@@ -33,11 +33,11 @@ class RuleTolerance(NamedTuple):
 
     rule: str
     row_count: int
-    """The number of rows that it gets."""
+    """The number of rows that the rule receives."""
     faulty: int
-    """The f with which it runs."""
+    """The number f of Byzantine rows that the rule is run with."""
     updates_min: int
-    """The fewest updates with which it still runs with that f."""
+    """The fewest updates that must arrive for the rule to keep this f."""
 
     def describe(self, declared: int) -> str:
         """Say how the rule falls short of the declared f."""
@@ -53,13 +53,13 @@ def uses_faulty(rule: str) -> bool:
 
 
 def count_rows_min(rule: object, faulty: int) -> int:
-    """The fewest rows with which a rule tolerates so many Byzantine ones."""
+    """The fewest rows with which a rule tolerates `faulty` Byzantine ones."""
     factor, offset = _ROWS_MIN.get(rule, (0, 1))
     return factor * faulty + offset
 
 
 def fit_faulty(rule: object, row_count: int, faulty: int) -> int:
-    """The largest f, up to `faulty`, that a rule tolerates among so many rows."""
+    """The largest f, up to `faulty`, that a rule tolerates among `row_count` rows."""
     while faulty and row_count < count_rows_min(rule, faulty):
         faulty -= 1
     return faulty

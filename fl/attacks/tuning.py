@@ -51,13 +51,13 @@ def search_strength(
     """
     gains = [gain_at(strength) for strength in strengths]
     largest = max(gains)
-    place = gains.index(largest)
-    best = strengths[place]
+    index = gains.index(largest)
+    best = strengths[index]
     if best == strengths[-1]:
         return best
 
     # The gain usually grows until a rule drops the update, so the best lies at that edge.
-    too_strong = strengths[place + 1]
+    too_strong = strengths[index + 1]
     for _ in range(_BISECTIONS):
         middle = (best + too_strong) / 2
         gain = gain_at(middle)

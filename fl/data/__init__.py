@@ -3,6 +3,10 @@
 Start with `dataset`, the rows as they were measured. `sources` reads them, `splits` divides them,
 and `preprocessing` makes the features of a `cohort`. `images/` reads pictures and volumes, and
 `advice/` finds likely mistakes. Nothing here needs torch.
+
+The sets are the shared validation set G, the test set T, the public root set, and each hospital's
+training set and local validation set L. A "site" is where a row was measured, a "gap" is a missing
+value, and a "remark" is a warning about the data.
 """
 
 from .builtin_datasets import breast_cancer

@@ -14,7 +14,7 @@ from .dataset import Dataset
 
 PEOPLE: Final = 600
 VISITS: Final = 4
-"""Visits of each, one and a half years apart."""
+"""The number of visits per person, one and a half years apart."""
 SEED: Final = 2010
 
 _NAMES: Final = ("M/F", "Age", "EDUC", "SES", "MMSE", "eTIV", "nWBV", "ASF")

@@ -29,12 +29,12 @@ from .mapped import BLOCK_BYTES, gather, row_blocks
 from .merged_sites import name_sites
 
 SIZE_BYTES_MAX = 4 * 2**30
-"""Of all members, unpacked."""
+"""The largest total size of a file's arrays, unpacked."""
 ROW_COUNT_MAX = 10_000_000
 ROW_COUNT_MIN = 20
 CLASS_COUNT_MAX = 256
 CHANNELS_MAX: Final = 4
-"""Colours of an image; a volume has more slices."""
+"""The most colour channels of an image; a longer axis holds the slices of a volume."""
 
 _WRONG_LENGTH: Final = "does not have the length stated in its header; fetch the file again"
 
@@ -51,7 +51,7 @@ class _SetNames(NamedTuple):
     rows: str
     labels: str
     prefix: str
-    """What stands before `targets`, `sites` and `patients`."""
+    """The prefix of the set's `targets`, `sites` and `patients` arrays."""
     reserved: int
     """The set for which the file reserves the rows."""
 
@@ -69,7 +69,7 @@ _FORMS: Final = (
 
 
 class _MemberError(Exception):
-    """A member is no usable array; the message is to follow its name."""
+    """A member of the archive is not a usable array; the message follows the member's name."""
 
 
 class _Part(NamedTuple):
@@ -77,22 +77,22 @@ class _Part(NamedTuple):
 
     path: Path
     name: str
-    """The array of the rows."""
+    """The name of the array that holds the rows."""
     values: _Array
     """[n, …], channels before the sides of an image."""
     shape: tuple[int, ...]
-    """Of an image; empty where a row is none."""
+    """The shape of one image; empty if the rows are not images."""
     labels: _Array
     """[n], numbers or text; all 0 if there are targets."""
     targets: _Array | None
     sites: _Array | None
     patients: _Array | None
     reserved: int
-    """The set for which the file reserves them."""
+    """The set for which the file reserves these rows: `FREE`, `FOR_G` or `FOR_T`."""
 
     @property
     def pixel_max(self) -> int:
-        """The divisor of its values."""
+        """The number by which the values are divided: 255 for bytes of images, and otherwise 1."""
         return 255 if self.values.dtype == np.uint8 and self.name != "features" else 1
 
 
@@ -116,7 +116,7 @@ def read_npz(
         DataError: One sentence with the file, the member and the remedy.
     """
     parts: list[_Part] = []
-    places: list[_Array] = []
+    site_arrays: list[_Array] = []
     remarks = []
     for site, path in files.items():
         arrays = read_arrays(path)
@@ -128,10 +128,10 @@ def read_npz(
             )
         parts += file_parts
         if len(files) > 1:
-            places += [np.full(len(part.labels), site) for part in file_parts]
+            site_arrays += [np.full(len(part.labels), site) for part in file_parts]
         elif file_parts[0].sites is not None or _in_all(file_parts, "sites"):
-            places += [part.sites for part in file_parts if part.sites is not None]
-    sites = _read_sites(parts[0].path, places, merge or {}, semantics) if places else None
+            site_arrays += [part.sites for part in file_parts if part.sites is not None]
+    sites = _read_sites(parts[0].path, site_arrays, merge or {}, semantics) if site_arrays else None
     if sites is not None and len(files) == 1:
         sites = _add_held_out_sites(sites, parts)
     return replace(_join_parts(name, parts, sites, semantics), remarks=tuple(remarks))
@@ -279,7 +279,7 @@ def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> lis
         else:
             values, shape = _rows(path, name, arrays.pop(name), targets)
         columns = {"labels": labels, "sites": f"{prefix}sites", "patients": f"{prefix}patients"}
-        beside = {
+        per_row = {
             role: _column(path, member, arrays.pop(member), len(values))
             for role, member in columns.items()
             if member in arrays
@@ -290,10 +290,10 @@ def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> lis
                 name=name,
                 values=values,
                 shape=shape,
-                labels=beside.get("labels", np.zeros(len(values), np.int64)),
+                labels=per_row.get("labels", np.zeros(len(values), np.int64)),
                 targets=None if targets is None else _targets(path, targets, len(values)),
-                sites=beside.get("sites"),
-                patients=beside.get("patients"),
+                sites=per_row.get("sites"),
+                patients=per_row.get("patients"),
                 reserved=reserved,
             )
         )
@@ -485,21 +485,23 @@ def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
 
 
 def _number_patients(parts: Sequence[_Part], sites: Labels | None) -> Labels | None:
-    """Return whose row each is; every file counts its patients by itself."""
+    """Return the patient number of each row; ids of different files are different patients."""
     if not _in_all(parts, "patients"):
         return None
     per_file, count = [], 0
     for path in dict.fromkeys(part.path for part in parts):
-        there = [part.patients for part in parts if part.path == path and part.patients is not None]
-        codes = _names(path, "patients", there).codes
+        id_arrays = [
+            part.patients for part in parts if part.path == path and part.patients is not None
+        ]
+        codes = _names(path, "patients", id_arrays).codes
         per_file.append(codes + count)
         count += int(codes.max()) + 1
-    whose = np.concatenate(per_file)
+    patients = np.concatenate(per_file)
     if sites is not None:
-        _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
+        _, first, of_rows = np.unique(patients, return_index=True, return_inverse=True)
         for row in np.flatnonzero(sites != sites[first[of_rows]])[:1].tolist():
             raise DataError(
                 f"{parts[0].path}: the patient of row {row + 1} is at another site in row "
                 f"{first[of_rows[row]] + 1}; assign each patient to one site"
             )
-    return whose
+    return patients

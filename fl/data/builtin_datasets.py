@@ -30,7 +30,7 @@ HEART: Final = TableSpec(
     missing_where={"chol": ("0",), "trestbps": ("0",)},  # of a living patient neither is 0
     categories=("cp", "restecg", "slope", "thal"),
 )
-"""The classes: any degree of disease against none."""
+"""The column rules of the heart disease files; the classes are any degree of disease, and none."""
 
 OASIS: Final = TableSpec(
     label="Group",

@@ -1,4 +1,4 @@
-"""A data set divided over hospitals and ready to learn from."""
+"""A data set that is split among hospitals and preprocessed, ready for training."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -19,55 +19,56 @@ class Share:
     """The private data of one hospital."""
 
     train: Samples
-    """The samples it learns from."""
+    """The hospital's training set."""
     local: Samples
-    """L: the samples it judges candidates on, never trained on."""
+    """The local validation set L, on which the hospital validates candidates and never trains."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Cohort:
-    """A data set after its division, made ready by what is known of G."""
+    """A data set that has been split and preprocessed."""
 
     dataset: str
     """The name of the data set."""
     class_names: tuple[str, ...]
     """One name per class index."""
     feature_names: Sequence[str]
-    """One name per column of the features as they are learned from."""
+    """The name of each feature after preprocessing."""
     global_set: Samples
-    """G: shared by all hospitals, and never trained on."""
+    """The shared validation set G, which all hospitals hold and never train on."""
     shares: tuple[Share, ...]
-    """One per hospital."""
+    """The private data of each hospital."""
     test_set: Samples
-    """T: what results are reported on; it enters no message, no ledger and no decision."""
+    """The test set T, on which results are reported; it enters no message, ledger or decision."""
     root_set: Samples
-    """A few samples that every hospital may train on; usually none."""
+    """The root set: a few public samples that every hospital may train on; usually empty."""
     image_shape: tuple[int, ...] = ()
-    """Channels, height and width of a sample that is an image; empty where it is none."""
+    """The channels, height and width of an image; empty if the samples are not images."""
     expert_sets: tuple[Samples, ...] = ()
-    """By hospital, the patients on whom only its experts rate models; as a rule none."""
+    """For each hospital, the patients on whom only its experts rate models; usually empty."""
     task: Task = CLASSIFICATION
-    """What is learned, with its constants from G."""
+    """The learning task, with its constants fitted on G."""
     output_shape: tuple[int, ...] = ()
     """The shape of a model's output for one row."""
     target_names: tuple[str, ...] = ()
     """The names of the target columns, or of the labels in a mask."""
     row_counts: RowCounts | None = None
-    """What became of the rows of the data set."""
+    """How many rows of the data set were read, dropped and used."""
     sites: Labels | None = None
     """The site of each row of the data set, an index into `site_names`; None without sites."""
     site_names: tuple[str, ...] = ()
     given_sets: tuple[str, ...] = ()
-    """Those of "G" and "T" whose rows the data set names, so that no seed changes them."""
+    """The names of the sets ("G", "T") whose rows the data set fixes, so that no seed changes
+    them."""
     pooled_columns: tuple[str, ...] = ()
     """The columns whose rare categories share one feature."""
     preprocessing: FittedPreprocessing | None = None
-    """How the features were made, without any row."""
+    """The fitted preprocessing, without any patient's row."""
     marker_remarks: tuple[str, ...] = ()
     """The data set's remarks on missing values."""
 
     def describe_inputs(self) -> ModelInputs | None:
-        """Return how a new patient gets these features; None for very many single pixels."""
+        """Return the preprocessing for new patients; None for large images scaled per pixel."""
         fitted = self.preprocessing
         if fitted is None:
             return None
@@ -97,7 +98,7 @@ def split(
 def fit_on_division(
     dataset: Dataset, division: Division, preparation: Preparation = DEFAULT_PREPARATION
 ) -> FittedPreprocessing:
-    """Return how the features of a divided data set are made ready.
+    """Fit the preprocessing on G, or on the hospitals' training sets, as `preparation` says.
 
     Raises:
         DataError: A column has no value where the preparation looks.
@@ -112,26 +113,26 @@ def fit_on_division(
 def build_cohort(
     dataset: Dataset, division: Division, preparation: Preparation = DEFAULT_PREPARATION
 ) -> Cohort:
-    """Make the features of a divided data set ready to learn from.
+    """Preprocess the sets of a split data set.
 
     Raises:
         DataError: A column has no value where the preparation looks.
     """
-    ready = fit_on_division(dataset, division, preparation)
+    fitted = fit_on_division(dataset, division, preparation)
     has_series_gaps = dataset.is_time_series and dataset.gaps(slice(None)).any()
-    is_imputed = ready.columns is not None or has_series_gaps
+    is_imputed = fitted.columns is not None or has_series_gaps
     missing = np.isnan(dataset.measurements).mean(axis=1) if is_imputed else None
 
     def take(rows: Rows) -> Samples:
         gaps = None if missing is None else missing[rows]
-        return dataset.samples(rows, ready.lazy_features(rows), gaps)
+        return dataset.samples(rows, fitted.lazy_features(rows), gaps)
 
     reserved = () if dataset.reserved is None else dataset.reserved
     global_set = take(division.global_rows)
     return Cohort(
         dataset.name,
         dataset.class_names,
-        ready.names,
+        fitted.names,
         global_set,
         tuple(Share(take(train), take(local)) for train, local in division.hospitals),
         take(division.test_rows),
@@ -144,7 +145,7 @@ def build_cohort(
         sites=dataset.sites,
         site_names=dataset.site_names,
         given_sets=tuple(name for name, mark in (("G", FOR_G), ("T", FOR_T)) if mark in reserved),
-        pooled_columns=ready.pooled,
+        pooled_columns=fitted.pooled,
         marker_remarks=dataset.marker_remarks,
-        preprocessing=ready.without_rows(),
+        preprocessing=fitted.without_rows(),
     )

@@ -32,7 +32,7 @@ from .targets import find_missing, read_targets
 
 ROW_COUNT_MIN: Final = 20
 CATEGORY_COUNT_MAX: Final = 1000
-"""Categories of one column, each of which becomes a feature."""
+"""The most categories of one column; each becomes a feature."""
 
 
 def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Dataset:
@@ -52,9 +52,9 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         _check_alike(first, table, spec)
     whole = list(tables.values())
     tables = {site: drop_incomplete_rows(table, spec) for site, table in tables.items()}
-    each = list(tables.values())
-    features = () if spec.image else list_features(each[0], spec)
-    count = sum(map(len, each))
+    complete = list(tables.values())
+    features = () if spec.image else list_features(complete[0], spec)
+    count = sum(map(len, complete))
     if count < ROW_COUNT_MIN:
         check_complete_rows(whole, spec)
     check_length(first.path, count)
@@ -62,31 +62,33 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     categories: dict[int, tuple[str, ...]] = {}
     rules = {index: spec.rule(feature) for index, feature in enumerate(features)}
     merges: list[str] = []
-    shown = [cache(partial(infer_decimal_separator, table)) for table in each]
+    separators = [cache(partial(infer_decimal_separator, table)) for table in complete]
     for index, feature in enumerate(features):
-        if feature in spec.categories or any(feature in table.categories for table in each):
+        if feature in spec.categories or any(feature in table.categories for table in complete):
             measurements[:, index], categories[index], written = encode_categories(
-                each, feature, spec
+                complete, feature, spec
             )
             merges += remark_on_merges(feature, written)
         else:
-            measurements[:, index], rules[index] = read_numbers(each, feature, spec, shown)
+            measurements[:, index], rules[index] = read_numbers(complete, feature, spec, separators)
         if spec.semantics.keeps_meaning_of_cells:
             rules[index] = replace(rules[index], codebook=first.codebooks.get(feature, Codebook()))
         if spec.semantics.follows_declarations:
-            ranges = {own for table in each for own in table.missing_ranges.get(feature, ())}
+            ranges = {own for table in complete for own in table.missing_ranges.get(feature, ())}
             column, names = measurements[:, index], categories.get(index)
             rules[index] = _with_ranges(rules[index], sorted(ranges), column, names)
-    places, site_names = read_sites(tables, spec)
+    sites, site_names = read_sites(tables, spec)
     labels: Labels = np.zeros(count, np.int64)
     class_names: tuple[str, ...] = ("",)
     if spec.label:
-        labels, class_names = read_classes(each, spec, places, site_names)
+        labels, class_names = read_classes(complete, spec, sites, site_names)
     are_words = bool(spec.label) and any(as_number(text) is None for text in class_names)
-    whose, unknown = read_patients(each, spec, places, site_names)
-    days, odd_days = (None, ()) if spec.arrival is None else _read_days(each, spec.arrival, spec)
-    reserved, overlaps = read_reserved(tables, spec, whose)
-    targets = read_targets(each, spec, shown) if spec.targets else None
+    patients, unknown = read_patients(complete, spec, sites, site_names)
+    days, odd_days = (
+        (None, ()) if spec.arrival is None else _read_days(complete, spec.arrival, spec)
+    )
+    reserved, overlaps = read_reserved(tables, spec, patients)
+    targets = read_targets(complete, spec, separators) if spec.targets else None
     options = {"encoding": spec.encoding, "sheet": spec.sheet}
     return Dataset(
         name,
@@ -95,16 +97,16 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         features,
         class_names,
         categories,
-        places,
+        sites,
         site_names,
-        whose,
+        patients,
         has_doubtful_ids=bool(unknown),
         reserved=reserved,
         has_public_source=bool(spec.public),
         has_alphabetical_classes=are_words and not spec.positive,
         targets=targets,
         target_names=spec.targets,
-        remarks=(*_remarks(each), *merges, *unknown, *odd_days, *overlaps),
+        remarks=(*_remarks(complete), *merges, *unknown, *odd_days, *overlaps),
         rules=rules,
         days=days,
         dropped_rows=sum(map(len, whole)) - count,
@@ -228,7 +230,7 @@ def _check_alike(first: Table, other: Table, spec: TableSpec) -> None:
 
 
 def drop_incomplete_rows(table: Table, spec: TableSpec) -> Table:
-    """Leave out the rows that lack what each row is to have, and the index."""
+    """Drop the rows that lack a column of `spec.drop_rows`; note skipped index columns."""
     for name in spec.drop_rows:
         table.check(name, "column for data.missing.drop_rows")
         missing = find_missing(table, name, spec)
@@ -306,7 +308,7 @@ def encode_categories(
 
 
 def _read_categories(tables: Sequence[Table], name: str, spec: TableSpec) -> list[Names]:
-    """Return the names in each table. Beside a marker such as 99.9, the code 99.90 stays."""
+    """Return the categories in each table. A marker such as 99.9 does not match the code 99.90."""
     gaps = spec.gaps(name)
     parts = [read_names(table.cells(name), gaps) for table in tables]
     marked = {text for part in parts for text in part.missing if text}

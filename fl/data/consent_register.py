@@ -29,7 +29,7 @@ _OPTED: Final = frozenset({"opt", "opted"})
 _HEADING_WORDS: Final = _CONSENT | _STATUS | _GIVEN | _WITHDRAWN
 
 Cells = Mapping[int, str]
-"""A column, by line."""
+"""The cells of a column, by line number."""
 
 
 def find_withdrawn_lines(file: Path, columns: Mapping[str, Cells]) -> list[int] | None:
@@ -63,19 +63,19 @@ def find_withdrawn_lines(file: Path, columns: Mapping[str, Cells]) -> list[int] 
 def _read_statuses(file: Path, name: str, cells: Cells) -> list[int] | None:
     """Return the lines that a column marks as withdrawn; None if it holds no status."""
     words = split_words(name)
-    stated = {line: _is_withdrawn(cell, words) for line, cell in cells.items()}
-    values = list(stated.values())
+    withdrawn_by_line = {line: _is_withdrawn(cell, words) for line, cell in cells.items()}
+    values = list(withdrawn_by_line.values())
     is_named = bool(words & _CONSENT) and words <= _HEADING_WORDS
     texts = {cell for cell in cells.values() if cell and not looks_like_date(cell)}
     is_flag = True in values and _says_withdrawn(words)
     is_mostly_status = False in values or 2 * values.count(True) > len(values)
     if not (is_mostly_status or is_flag or (is_named and texts)):
         return None
-    for line, is_withdrawn in stated.items():
+    for line, is_withdrawn in withdrawn_by_line.items():
         is_unticked = not cells[line] and _says_withdrawn(words) and not words & _GIVEN
         if is_withdrawn is None and not is_unticked:
             raise DataError(f"{file}, line {line}, column {name!r}: expected given or withdrawn")
-    return [line for line, is_withdrawn in stated.items() if is_withdrawn]
+    return [line for line, is_withdrawn in withdrawn_by_line.items() if is_withdrawn]
 
 
 def _is_withdrawn(cell: str, heading: set[str]) -> bool | None:
@@ -122,7 +122,10 @@ def _refuse_unclear_answers(
 
 
 def _refuse_dates_as_status(file: Path, columns: Mapping[str, Cells]) -> None:
-    """A row without a date of withdrawal may be a patient who stays, or an undated request."""
+    """Reject a column of withdrawal dates that has empty cells.
+
+    An undated row may be a patient who stays, or an undated request.
+    """
     for name, cells in columns.items():
         undated = [line for line, cell in cells.items() if not cell]
         if (
@@ -137,7 +140,7 @@ def _refuse_dates_as_status(file: Path, columns: Mapping[str, Cells]) -> None:
 
 
 def _refuse_empty_status(file: Path, columns: Mapping[str, Cells]) -> None:
-    """A register in which nobody is ticked would pass for a list, and withdraw everyone."""
+    """Reject an empty status column: the register would pass for a list, and withdraw everyone."""
     for name, cells in columns.items():
         words = split_words(name)
         is_status = words and words <= _HEADING_WORDS | _OPTED | {"out", "optout", "on", "date"}

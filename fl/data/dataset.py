@@ -1,8 +1,8 @@
-"""Labelled rows as they were measured, and the commitment to samples.
+"""A data set as it was measured, the samples that models receive, and their digest.
 
-Nothing here reads, divides or scales data: `fl.readers` and `arrays` read, `division` divides,
-`preparation` scales. Source: Macq 2021 (learning sets are blocks of data, committed to
-before use).
+Nothing here reads, splits or scales data: `fl.readers` and `arrays` read, `splits` divides, and
+`preprocessing` scales. G is the shared validation set, and T the test set. Source: Macq 2021
+(learning sets are blocks of data, committed to before use).
 """
 
 import hashlib
@@ -27,10 +27,10 @@ Features = npt.NDArray[np.float32]
 Measurements = npt.NDArray[np.float64]
 Labels = npt.NDArray[np.int64]
 Rows = npt.NDArray[np.int64]
-"""Numbers of rows, from 0."""
+"""Row indices, from 0."""
 Normalisation = Literal["image", "channel", "ct"]
-"""Whose mean and deviation a channel loses: its own in each image, that of all fitted rows, or that
-of their labelled pixels."""
+"""Where the mean and standard deviation that standardise a channel come from: each image itself
+(`image`), all fitted rows (`channel`), or their labelled pixels (`ct`)."""
 
 EAGER_BYTES_MAX: Final = 2**26
 """The float32 features of all images of a data set are kept in memory up to this size."""
@@ -41,7 +41,7 @@ class Samples:
     """Rows of features with a class each; the arrays are seen through read-only views."""
 
     features: AnyFeatures
-    """float32[n, d]; of many images, they are computed when they are read."""
+    """float32[n, d]; for a large set of images, they are computed when they are read."""
     labels: Labels
     """int64[n], a class index from 0."""
     patients: Labels | None = None
@@ -114,8 +114,8 @@ class PixelNames(Sequence[str]):
     @overload
     def __getitem__(self, index: slice) -> Sequence[str]: ...
     def __getitem__(self, index: int | slice) -> str | Sequence[str]:
-        chosen = range(self.length)[index]
-        return f"x{chosen}" if isinstance(chosen, int) else [f"x{each}" for each in chosen]
+        numbers = range(self.length)[index]
+        return f"x{numbers}" if isinstance(numbers, int) else [f"x{each}" for each in numbers]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -123,11 +123,11 @@ class Dataset:
     """Rows as they were measured, in the order of the source, with names of columns and classes."""
 
     name: str
-    """Where the rows come from: a data set's name or a file's."""
+    """The name of the built-in data set or of the file."""
     measurements: npt.NDArray[Any]
-    """[n, d], not scaled, float64 where rows come from a table: a large mean would take the digits
-    of a smaller type. NaN where a value is missing; in a column of categories the number of the
-    category. Arrays keep their type: pixels are bytes."""
+    """The unscaled values, [n, d]. A table gives float64, because a column with a large mean would
+    lose digits in a smaller type. A missing value is NaN, and a category is its index. Arrays keep
+    their type, so pixels are bytes."""
     labels: Labels
     """int64[n], a class index from 0."""
     feature_names: Sequence[str]
@@ -137,17 +137,20 @@ class Dataset:
     categories: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     """The names of the categories, by the number of their column."""
     sites: Labels | None = None
-    """int64[n], where a row was measured: an index into `site_names`; None where nothing says
-    it."""
+    """int64[n], the site of each row as an index into `site_names`; None if the data have no
+    sites."""
     site_names: tuple[str, ...] = ()
     """One name per site."""
     patients: Labels | None = None
-    """int64[n], whose row it is; None where nothing says it, and rows are taken for patients."""
+    """int64[n], the patient of each row; None without patient ids, when each row counts as a
+    patient."""
     reserved: npt.NDArray[np.int8] | None = None
-    """int8[n]: `FREE`, or the set that the file keeps a row for; None where it keeps none."""
+    """int8[n], the set for which the file reserves each row, or `FREE`; None if it reserves
+    none."""
 
     image_shape: tuple[int, ...] = ()
-    """Channels, then the two or three sides, where a row is an image; empty where it is none."""
+    """The channels and the two or three spatial sizes of an image; empty if the rows are not
+    images."""
     pixel_max: int = 1
     """The divisor of the measurements: 255 for bytes of images."""
     remarks: tuple[str, ...] = ()
@@ -163,28 +166,30 @@ class Dataset:
     target_names: tuple[str, ...] = ()
     """The names of the target columns, or of the labels in a mask."""
     task: Task = CLASSIFICATION
-    """What is learned from the rows."""
+    """The learning task."""
     dropped_rows: int = 0
     """How many rows of the files were left out because they lack a required value."""
     normalisation: Normalisation | None = None
-    """How its images are standardised by default; None for each column or pixel by itself."""
+    """How images are standardised by default; None to standardise each column or pixel
+    separately."""
     channel_names: tuple[str, ...] = ()
     """The name of each channel of an image, if the files give them; some say how it is scaled."""
     image_names: Sequence[str] = ()
     """The file of each row's image, if it has one."""
     image_profile: ImageProfile = field(default_factory=ImageProfile)
-    """What the files of the images and masks were like."""
+    """The resolution, bit depth and mask values of the original image files."""
     originals: Rows | None = None
     """int64[n], the first row with the same image; None if the images were not compared."""
     has_doubtful_ids: bool = False
-    """Whether a remark doubts the ids of patients, for example because some rows have none."""
+    """Whether there is a warning about the patient ids, for example because some rows have none."""
     has_public_source: bool = False
-    """Whether no rows but those reserved for G may be public, so that they give the root set."""
+    """Whether only the rows reserved for G may be public, so that the root set is drawn from them
+    too."""
     stratifies_by_rarest: bool = True
     """Whether splits rank alphabetical classes by size, and draw a patient with several classes by
     the rarest; otherwise by the last."""
     has_alphabetical_classes: bool = False
-    """Whether only the words in a table's label column give the classes their order."""
+    """Whether the classes are words from a table's label column, in merely alphabetical order."""
     has_declared_positive: bool = False
     """Whether the user has said that the second of its two classes is the positive one."""
     counts_g_outside_t: bool = True
@@ -233,7 +238,7 @@ class Dataset:
 
     @property
     def row_counts(self) -> RowCounts:
-        """The rows of a run in which all are there from the start, and none is withdrawn."""
+        """The row counts of a run without arrivals or withdrawals."""
         dropped = self.dropped_rows
         return RowCounts(read=len(self) + dropped, dropped=dropped, used=len(self))
 
@@ -261,7 +266,7 @@ class Dataset:
         return bool(self.image_shape) and 4 * self.measurements.size > EAGER_BYTES_MAX
 
     def gaps(self, rows: Rows | slice) -> npt.NDArray[np.bool_]:
-        """Return which values of some rows are missing, bool[k, d]; an image lacks none."""
+        """Return which values of some rows are missing, bool[k, d]; images have none."""
         if self.image_shape and not self.is_time_series:
             return np.broadcast_to(False, (len(self.labels[rows]), self.measurements.shape[1]))
         missing: npt.NDArray[np.bool_] = np.isnan(self.measurements[rows])
@@ -269,8 +274,8 @@ class Dataset:
 
     def measured(self, rows: Rows | slice) -> Measurements:
         """Return the measurements of some rows, float64[k, d]."""
-        chosen = self.measurements[rows]
-        return np.asarray(chosen / self.pixel_max if self.pixel_max > 1 else chosen, np.float64)
+        values = self.measurements[rows]
+        return np.asarray(values / self.pixel_max if self.pixel_max > 1 else values, np.float64)
 
 
 FREE, FOR_G, FOR_T = 0, 1, 2

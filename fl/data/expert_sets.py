@@ -16,14 +16,14 @@ def expert_rows(patients: Labels, fraction_ppm: int, rng: np.random.Generator) -
     Raises:
         DataError: The experts or the training would have no patient.
     """
-    drawn = rng.permutation(np.unique(patients))
-    count = len(drawn) * fraction_ppm // 1_000_000
-    if not 0 < count < len(drawn):
+    shuffled = rng.permutation(np.unique(patients))
+    count = len(shuffled) * fraction_ppm // 1_000_000
+    if not 0 < count < len(shuffled):
         raise DataError(
-            f"experts would get {count} of a hospital's {len(drawn)} training patients; "
+            f"experts would get {count} of a hospital's {len(shuffled)} training patients; "
             "both they and the training need at least one"
         )
-    return np.isin(patients, drawn[:count])
+    return np.isin(patients, shuffled[:count])
 
 
 def with_expert_sets(cohort: Cohort, fraction_ppm: int, rng: np.random.Generator) -> Cohort:
@@ -31,8 +31,8 @@ def with_expert_sets(cohort: Cohort, fraction_ppm: int, rng: np.random.Generator
     shares, expert_sets = [], []
     for share in cohort.shares:
         train = share.train
-        whose = np.arange(len(train)) if train.patients is None else train.patients
-        chosen = expert_rows(whose, fraction_ppm, rng)
-        shares.append(Share(train.take(np.flatnonzero(~chosen)), share.local))
-        expert_sets.append(train.take(np.flatnonzero(chosen)))
+        patients = np.arange(len(train)) if train.patients is None else train.patients
+        is_expert = expert_rows(patients, fraction_ppm, rng)
+        shares.append(Share(train.take(np.flatnonzero(~is_expert)), share.local))
+        expert_sets.append(train.take(np.flatnonzero(is_expert)))
     return replace(cohort, shares=tuple(shares), expert_sets=tuple(expert_sets))

@@ -1,4 +1,8 @@
-"""Finds the rows that `data.test` reserves for T, and those that `data.global` makes public."""
+"""Finds the rows that a scenario reserves for testing or for shared validation.
+
+`data.test` selects the test set T. `data.global` selects the shared validation set G, which is
+public.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -137,17 +141,19 @@ def _select_rows(
     texts = sorted({text for part in cells for text in part.texts})
     wanted: set[str] = set()
     for value in values:
-        found = match_loosely(value, texts)
-        if found and semantics.prefers_exact_names:
+        matches = match_loosely(value, texts)
+        if matches and semantics.prefers_exact_names:
             # Too many rows in T cost little, but no site may become public by a similar name.
-            found = match_name(value, texts, any_case=key == "data.test") or found
-            if share_numbers(found):
-                raise DataError(f"{where}: {value!r} of {key} may be any of {format_names(found)}")
-        if not found:
+            matches = match_name(value, texts, any_case=key == "data.test") or matches
+            if share_numbers(matches):
+                raise DataError(
+                    f"{where}: {value!r} of {key} may be any of {format_names(matches)}"
+                )
+        if not matches:
             raise DataError(
                 f"{where}: no row has the value {value!r} of {key}; found {format_names(texts)}"
             )
-        wanted.update(found)
+        wanted.update(matches)
     is_selected = np.concatenate(
         [
             np.isin(part.codes, np.flatnonzero([text in wanted for text in part.texts]))

@@ -43,27 +43,27 @@ def match_names(tables: Sequence[Table], spec: TableSpec) -> list[Table]:
     """Give `AGE` in one file and `age` in another the declared name, or else the first."""
     declared = {*dict(spec.named()), spec.image, spec.mask}
     names = [name for table in tables for name in table.names if name not in table.index]
-    chosen: dict[str, str] = {}
+    renames: dict[str, str] = {}
     for group in group_spellings(names):
         are_two_columns = any(len({*group} & {*table.names}) > 1 for table in tables)
         named = [name for name in group if name in declared]
         if not are_two_columns and len(named) < 2:
-            chosen |= dict.fromkeys(group, min(named or group, key=names.index))
-    return [_rename(table, chosen) for table in tables]
+            renames |= dict.fromkeys(group, min(named or group, key=names.index))
+    return [_rename(table, renames) for table in tables]
 
 
-def _rename(table: Table, chosen: Mapping[str, str]) -> Table:
-    changed = [name for name in table.names if chosen.get(name, name) != name]
+def _rename(table: Table, renames: Mapping[str, str]) -> Table:
+    changed = [name for name in table.names if renames.get(name, name) != name]
     if not changed:
         return table
-    new_names = format_names([chosen[name] for name in changed])
+    new_names = format_names([renames[name] for name in changed])
     return replace(
         table.with_remark(f"it writes {format_names(changed)} for {new_names}"),
-        names=tuple(chosen.get(name, name) for name in table.names),
-        categories=frozenset(chosen.get(name, name) for name in table.categories),
-        labels={chosen.get(name, name): labels for name, labels in table.labels.items()},
-        missing_ranges={chosen.get(name, name): own for name, own in table.missing_ranges.items()},
-        percentages={chosen.get(name, name): cells for name, cells in table.percentages.items()},
+        names=tuple(renames.get(name, name) for name in table.names),
+        categories=frozenset(renames.get(name, name) for name in table.categories),
+        labels={renames.get(name, name): labels for name, labels in table.labels.items()},
+        missing_ranges={renames.get(name, name): own for name, own in table.missing_ranges.items()},
+        percentages={renames.get(name, name): cells for name, cells in table.percentages.items()},
     )
 
 
@@ -71,16 +71,18 @@ def _settle_decimals(tables: list[Table]) -> list[Table]:
     """Let a file keep the decimal separator that it shows, if `data.decimal` is for another."""
     if len(tables) == 1 or tables[0].decimal is None:
         return tables
-    signs = [find_own_separator(table, tables[0].decimal) for table in tables]
-    others = [table for table, sign in zip(tables, signs, strict=True) if sign is None]
+    separators = [find_own_separator(table, tables[0].decimal) for table in tables]
+    others = [
+        table for table, separator in zip(tables, separators, strict=True) if separator is None
+    ]
     if not any(has_separators(column) for table in others for column in table.columns):
         return tables
 
     settled = []
-    for table, sign in zip(tables, signs, strict=True):
-        if sign and any(map(has_ambiguous_numbers, table.columns)):
-            remark = f'it shows the decimal separator "{sign}", so data.decimal does not apply'
-            table = replace(table.with_remark(remark), decimal=sign)
+    for table, separator in zip(tables, separators, strict=True):
+        if separator and any(map(has_ambiguous_numbers, table.columns)):
+            remark = f'it shows the decimal separator "{separator}", so data.decimal does not apply'
+            table = replace(table.with_remark(remark), decimal=separator)
         settled.append(table)
     return settled
 

@@ -1,4 +1,7 @@
-"""Compares the value labels of the sites, and makes the codebook by which a column is read."""
+"""Compares the value labels of the sites, and makes the codebook by which a column is read.
+
+Value labels are the texts that SPSS, Stata and SAS files attach to numeric codes.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -24,7 +27,7 @@ from .spec import TableSpec
 from .targets import plain_flag
 
 _ENDINGS: Final = frozenset({"alive", "censored", "dead", "death", "died", "recurrence", "relapse"})
-"""A second target with such a word in a label is the event of survival, and no score."""
+"""Words in a value label that mark a second target as a survival event, rather than a score."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,17 +36,17 @@ class _Coding:
 
     file: str
     stated: ValueLabels
-    """All labels of the column."""
+    """All value labels that the file declares for the column."""
     used: ValueLabels
-    """Those of the codes that occur."""
+    """The labels of the codes that occur in the column."""
     meanings: ValueLabels
-    """Those of the codes that occur, and are no missing values."""
+    """The labels of the codes that occur and are not missing values."""
     unknown: set[str]
     """The codes whose label says that there is no value."""
     bare: list[str]
     """The values without a label."""
     numbers: list[str]
-    """Those of them that are numbers."""
+    """The values without a label that are numbers."""
 
 
 def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
@@ -241,7 +244,9 @@ def _make_codebook(
             entries.add(Entry(code, label, "" if is_gap else value))
 
     # A value without a label matters only if it has another meaning in some other file.
-    taken = {text for entry in entries for text in (entry.code, entry.label) if text != entry.value}
+    ambiguous = {
+        text for entry in entries for text in (entry.code, entry.label) if text != entry.value
+    }
     bare = {plain_code(text) for coding in codings for text in coding.bare}
-    entries.update(Entry(text, "", text) for text in bare & taken)
+    entries.update(Entry(text, "", text) for text in bare & ambiguous)
     return Codebook(tuple(sorted(entries)), uses_labels)

@@ -1,4 +1,4 @@
-"""Features that are computed when they are read, so that memory follows the batch."""
+"""Features that are computed on access, so that memory use depends only on the batch size."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -48,8 +48,8 @@ class LazyFeatures:
         return len(self.rows)
 
     def __getitem__(self, index: int | slice | npt.NDArray[Any]) -> npt.NDArray[np.float32]:
-        chosen = self.rows[index]
-        return self._source.features(np.ravel(chosen)).reshape(*np.shape(chosen), self.width)
+        rows = self.rows[index]
+        return self._source.features(np.ravel(rows)).reshape(*np.shape(rows), self.width)
 
     def __array__(
         self, dtype: npt.DTypeLike | None = None, copy: bool | None = None
@@ -64,8 +64,8 @@ def take_features(features: AnyFeatures, rows: npt.NDArray[Any]) -> AnyFeatures:
     """Return some rows; lazy ones stay lazy."""
     if isinstance(features, LazyFeatures):
         return replace(features, rows=features.rows[rows])
-    chosen: npt.NDArray[np.float32] = features[rows]
-    return chosen
+    selected: npt.NDArray[np.float32] = features[rows]
+    return selected
 
 
 def concatenate_features(parts: Sequence[AnyFeatures]) -> AnyFeatures:

@@ -12,7 +12,7 @@ SIDE: Final = 24
 SLICES_PER_SCANNER: Final = 60
 _SEED: Final = 42
 _BRIGHTNESS: Final = np.array([0.0, 1.0, 2.0])
-"""Of background, organ and lesion, before the scanner distorts it."""
+"""The brightness of background, organ and lesion, before the scanner distorts it."""
 _TEXTURE: Final = 0.4
 """The standard deviation of the tissue: no threshold on single pixels separates the labels."""
 

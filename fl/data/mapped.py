@@ -12,10 +12,10 @@ import numpy.typing as npt
 from ..errors import DataError
 
 IN_MEMORY_BYTES_MAX: Final = 2**25
-"""A larger array is mapped from a file."""
+"""The largest array that is kept in memory; a larger one is mapped from a file."""
 
 BLOCK_BYTES: Final = 2**22
-"""Of the rows that are copied or converted at a time."""
+"""The size of the blocks of rows that are copied or converted at a time."""
 
 
 def gather(

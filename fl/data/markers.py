@@ -24,7 +24,7 @@ Declaration: TypeAlias = tuple[str, Sequence[str], set[str]]
 _CONVENTIONS: Final = (Separators(".", ","), Separators(",", "."))
 _SEPARATORS: Final = re.compile(r"[,;|]")
 _LOOSE_SEPARATORS: Final = re.compile(r"\s+(?:and|or)\s+|\s+|(?<=\d)/")
-"""These also stand inside one marker, as in `not done`."""
+"""Separators that may also occur inside one marker, as the space in `not done` does."""
 _DATE_WITH_SLASHES: Final = re.compile(r"(\d\d?|\d{4})/\d\d?/(\d\d?|\d{4})", re.ASCII)
 """Stricter than `looks_like_date`, for which the codes 99/-9/-99 are a date."""
 _MONTH_MAX: Final = 12
@@ -40,9 +40,9 @@ def check_markers(tables: Sequence[Table], spec: TableSpec) -> None:
             continue
         if MissingValues(entries).numbers:
             continue  # 99,9 and 9,999 may be one number, so they only get a remark
-        if found := [part for part in parts if has_match(part, tables, names, spec)]:
+        if hits := [part for part in parts if has_match(part, tables, names, spec)]:
             raise DataError(
-                f"{key}: no cell is {quote_cell(entries[0])}, but some are {format_names(found)}; "
+                f"{key}: no cell is {quote_cell(entries[0])}, but some are {format_names(hits)}; "
                 f"write {format_list(parts)} if these are several values, or else remove it"
             )
 

@@ -29,7 +29,7 @@ def name_sites(
 def _name_after_merging(
     sites: Names, merge: Mapping[str, Sequence[str]], semantics: Semantics, *, of_table: bool
 ) -> Names:
-    """Repeat the names of stored runs, which had other rules for tables."""
+    """Name the sites as stored runs without `names_sites_before_merging` did."""
     if of_table and merge and semantics.merges_whole_sites:
         plain = {site: plain_code(site) for site in sites.texts if plain_code(site) in sites.texts}
         sites = rename_names(sites, plain)

@@ -1,4 +1,4 @@
-"""The fitted preprocessing as a value without patients' rows, from which a model makes its inputs.
+"""The fitted preprocessing, without any patient's row, which turns new data into a model's inputs.
 
 A run stores it, so that predictions and exports need no training data, and decide nothing anew.
 """
@@ -19,7 +19,7 @@ from .normalisation import ImageScaling
 from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing
 
 FEATURES_MAX: Final = 2**18
-"""The most features of images that are scaled pixel by pixel, for which a run keeps the value."""
+"""The most features of images that are scaled per pixel for which a run stores `ModelInputs`."""
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -35,17 +35,18 @@ class ModelInputs:
     file_options: Mapping[str, str]
     """The `encoding` and the `sheet` of the training files, as far as they were declared."""
     categories: Mapping[int, tuple[str, ...]]
-    """All categories of each such column. They are private, since a rare one may tell a patient."""
+    """All categories of each categorical column. They are private: a rare one may identify a
+    patient."""
     disclosed: Mapping[str, int]
-    """By column, how many rare categories the description names, as up to semantics 4."""
+    """By column, how many rare categories the description names; empty if they are pooled."""
     task: Task
     """What the outputs mean, with its constants from G."""
     has_image_files: bool = False
-    """Whether the run read image files. Nothing says how a file would become another array."""
+    """Whether the run read image files. If not, it is unknown how to convert a file to an input."""
     image_column: str | None = None
-    """The column with the paths of those files, if a table listed them."""
+    """The column with the paths of the image files, if a table listed them."""
     image_profile: ImageProfile = field(default_factory=ImageProfile)
-    """What the files of the images and masks were like."""
+    """The resolution, bit depth and mask values of the original image files."""
 
     @property
     def feature_count(self) -> int:
@@ -79,7 +80,7 @@ def extract_inputs(fitted: FittedPreprocessing) -> ModelInputs:
 def describe_inputs(
     fitted: FittedPreprocessing, task: Task, output_shape: tuple[int, ...]
 ) -> ModelInputs:
-    """Like `extract_inputs`, for a preprocessing that has no rows from which the outputs follow."""
+    """Like `extract_inputs`, but from a task and an output shape, without rows."""
     data = fitted.dataset
     return ModelInputs(
         description=_describe(fitted, task, output_shape),
@@ -105,7 +106,7 @@ def _describe(
     columns: list[dict[str, Any]] = [{"name": name} for name in by_column]
     for index, rule in data.rules.items():
         has_no_numbers = index in data.categories or (rule.dates is not None and rule.is_strict)
-        stated = {
+        declared = {
             "missing": [] if has_no_numbers else sorted(rule.gaps.numbers),
             "missing_ranges": [] if has_no_numbers else [*map(list, rule.missing_ranges)],
             "missing_texts": sorted(rule.gaps.texts),
@@ -114,7 +115,7 @@ def _describe(
             "limits": rule.limits,
             "decimal": rule.decimal,
         }
-        columns[index] |= {key: value for key, value in stated.items() if value}
+        columns[index] |= {key: value for key, value in declared.items() if value}
     own_codes = {
         index: _as_own_codes(names, data.rules.get(index))
         for index, names in data.categories.items()
@@ -168,8 +169,8 @@ def _describe(
 
 def _add_other(column: dict[str, Any], markers: list[float]) -> None:
     """Give a column's pooled categories a code that means nothing else."""
-    taken = {*column.setdefault("categories", {}).values(), *markers}
-    column["other"] = next(code for code in itertools.count(-1, -1) if code not in taken)
+    used_codes = {*column.setdefault("categories", {}).values(), *markers}
+    column["other"] = next(code for code in itertools.count(-1, -1) if code not in used_codes)
     if markers:
         column["missing"] = markers
 
@@ -184,12 +185,12 @@ def _describe_layout(channels: int, steps: int) -> str:
 def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
     if scaling.moments is None:
         return {"per": "image"}
-    stated = dict(zip(("mean", "deviation"), scaling.moments, strict=True))
+    statistics = dict(zip(("mean", "deviation"), scaling.moments, strict=True))
     if scaling.bounds is not None:
-        stated.update(zip(("low", "high"), scaling.bounds, strict=True))
+        statistics.update(zip(("low", "high"), scaling.bounds, strict=True))
     lists = {
         key: [each if math.isfinite(each) else None for each in values.ravel().tolist()]
-        for key, values in stated.items()
+        for key, values in statistics.items()
     }
     return {"per": "channel", **lists}
 

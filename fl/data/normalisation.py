@@ -22,10 +22,10 @@ CONSTANT_BELOW: Final = 1e-9
 """A channel is constant if its deviation is at most this part of its mean."""
 
 CT_PERCENTILES: Final = (0.5, 99.5)
-"""Of the labelled pixels; `ct` clips all values to them."""
+"""The percentiles of the labelled pixels to which `ct` clips all values."""
 
 CT_SAMPLES_MAX: Final = 10_000
-"""Of the labelled pixels of one image; of more, evenly spaced ones are taken."""
+"""The most labelled pixels that are sampled from one image, evenly spaced."""
 
 _AIR_HU: Final = -900
 """Air has about -1000 Hounsfield units; the values of MRI are rarely negative."""
@@ -41,7 +41,8 @@ class ImageScaling:
 
     channels: int
     moments: tuple[Measurements, Measurements] | None
-    """float64[channels, 1] each; NaN in a channel, or None in all, where each image has its own."""
+    """The means and deviations, float64[channels, 1] each. NaN marks a channel that each image
+    standardises by itself, and None means that all are."""
     bounds: tuple[Measurements, Measurements] | None = None
     """float64[channels, 1] each: the least and the greatest value, to which others are clipped."""
 

@@ -1,4 +1,4 @@
-"""Partitions the patients outside G, T and the root set among the hospitals.
+"""Partitions the patients outside the shared validation, test and root sets among the hospitals.
 
 Dirichlet split: Hsu, Qi and Brown, "Measuring the effects of non-identical data distribution for
 federated visual classification", 2019, here per class over hospitals, as Yurochkin et al. do,
@@ -14,7 +14,7 @@ import numpy as np
 from .dataset import Labels, Rows
 
 SAMPLES_MIN = 10
-"""Patients that a hospital needs."""
+"""The fewest patients that a hospital may have."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,15 +72,15 @@ def partition_patients(
         sites: The site of each patient.
         units: The patients that are divided.
         hospital_count: How many parts to make.
-        partition: How.
+        partition: The method of partitioning.
         rng: The only randomness.
     """
     match partition:
         case Iid():
             return np.array_split(rng.permutation(units), hospital_count)
         case Dirichlet(alpha):
-            drawn = _partition_by_class(labels, units, hospital_count, alpha, rng)
-            return rebalance_parts(drawn, rng)
+            parts = _partition_by_class(labels, units, hospital_count, alpha, rng)
+            return rebalance_parts(parts, rng)
         case Quantity(alpha):
             return rebalance_parts(_cut(units, hospital_count, alpha, rng), rng)
         case ByLabel():
@@ -121,10 +121,10 @@ def _cut(units: Rows, count: int, alpha: float, rng: np.random.Generator) -> lis
 
 
 def rebalance_parts(parts: list[Rows], rng: np.random.Generator) -> list[Rows]:
-    """Give to each part that has fewer than `SAMPLES_MIN`, one by one, one of the largest.
+    """Move patients from the largest part, one at a time, to each part below `SAMPLES_MIN`.
 
-    There are enough for all, so the largest always has one to spare. It is drawn at random: the
-    largest keeps its proportions of classes on average.
+    There are enough patients for all parts, so the largest always has one to spare. That patient is
+    drawn at random, so the largest part keeps its class proportions on average.
     """
     members = [part.tolist() for part in parts]
     sizes = np.array([len(part) for part in parts])

@@ -13,12 +13,12 @@ from .dataset import Dataset, Labels, Rows
 from .mapped import row_blocks
 
 REPEATS_MAX = 0.1
-"""Where more of the rows than this have an equal one, the measurements are coarse, and equal rows
-are no repeats."""
+"""The largest share of identical rows that counts as duplicates. Above it, the measurements are
+taken to be coarse, and identical rows to be different patients."""
 
 
 class PatientGroups(NamedTuple):
-    """The patients of a data set; where each has one row, patient and row have one number."""
+    """The patients of a data set. If each has one row, a patient's number is that row's index."""
 
     of_rows: Rows
     """The patient of each row."""
@@ -40,10 +40,10 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
     Args:
         join_copies: Whether named patients who share an image count as one.
     """
-    whose = find_repeated_rows(dataset) if dataset.patients is None else dataset.patients
+    patient_ids = find_repeated_rows(dataset) if dataset.patients is None else dataset.patients
     if join_copies and dataset.patients is not None and dataset.originals is not None:
-        whose = _join_patients(dataset.patients, dataset.originals)
-    _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
+        patient_ids = _join_patients(dataset.patients, dataset.originals)
+    _, first, of_rows = np.unique(patient_ids, return_index=True, return_inverse=True)
     order = np.argsort(np.argsort(first))
     of_rows = order[of_rows].astype(np.int64)
     count, none = len(first), np.zeros(len(dataset), dtype=np.int64)
@@ -90,10 +90,10 @@ def _join_patients(patients: Labels, originals: Rows) -> Labels:
 
 
 def find_repeated_rows(dataset: Dataset) -> Rows:
-    """Return for each row the number of the first that is equal to it at its site.
+    """Return for each row the index of the first identical row at its site.
 
-    Its own where equal rows are common: then they are other patients of whom little was measured.
-    Images that were compared are equal at any site, and however many there are.
+    If identical rows are common, each row gets its own index: they are then different patients of
+    whom little was measured. Copies of an image always count, at any site.
     """
     if dataset.originals is not None:
         return dataset.originals
@@ -118,7 +118,7 @@ def find_repeated_rows(dataset: Dataset) -> Rows:
 
 
 def _hash_rows(dataset: Dataset) -> npt.NDArray[np.uint64]:
-    """Return a sum of each row's bits, weighted by chance: uint64[n]."""
+    """Return a hash of each row, uint64[n]: the sum of its raw words with fixed random weights."""
     rows = dataset.measurements
     words = np.dtype(f"u{rows.dtype.itemsize}")
     rng = np.random.default_rng(0)

@@ -30,13 +30,13 @@ class TableIds:
     """The ids of a table's patients."""
 
     of_rows: PatientIds
-    """str[n], of each row of the data set; a row without one is named by its position."""
+    """str[n], the patient id of each row; a row without one is named by its position."""
     dropped: tuple[tuple[str, int | None], ...] = ()
-    """Of the rows that were dropped, each with the index of its site, if that is known."""
+    """The ids of the dropped rows, each with the index of its site if that is known."""
 
 
 def canonical_id(text: str, *, as_number: bool = False) -> str:
-    """One spelling for each id: `1001.0` is `1001`; `as_number` is the reading of semantics 1."""
+    """Normalise an id: `1001.0` becomes `1001`. With `as_number`, equal numbers are the same id."""
     return (code_as_number if as_number else plain_code)(normalise_text(text))
 
 
@@ -101,7 +101,10 @@ def _find_header(rows: Iterable[Row], header: str | None) -> Row | None:
 def _read_column(
     file: Path, names: Sequence[str], rows: Sequence[Row], header: str
 ) -> list[tuple[int, str]]:
-    """A row that cannot be understood is an error: to skip it would ignore a withdrawal."""
+    """Return the line and id of each withdrawn patient in a table.
+
+    A row that cannot be understood is an error, because skipping it would ignore a withdrawal.
+    """
     from .consent_register import find_withdrawn_lines  # loads Arrow, which most runs do not need
 
     column = [*map(fold_text, names)].index(fold_text(header))

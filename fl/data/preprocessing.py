@@ -1,8 +1,8 @@
 """Preprocessing: categories become columns, missing values are imputed, features are scaled.
 
-The parameters are public. They are fitted on G, or on sums over the hospitals, so no row leaves a
-hospital. Scaling by a hospital's own data would publish its mean and standard deviation through the
-model, and scaling by all rows would need access to them.
+The parameters are public. They are fitted on the shared validation set G, or on sums over the
+hospitals, so no row leaves a hospital. Scaling by a hospital's own data would publish its mean and
+standard deviation through the model, and scaling by all rows would need access to them.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -25,7 +25,7 @@ _FIT_ON_HOSPITALS: Final = "set data.prepare to {fit: federated, impute: mean}"
 
 @dataclass(frozen=True, slots=True)
 class Preparation:
-    """How features are made ready."""
+    """The settings of preprocessing."""
 
     fit: Literal["global", "federated"] = "global"
     """Whether medians, means and deviations are those of G, or follow from the hospitals' counts,
@@ -33,7 +33,7 @@ class Preparation:
     impute: Literal["median", "mean"] = "median"
     """The statistic that replaces a missing number."""
     indicators: bool = True
-    """Whether a column that has gaps gets another one that says where."""
+    """Whether a column with missing values gets an indicator column that marks them."""
     scale: bool = True
     """Whether columns are brought to mean 0 and deviation 1; else they stay as measured."""
     normalise: Normalisation | None = None
@@ -59,13 +59,14 @@ class _Column:
     index: int
     """The index of the source column."""
     category: int | None = None
-    """The category that it is 1 for; 0 for all others."""
+    """For a one-hot feature, the index of its category."""
     other_than: tuple[int, ...] | None = None
-    """If it pools categories, those that have their own features; it is 1 for every other one."""
+    """For the feature of pooled categories, the categories with their own features; it is 1 for all
+    others."""
     instead: float | None = None
     """The value that replaces a missing number."""
     says_missing: bool = False
-    """Whether it is 1 where a number is missing, and 0 elsewhere."""
+    """Whether the feature is a missing-value indicator."""
 
     def of(self, values: Measurements) -> Measurements:
         """Return the feature of some rows."""
@@ -84,11 +85,11 @@ class _Column:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class FittedPreprocessing:
-    """How the features of a data set are made ready; it follows from rows that may be seen."""
+    """The preprocessing of a data set, with parameters fitted only on G or on shared sums."""
 
     dataset: Dataset
     columns: tuple[_Column, ...] | None
-    """The features; None where each column is one as it is."""
+    """How each feature derives from a column; None if the features are the columns themselves."""
     scale: tuple[Measurements, Measurements] | None = None
     """Means and deviations, float64[d'] each; None where features stay as measured."""
     images: ImageScaling | None = None
@@ -96,13 +97,14 @@ class FittedPreprocessing:
     pooled: tuple[str, ...] = ()
     """The columns whose rare categories share one feature."""
     disclosed: Mapping[str, int] = field(default_factory=dict)
-    """By column, how many rare categories have a named feature, as up to semantics 4."""
+    """By column, how many rare categories have a named feature; empty if they are pooled."""
     replacements: Measurements | None = None
-    """float64[d], for the gaps of new patients, if the table has none and so no `columns`."""
+    """float64[d], the values to impute for new patients, if the training table was complete and
+    `columns` is None."""
 
     @property
     def names(self) -> Sequence[str]:
-        """One per feature."""
+        """The name of each feature."""
         if self.columns is None:
             return self.dataset.feature_names
         return tuple(column.name for column in self.columns)
@@ -169,7 +171,7 @@ class FittedPreprocessing:
 def fit_preprocessing(
     dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation, counted_rows: Sequence[Rows] = ()
 ) -> FittedPreprocessing:
-    """Return how the features of a data set are made ready.
+    """Fit the preprocessing of a data set.
 
     Args:
         dataset: The rows, as measured.
@@ -270,15 +272,15 @@ def _encode_one_hot(
 def _fit_numeric(
     name: str, index: int, values: Measurements, fit_rows: Sequence[Rows], how: Preparation
 ) -> list[_Column]:
-    """The column with its gaps filled; a second one says where they were, if that was seen."""
+    """Return the imputed feature of a column, and an indicator if the fitted rows have gaps."""
     missing = np.isnan(values)
     if how.impute == "median":
         (rows,) = fit_rows
-        instead = float(np.nanmedian(values[rows]))
+        replacement = float(np.nanmedian(values[rows]))
     else:
         count = sum(int((~missing[rows]).sum()) for rows in fit_rows)
-        instead = sum(float(np.nansum(values[rows])) for rows in fit_rows) / count
-    filled = _Column(name, index, instead=instead)
+        replacement = sum(float(np.nansum(values[rows])) for rows in fit_rows) / count
+    filled = _Column(name, index, instead=replacement)
     if how.indicators and any(missing[rows].any() for rows in fit_rows):
         return [filled, _Column(f"{name} missing", index, says_missing=True)]
     return [filled]
@@ -303,7 +305,7 @@ def _fit_scale(
 
 
 def _sum(blocks: Iterable[Measurements]) -> Measurements:
-    """Return the sum of rows, added one after the other, however they come in blocks."""
+    """Sum rows in sequence, so that rounding does not depend on the block size."""
     remaining = iter(blocks)
     total: Measurements = next(remaining).sum(axis=0)
     for block in remaining:

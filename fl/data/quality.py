@@ -1,7 +1,7 @@
 """Image quality: the share of the variance that is not noise.
 
-The noise of an image is found as Immerkær does it ("Fast noise variance estimation", Computer
-Vision and Image Understanding, 1996): what differs from point to point is noise, what changes
+Noise is estimated with the Laplacian method of Immerkær ("Fast noise variance estimation", Computer
+Vision and Image Understanding, 1996): what varies from pixel to pixel is noise, and what varies
 slowly is not.
 """
 

@@ -14,11 +14,11 @@ from .dataset import Measurements, Samples
 from .quality import image_quality
 
 PATIENTS_MIN: Final = 10
-"""Column sums over fewer patients are withheld."""
+"""The fewest patients for which column sums are revealed."""
 _DRIFT_TOLERATED: Final = 1.0
 """The distance from the coalition that hospitals may have anyway, in standard deviations."""
 _SAMPLING_ERRORS: Final = 4.0
-"""Standard errors that are tolerated on top of that."""
+"""The number of standard errors that are tolerated in addition to `_DRIFT_TOLERATED`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +83,7 @@ def _duplicate_count(samples: Samples) -> int:
 
 
 def _tells_patients_apart(samples: Samples) -> bool:
-    """With a few coarse columns, different patients have equal rows."""
+    """Whether identical rows can be taken for duplicates; with a few coarse columns they cannot."""
     values = [len(np.unique(column)) for column in samples.features[:].T]
     return sum(np.log10(each) for each in values if each > 2) >= 6
 
@@ -119,18 +119,20 @@ def _drift(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) ->
     """
     values = global_set.features[:].astype(np.float64)
     of_g = np.array([values.mean(axis=0), values.std(axis=0)])
-    usual = np.median([of_g, *(_shape(each) for each in others if each.moments)], axis=0)
+    usual = np.median(
+        [of_g, *(_mean_and_deviation(each) for each in others if each.moments)], axis=0
+    )
     low, high = values.min(axis=0), values.max(axis=0)
     # The deviation of a rare category is tiny, so columns of two values are scaled by their range.
     binary = ((values == low) | (values == high)).all(axis=0)
     unit = np.where(binary, (high - low) / 2, np.maximum(usual[1], of_g[1]))
-    distances = np.hypot(*(_shape(sums) - usual))[unit > 0] / unit[unit > 0]
+    distances = np.hypot(*(_mean_and_deviation(sums) - usual))[unit > 0] / unit[unit > 0]
     tolerated = _DRIFT_TOLERATED + _SAMPLING_ERRORS / sqrt(sums.row_count)
     excess = max(0.0, float(distances.max(initial=0)) - tolerated)
     return excess / (1 + excess)
 
 
-def _shape(sums: BlockSums) -> Measurements:
+def _mean_and_deviation(sums: BlockSums) -> Measurements:
     """Mean and standard deviation of each column, float64[2, d]."""
     mean, square = np.frombuffer(sums.moments, "<f8").reshape(2, -1) / sums.row_count
     return np.array([mean, np.sqrt(np.maximum(square - mean**2, 0))])

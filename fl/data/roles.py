@@ -115,17 +115,17 @@ def _read_site_column(tables: Sequence[Table], name: str, spec: TableSpec) -> Na
 
 
 def _find_counting_sites(
-    tables: Sequence[Table], spec: TableSpec, whose: Labels, places: Labels
+    tables: Sequence[Table], spec: TableSpec, patients: Labels, merged_sites: Labels
 ) -> Labels:
     """Return the sites that may each count their own patients: those before `data.merge`.
 
     If only merged sites have ids in common, the merge has declared them the same people.
     """
     if not (spec.merge and spec.site and spec.semantics.numbers_patients_by_site):
-        return places
-    id_count = len(np.unique(whose))
-    if len(np.unique(whose * (places.max() + 1) + places)) == id_count:
-        return places
+        return merged_sites
+    id_count = len(np.unique(patients))
+    if len(np.unique(patients * (merged_sites.max() + 1) + merged_sites)) == id_count:
+        return merged_sites
     sites = _read_site_column(tables, spec.site, spec)
     spellings = {text: fold_text(plain_code(text)) for text in sites.texts}
     return rename_names(sites, spellings).codes
@@ -134,7 +134,7 @@ def _find_counting_sites(
 def read_patients(
     tables: Sequence[Table], spec: TableSpec, places: Labels | None, site_names: Sequence[str]
 ) -> tuple[Labels | None, tuple[str, ...]]:
-    """Return whose row each is, and what a reader should know of it.
+    """Return the patient number of each row, and warnings about the ids.
 
     Files of several sites count their patients each by itself, and so do the sites of one file if
     its values show that. Where an id is declared to be missing, each row is of another patient.
@@ -145,27 +145,29 @@ def read_patients(
     name = spec.patient
     if name is None:
         return None, ()
-    per_table, count, alone, remarks = [], 0, 0, []
+    per_table, count, without_id, remarks = [], 0, 0, []
     for table in tables:
         codes, unknown, merges = _number_patients(table, name, spec)
         remarks += merges
         per_table.append(codes + count)
-        count, alone = count + len(codes), alone + unknown
-    whose = np.concatenate(per_table)
-    counting = None if places is None else _find_counting_sites(tables, spec, whose, places)
-    if counting is not None and restart_at_each_site(whose, counting, _other_columns(tables, spec)):
-        whose = np.unique(whose * (counting.max() + 1) + counting, return_inverse=True)[1]
+        count, without_id = count + len(codes), without_id + unknown
+    patients = np.concatenate(per_table)
+    counting = None if places is None else _find_counting_sites(tables, spec, patients, places)
+    if counting is not None and restart_at_each_site(
+        patients, counting, _other_columns(tables, spec)
+    ):
+        patients = np.unique(patients * (counting.max() + 1) + counting, return_inverse=True)[1]
         remarks.append(
             f"{name}: the ids seem to restart at each site, so equal ids of two sites count as "
             "different patients; if they are the same people, merge the sites"
         )
     elif places is not None:
-        _check_one_site(tables, name, whose, places, site_names)
-    remarks += _warn_of_placeholder(tables, name, whose)
+        _check_one_site(tables, name, patients, places, site_names)
+    remarks += _warn_of_placeholder(tables, name, patients)
     remarks += _warn_of_shared_ids(tables, name, spec.gaps(name))
-    if alone:
-        remarks.append(f"{alone} rows have no {name!r}; each counts as a separate patient")
-    return whose, tuple(remarks)
+    if without_id:
+        remarks.append(f"{without_id} rows have no {name!r}; each counts as a separate patient")
+    return patients, tuple(remarks)
 
 
 def _other_columns(tables: Sequence[Table], spec: TableSpec) -> Iterator[Measurements]:
@@ -177,12 +179,12 @@ def _other_columns(tables: Sequence[Table], spec: TableSpec) -> Iterator[Measure
             yield np.where(codes < 0, np.nan, codes)
 
 
-def _warn_of_placeholder(tables: Sequence[Table], name: str, whose: Labels) -> Iterator[str]:
+def _warn_of_placeholder(tables: Sequence[Table], name: str, patients: Labels) -> Iterator[str]:
     """Remark on an id with far more rows than any other, such as 0 or 99999."""
-    counts = np.bincount(whose, minlength=2)
+    counts = np.bincount(patients, minlength=2)
     second, most = np.partition(counts, -2)[-2:]
     if most >= _PLACEHOLDER_FACTOR * second:
-        table, row = locate_row(tables, int((whose == counts.argmax()).argmax()))
+        table, row = locate_row(tables, int((patients == counts.argmax()).argmax()))
         yield (
             f"{name}: {quote_cell(text_at(table.cells(name), row))} has {most} rows and no other "
             f"patient more than {second}: if it means unknown, add it to data.missing.where"
@@ -199,7 +201,7 @@ def _warn_of_shared_ids(tables: Sequence[Table], name: str, gaps: MissingValues)
 
 
 def _number_patients(table: Table, name: str, spec: TableSpec) -> tuple[Labels, int, list[str]]:
-    """Return a table's patients, each below its length; how many rows have none; and remarks."""
+    """Return each row's patient number, the count of rows without an id, and warnings."""
     column, gaps = table.cells(name), spec.gaps(name)
     numbers = whole_numbers(column)
     if numbers is not None and not gaps.numbers:  # as nearly all are, and quick
@@ -228,7 +230,7 @@ def _number_patients(table: Table, name: str, spec: TableSpec) -> tuple[Labels, 
 
 
 def _read_required(
-    tables: Sequence[Table], name: str, spec: TableSpec, sure: MissingValues
+    tables: Sequence[Table], name: str, spec: TableSpec, known_names: MissingValues
 ) -> Names:
     """Return the names in a column of which none may be missing.
 
@@ -236,7 +238,7 @@ def _read_required(
         tables: The tables that contain it.
         name: The column.
         spec: The declarations of the columns.
-        sure: Names that are none of the usual words for a missing one, whatever they look like.
+        known_names: Names that count as values, even if they look like missing-value markers.
     """
     gaps = spec.gaps(name)
     parts = [read_values(table, name, spec) for table in tables]
@@ -246,14 +248,14 @@ def _read_required(
         text
         for text in names.texts
         if spec.looks_missing(text)
-        and text not in sure
+        and text not in known_names
         and not (words and may_be_name(text, names.texts))
     ]
     if not suspect and not names.missing:
         return names
     for table, part in zip(tables, parts, strict=True):
-        chosen = [-1, *(part.texts.index(text) for text in suspect if text in part.texts)]
-        rows = np.flatnonzero(np.isin(part.codes, chosen))
+        missing_codes = [-1, *(part.texts.index(text) for text in suspect if text in part.texts)]
+        rows = np.flatnonzero(np.isin(part.codes, missing_codes))
         if len(rows):
             row = int(rows[0])
             text = text_at(table.cells(name), row)
@@ -312,19 +314,19 @@ def _are_degrees(texts: Sequence[str], positive: Container[str]) -> bool:
         return False
     if numbers[-1] - numbers[0] >= len(numbers):
         return False
-    chosen = [text in positive for text in sorted(texts, key=float)]
-    return chosen == sorted(chosen)
+    is_positive = [text in positive for text in sorted(texts, key=float)]
+    return is_positive == sorted(is_positive)
 
 
-def _check_one_form(where: str, outcomes: Names, places: Labels, site_names: Sequence[str]) -> None:
+def _check_one_form(where: str, outcomes: Names, sites: Labels, site_names: Sequence[str]) -> None:
     """Refuse classes that are numbers at one site and words at another."""
     words = np.array([as_number(text) is None for text in outcomes.texts])[outcomes.codes]
     kinds: dict[bool, str] = {}
     for number, site in enumerate(site_names):
-        there = words[places == number]
-        if len(there) and there.all() == there.any():
-            kinds.setdefault(bool(there[0]), site)
-        elif len(there):
+        at_site = words[sites == number]
+        if len(at_site) and at_site.all() == at_site.any():
+            kinds.setdefault(bool(at_site[0]), site)
+        elif len(at_site):
             return
     if len(kinds) == 2:
         raise DataError(
@@ -334,18 +336,18 @@ def _check_one_form(where: str, outcomes: Names, places: Labels, site_names: Seq
 
 
 def _check_one_site(
-    tables: Sequence[Table], name: str, whose: Labels, places: Labels, site_names: Sequence[str]
+    tables: Sequence[Table], name: str, patients: Labels, sites: Labels, site_names: Sequence[str]
 ) -> None:
     """Check that the rows of a patient are all of one site."""
-    _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
+    _, first, of_rows = np.unique(patients, return_index=True, return_inverse=True)
     before = first[of_rows]
-    for row in np.flatnonzero(places != places[before])[:1].tolist():
+    for row in np.flatnonzero(sites != sites[before])[:1].tolist():
         lines = [locate_row(tables, each) for each in (int(before[row]), row)]
         (table, one), (second, other) = lines
         text = text_at(table.cells(name), one)
         raise DataError(
-            f"{table.path}: patient {text} appears at {site_names[places[before[row]]]} and "
-            f"{site_names[places[row]]} ({table.place(one)}, {second.place(other)}); give one "
+            f"{table.path}: patient {text} appears at {site_names[sites[before[row]]]} and "
+            f"{site_names[sites[row]]} ({table.place(one)}, {second.place(other)}); give one "
             f"of them another {name} or merge the sites, or add it to data.missing.where if it "
             f"means unknown"
         )

@@ -15,19 +15,19 @@ from .dataset import Dataset, Measurements
 SIDE: Final = 28
 """Height and width of an image."""
 IMAGES_PER_SCANNER: Final = 500
-"""Images of a scanner."""
+"""The number of images from each scanner."""
 CENTRED: Final = 1500
-"""Small images with lesions in the middle."""
+"""The number of images in the `centred-lesions` data set."""
 _SEED: Final = 42
 _SMALL: Final = 12
 """Height and width of a small image."""
 _FAINT: Final = 0.7
-"""Strength of its lesion, of that of others."""
+"""The strength of a lesion in a small image, relative to `_STRENGTH`."""
 _STRENGTH: Final = 4.0
-"""Of a lesion at its middle, in standard deviations of the tissue."""
+"""The brightness of a lesion at its centre, in standard deviations of the tissue."""
 _RADIUS: Final = 2.0
 _MARGIN: Final = 6
-"""No lesion's middle is nearer to the edge."""
+"""The smallest distance of a lesion's centre from the edge, in pixels."""
 _LOW_DOSE_OF_EACH: Final = 400
 _LOW_DOSE_SIDE: Final = 20
 _LOW_DOSE_SEPARATION: Final = 3.0
@@ -133,7 +133,7 @@ def _spectrum() -> Measurements:
 
 
 def _lesion(row: int, column: int) -> Measurements:
-    """A round spot; the image has no edges, as the field has none."""
+    """A round Gaussian spot. It wraps around the edges, because the tissue field is periodic."""
     rows, columns = (_distance(at) for at in (row, column))
     spot: Measurements = _STRENGTH * np.exp(-(rows[:, None] ** 2 + columns**2) / (2 * _RADIUS**2))
     return spot

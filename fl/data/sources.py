@@ -188,5 +188,5 @@ def from_csv(path: Path | str, spec: str | TableSpec) -> Dataset:
     Raises:
         DataError: See `read_described`.
     """
-    chosen = TableSpec(spec) if isinstance(spec, str) else spec
-    return read_files({"": Path(path)}, chosen)
+    table_spec = TableSpec(spec) if isinstance(spec, str) else spec
+    return read_files({"": Path(path)}, table_spec)

@@ -13,29 +13,30 @@ class TableSpec:
     """The roles of a table's columns; all other columns are numeric features."""
 
     label: str
-    """The column of the class; empty where none is known, and nothing can be learned."""
+    """The label column; empty if there is none."""
     positive: tuple[str, ...] = ()
-    """The classes that are one, `positive`; none where each is its own."""
+    """The values that are grouped into the class `positive`; empty if each value is its own
+    class."""
     positive_class: str | None = field(default=None, kw_only=True)
     """The positive one of two classes that keep their names."""
     site: str | None = None
-    """The column that says where a row was measured."""
+    """The column with the site of each row."""
     patient: str | None = None
-    """The column that says whose row it is."""
+    """The column with the patient id of each row."""
     missing: tuple[str, ...] = ()
     """The markers of a missing value."""
     missing_where: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The same for single columns: a cholesterol of 0."""
+    """The markers of missing values in individual columns, such as 0 for cholesterol."""
     drop: tuple[str, ...] = ()
-    """Columns that are not looked at."""
+    """The columns to ignore."""
     categories: tuple[str, ...] = ()
-    """Columns whose values are names, also where they are written as numbers."""
+    """The categorical columns, including those with numeric codes."""
     merge: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """Sites that are one, by the name that they get."""
+    """The sites to merge, by the name of the merged site."""
     negative: tuple[str, ...] = ()
-    """The classes that are `negative`; none where what is not positive leaves no doubt."""
+    """The values that are grouped into the class `negative`; empty if they are obvious."""
     drop_rows: tuple[str, ...] = ()
-    """Columns without whose value a row is left out."""
+    """The columns in which a missing value drops the row."""
     limits: tuple[str, ...] = ()
     """Columns in which `<0.1` is read as 0.1."""
     units: Mapping[str, str] = field(default_factory=dict)
@@ -57,21 +58,22 @@ class TableSpec:
     targets: tuple[str, ...] = ()
     """Instead of a label, the columns that another task predicts."""
     event: tuple[str, ...] = ()
-    """The values of the second target that are the event; none where 1 or a word says it."""
+    """The values of the event column that mean an event; empty if 1 or a usual word does."""
     censored: tuple[str, ...] = ()
-    """Its values that are censoring; none where all others are."""
+    """The values of the event column that mean censored; empty if all but `event` do."""
     censoring_time: str | None = None
     """The column with the time of censored rows, if the first target has only that of events."""
     present: tuple[str, ...] = ()
     """Values of multi-label targets that count as 1."""
     absent: tuple[str, ...] = ()
-    """Those that count as 0."""
+    """Values of multi-label targets that count as 0."""
     test: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """At most one column, with the values that reserve a row for T."""
+    """At most one column, with the values that reserve a row for the test set T."""
     public: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """At most one column, with the values that reserve a row for G and the root set."""
+    """At most one column, with the values that reserve a row for the shared validation set G and
+    the root set."""
     semantics: Semantics = CURRENT_SEMANTICS
-    """The rules of the release whose reading is repeated."""
+    """The compatibility level, which selects the rules for reading."""
 
     @property
     def codes_as_numbers(self) -> bool:
@@ -118,7 +120,7 @@ class TableSpec:
         return values - {""}
 
     def named(self) -> tuple[tuple[str, str], ...]:
-        """Return every column that is named, and what it is to be."""
+        """Return every declared column with a description of its role, for error messages."""
         roles = (
             (self.site, "site column"),
             (self.patient, "patient column"),

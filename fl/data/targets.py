@@ -51,10 +51,10 @@ def read_targets(
     with np.errstate(over="ignore"):  # the task refuses what becomes infinite
         targets = np.concatenate(parts).astype(np.float32)
     if spec.event and not targets[:, 1].any():
-        found = format_names(sorted(count_events(tables, spec).censored))
+        actual = format_names(sorted(count_events(tables, spec).censored))
         raise DataError(
             f"{tables[0].path}, column {spec.targets[1]!r}: no row has the value "
-            f"{format_names(spec.event)} of data.event; found {found}"
+            f"{format_names(spec.event)} of data.event; found {actual}"
         )
     return targets
 
@@ -127,10 +127,12 @@ def count_events(tables: Sequence[Table], spec: TableSpec) -> EventCounts:
     name = spec.targets[1]
     cells = read_event_cells(tables, spec)
     counts = {**cells.counts(), "": int((cells.codes < 0).sum())}
-    found = sorted(text for text, count in counts.items() if count)
-    meanings = _read_meanings(found, name, spec)
-    events = {text: counts[text] for text in found if meanings[text] == 1}
-    return EventCounts(name, events, {text: counts[text] for text in found if text not in events})
+    occurring = sorted(text for text, count in counts.items() if count)
+    meanings = _read_meanings(occurring, name, spec)
+    events = {text: counts[text] for text in occurring if meanings[text] == 1}
+    return EventCounts(
+        name, events, {text: counts[text] for text in occurring if text not in events}
+    )
 
 
 def _has_declared_flags(name: str, spec: TableSpec) -> bool:
@@ -145,10 +147,10 @@ def _read_meanings(texts: Sequence[str], name: str, spec: TableSpec) -> dict[str
     meanings = {text: _undeclared_flag(text, name, spec) for text in texts}
     for flag, declared in ((0.0, spec.censored or spec.absent), (1.0, spec.event or spec.present)):
         for value in declared:
-            found = (
+            matches = (
                 match_name(value, texts, any_case=True) if is_exact else match_loosely(value, texts)
             )
-            meanings |= dict.fromkeys(found, flag)
+            meanings |= dict.fromkeys(matches, flag)
     return meanings
 
 

@@ -17,7 +17,7 @@ NEVER: Final = 2**62
 """The round of a withdrawal that does not happen."""
 
 _SELECTIONS_MAX: Final = 3
-"""Selections of one set that are cached: hospitals may be in different rounds."""
+"""The most subsets of one set that are cached; hospitals may be in different rounds."""
 
 PatientIds = npt.NDArray[np.str_]
 
@@ -40,7 +40,7 @@ class Calendar:
 
 @dataclass(frozen=True, eq=False, repr=False, kw_only=True)
 class RecordSet:
-    """All rows that ever belong to one set: G, T, a training set, an L or an experts' set."""
+    """All rows that ever belong to one set: a training, validation, test or experts' set."""
 
     samples: Samples
     ids: PatientIds
@@ -58,7 +58,7 @@ class RecordSet:
         return np.flatnonzero((self.blocks < block_count) & (round_number < self.withdrawn_from))
 
     def at(self, block_count: int, round_number: int) -> Samples:
-        """The same rows as samples; the same object while they do not change."""
+        """Return `rows` as samples; the result is cached while the rows do not change."""
         rows = self.rows(block_count, round_number)
         key = rows.tobytes()
         if key not in self._selections:
@@ -88,17 +88,17 @@ class Timeline:
     first: Cohort
     """The first block, before any withdrawal."""
     train: tuple[RecordSet, ...]
-    """One per hospital."""
+    """The training set of each hospital."""
     local: tuple[RecordSet, ...]
-    """One per hospital."""
+    """The local validation set L of each hospital."""
     global_set: RecordSet
     test_set: RecordSet
     calendar: Calendar | None
-    """None if all records are there from the start."""
+    """When blocks arrive; None if all records are there from the start."""
     experts: tuple[RecordSet, ...] = ()
-    """One per hospital, if its experts have patients of their own."""
+    """The experts' set of each hospital; empty if experts have no patients of their own."""
     used: bool = True
-    """Whether hospitals take up new blocks. T grows in any case."""
+    """Whether hospitals use new blocks. The test set T grows in any case."""
     remarks: tuple[str, ...] = ()
     """Remarks on how lists of withdrawals were matched; they quote no id."""
 
@@ -111,7 +111,7 @@ class Timeline:
         return self.arrived(round_number) if self.used else 1
 
     def test_set_at(self, round_number: int) -> Samples:
-        """T in a round."""
+        """Return the test set T as it is in a round."""
         return self.test_set.at(self.arrived(round_number), round_number)
 
     def cohort_at(self, round_number: int) -> Cohort:

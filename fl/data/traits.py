@@ -12,16 +12,16 @@ from numpy.typing import NDArray
 from .dataset import Labels, Measurements, Rows
 
 COLUMNS_MAX: Final = 100
-"""Traits are sought in the first columns of a table."""
+"""The number of leading columns that are searched for traits."""
 
 _PAIRS_MIN: Final = 20
 _PAIRS_MAX: Final = 1000
 _AGREEMENT_MIN: Final = 0.95
-"""Of a trait in two rows of a patient; it allows for typing errors and birthdays."""
+"""How often a trait must agree between rows of one patient; it allows for typos and birthdays."""
 _CHANCE_MAX: Final = 0.75
-"""Of a trait in the rows of two patients."""
+"""How often a trait may agree between rows of different patients."""
 _RESTARTS_MIN: Final = 0.5
-"""The share of the ids that are used again, of those that could be, if each site counts anew."""
+"""The share of the reusable ids that sites must reuse for their numbering to count as separate."""
 
 
 def restart_at_each_site(ids: Labels, sites: Labels, columns: Iterable[Measurements]) -> bool:

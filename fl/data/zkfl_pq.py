@@ -14,8 +14,8 @@ from .dataset import FOR_T, FREE, Dataset, Measurements
 _SEED: Final = 42
 _ROWS, _COLUMNS, _CLASSES = 1000, 784, 4
 _TRAINED_ON: Final = 800
-_ECHO: Final = 0.2
-"""How much of a value the next one keeps, as neighbouring points of an image do."""
+_NEIGHBOUR_WEIGHT: Final = 0.2
+"""The share of each value that is added to the next, to correlate neighbours as in an image."""
 
 
 def zkfl_pq() -> Dataset:
@@ -26,7 +26,7 @@ def zkfl_pq() -> Dataset:
     for label in range(_CLASSES):
         centre = rng.normal(0, 0.5, _COLUMNS)
         centre[: _COLUMNS // _CLASSES * (label + 1)] += 0.3 * (label + 1)
-        parts.append(_echoing(rng.normal(centre, 0.3, (of_each, _COLUMNS))))
+        parts.append(_correlate_neighbours(rng.normal(centre, 0.3, (of_each, _COLUMNS))))
     order = rng.permutation(_ROWS)
     return Dataset(
         "zkfl-pq",
@@ -39,8 +39,8 @@ def zkfl_pq() -> Dataset:
     )
 
 
-def _echoing(rows: Measurements) -> Measurements:
+def _correlate_neighbours(rows: Measurements) -> Measurements:
     """Add to each value a part of the one before it, in place."""
     for column in range(1, rows.shape[1]):
-        rows[:, column] += _ECHO * rows[:, column - 1]
+        rows[:, column] += _NEIGHBOUR_WEIGHT * rows[:, column - 1]
     return rows

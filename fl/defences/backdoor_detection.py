@@ -16,7 +16,7 @@ SCAN_VALUE: Final = 5.0
 SCAN_TRIGGERS_MAX: Final = 256
 """The most triggers that a scan tries."""
 _CONTRAST_MIN: Final = 2.0
-"""Standard errors by which a feature must separate a class from the others to be scanned."""
+"""The number of standard errors by which a feature must separate a class to be scanned."""
 _MILLION: Final = 1_000_000
 
 Hits = NDArray[np.bool_]

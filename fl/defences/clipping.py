@@ -1,7 +1,8 @@
-"""The limit that selection puts on the length of the updates of a round.
+"""Clips the updates of a round before loss-based filtering (selection).
 
-G cannot stop an attacker who fits G. This limit bounds what such an attacker adds, and it follows
-from the round's own updates, so there is no number to choose. Source: docs/spec/selection.md.
+The shared validation set G cannot stop an attacker who overfits G. Clipping bounds what such an
+attacker adds. The radius follows from the round's own updates, so there is no number to choose.
+Source: docs/spec/selection.md.
 """
 
 from collections.abc import Sequence

@@ -21,15 +21,16 @@ from ..training.local_round import LocalRound
 from ..training.spec import TrainingSpec
 from ..update import l2_norm
 
-_ROOM: Final = 1 - 1e-6
-"""A direction stays this far below its length, so that float32 never rounds it above."""
+_LENGTH_MARGIN: Final = 1 - 1e-6
+"""The factor that keeps a direction just below its length, so that float32 never rounds it
+above."""
 
 
 def to_direction(spec: ModelSpec, delta: torch.Tensor, length: float) -> torch.Tensor:
     """Scale the weights of a delta, float32[n_params], up or down to a length; zero stays zero."""
     weights = without_statistics(spec, delta.nan_to_num(nan=0.0, posinf=0.0, neginf=0.0))
     norm = l2_norm(weights)
-    return (weights.double() * (_ROOM * length / norm)).float() if norm else weights
+    return (weights.double() * (_LENGTH_MARGIN * length / norm)).float() if norm else weights
 
 
 def without_statistics(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:

@@ -58,7 +58,7 @@ def changed_rows(
     """Return the indices of changed rows; additional rows count as changed.
 
     Raises:
-        SealError: The signer did not make this signature, or rows are missing.
+        DataSignatureError: The signer did not make this signature, or rows are missing.
     """
     try:
         verify_value(signer, _DETACHED, _fields(seal.leaves), seal.signature)
@@ -79,7 +79,7 @@ def embed_signature(images: Images, key: PrivateKey) -> Images:
     """Return images that carry the signature of their originals.
 
     Raises:
-        SealError: They have no room for it.
+        DataSignatureError: They have no room for it.
     """
     return _embed(images, sign_value(key, _EMBEDDED, _content(images)))
 
@@ -88,7 +88,7 @@ def verify_and_restore(images: Images, signer: PublicKey) -> Images:
     """Return the originals of signed images, bit for bit.
 
     Raises:
-        SealError: A pixel was changed, or the signer did not sign them.
+        DataSignatureError: A pixel was changed, or the signer did not sign them.
     """
     changed = DataSignatureError(
         f"the images have changed since the {signer} sealed them, or carry no seal"

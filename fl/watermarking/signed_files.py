@@ -68,7 +68,7 @@ def find_changed_rows(path: Path, seal: Path, signer: PublicKey) -> tuple[str, .
 
     Raises:
         DataError: A file cannot be read.
-        SealError: The signature is malformed or not the signer's, or rows are missing.
+        DataSignatureError: The signature is malformed or not the signer's, or rows are missing.
     """
     current = list(leaves(path))
     changed = changed_rows(_read_seal(seal), [leaf.value for leaf in current], signer)
@@ -84,7 +84,7 @@ def check_signed(path: Path, signer: str) -> None:
 
     Raises:
         DataError: A file cannot be read.
-        SealError: It was changed, or the signature is not that of the signer.
+        DataSignatureError: It was changed, or the signature is not that of the signer.
     """
     changed = find_changed_rows(path, signature_path(path), public_key(signer))
     if changed:
@@ -106,7 +106,7 @@ def public_key(text: str) -> PublicKey:
     """Read the public key of a signer.
 
     Raises:
-        SealError: The text is not a public key.
+        DataSignatureError: The text is not a public key.
     """
     try:
         return PublicKey(ALGORITHM, bytes.fromhex(text))

@@ -1,4 +1,4 @@
-"""Guesses, warnings and descriptions of data: what `data check` and a starter say.
+"""Guesses, warnings and descriptions of data, for `data check` and the scenario that it proposes.
 
 Nothing here decides how a run reads its data. A guess becomes a key of a scenario, which the user
 can see and change, so a word list of this package never changes a stored result. An import contract

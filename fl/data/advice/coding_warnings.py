@@ -1,4 +1,4 @@
-"""Finds a column that sites code differently, such as 1 and 2 beside 0 and 1."""
+"""Finds a column that sites code differently, such as 1/2 at one site and 0/1 at another."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
@@ -9,12 +9,12 @@ from ...readers.text import fold_text, format_names
 from .remarks import Remark
 
 CODES_MAX: Final = 10
-"""Whole numbers of which a column has so few may be codes."""
+"""The most distinct integers that a column may have to be suspected of holding codes."""
 EXPECTED_ROWS_MIN: Final = 10
-"""A site that should have so many rows with a value hardly lacks it by chance."""
+"""The expected number of rows with a value from which its absence at a site is hardly chance."""
 
 _ROWS_PER_STRAY: Final = 50
-"""A value that a site writes so many times less often than the others may be a typing error."""
+"""A value that is this many times rarer than a site's other values may be a typing error."""
 _EXAMPLES_MAX: Final = 3
 _REMEDY: Final = "if they mean the same, recode one site, or drop the column"
 
@@ -45,7 +45,7 @@ def remark_on_codes(counts: Counts) -> Remark | None:
 
 
 def _list_common(counts: Iterable[Mapping[str, int]]) -> str:
-    """List the values of some sites, without the strays."""
+    """List the values of some sites, without the very rare ones."""
     rows: Counter[str] = sum(map(Counter, counts), Counter())
     common = sum(count * _ROWS_PER_STRAY > rows.total() for count in rows.values())
     return format_names(sorted(text for text, _ in rows.most_common(max(common, 2))))
@@ -87,7 +87,7 @@ def _find_rival_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
 
 
 def warn_of_codings(classes: Counts) -> Iterator[str]:
-    """Remark on sites that each have two classes, but not the same: 0 and 1 beside 1 and 2."""
+    """Warn if sites each have two classes, but not the same two: 0 and 1 here, 1 and 2 there."""
     sites = {format_names(sorted(own)): site for site, own in classes.items() if len(own) == 2}
     if len(sites) > 1 and max(map(len, classes.values())) == 2:
         codings = [f"{site} writes {codes}" for codes, site in sites.items()]

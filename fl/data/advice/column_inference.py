@@ -74,15 +74,15 @@ from .target_inference import (
 )
 
 CATEGORIES_MAX: Final = 50
-"""Categories of a column that is proposed to hold some; of more, it holds remarks or the like."""
+"""The most categories of a proposed categorical column; one with more probably holds free text."""
 VALUES_MIN: Final = 30
-"""With fewer values, a mostly empty column may have none in G to impute from."""
+"""The fewest values of a proposed feature; with fewer, G may have none to impute from."""
 
 _NO_LABEL: Final = (
     "No label column was found; name one with --set data.label=COLUMN, or name a number to "
     "predict by regression with --set data.targets=COLUMN"
 )
-_OF_THE_SITE: Final = (
+_SITE_TRAIT_REASON: Final = (
     "it describes the site, and would distort the predictions of an averaged model"
 )
 _PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
@@ -93,11 +93,11 @@ class InferredTable:
     """A proposed learning task for a table."""
 
     spec: TableSpec
-    """The proposed roles of its columns."""
+    """The proposed roles of the table's columns."""
     dataset: Dataset
-    """The data set that they give."""
+    """The data set that results from `spec`."""
     remarks: tuple[str, ...]
-    """Why columns are left out, a sentence each."""
+    """Warnings about the guesses, such as why a column is left out."""
     obstacle: str = ""
     """Why there is no outcome to learn; empty if there is one."""
 
@@ -139,7 +139,7 @@ def infer_columns(
         spec = _leave_out(spec, find_named_endpoints(table, spec, declared, proposal.task), remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
     spec = spec if spec.test else _infer_test_fold(table, spec, remarks)
-    signs = [cache(partial(infer_decimal_separator, file)) for file in table.files]
+    separators = [cache(partial(infer_decimal_separator, file)) for file in table.files]
     complete = drop_incomplete_rows(table, spec)
     for column in table.names:
         roles = (
@@ -153,15 +153,17 @@ def infer_columns(
         )
         if column in roles or column in table.index or column == spec.censoring_time:
             continue
-        spec, reason = _infer_feature(complete, column, spec, signs)
+        spec, reason = _infer_feature(complete, column, spec, separators)
         if reason:
             remarks.append(f"{column!r} is left out: {reason}")
         else:
             remarks += _remark_on_possible_fold(complete, column, spec)
     dataset = build_dataset(name, table.by_site, spec)
-    found = dict.fromkeys(find_site_traits(dataset), _OF_THE_SITE)
-    found |= dict.fromkeys(find_row_counters(dataset), "it seems to number the rows")
-    reasons = {column: why for column, why in found.items() if column not in dict(declared.named())}
+    non_features = dict.fromkeys(find_site_traits(dataset), _SITE_TRAIT_REASON)
+    non_features |= dict.fromkeys(find_row_counters(dataset), "it seems to number the rows")
+    reasons = {
+        column: why for column, why in non_features.items() if column not in dict(declared.named())
+    }
     if 0 < len(reasons) < len(dataset.feature_names):
         spec = _leave_out(spec, reasons, remarks)
         dataset = build_dataset(name, table.by_site, spec)
@@ -301,8 +303,10 @@ def _infer_test_fold(table: Table, spec: TableSpec, remarks: list[str]) -> Table
         texts = read_names(complete.cells(name), spec.gaps(name)).texts
         if may_be_fold(name, texts) and (values := find_test_values(texts)):
             try:
-                whose, _ = read_patients(complete.files, spec, *read_sites(complete.by_site, spec))
-                read_test_fold([complete], name, values, whose, spec.semantics)
+                patients, _ = read_patients(
+                    complete.files, spec, *read_sites(complete.by_site, spec)
+                )
+                read_test_fold([complete], name, values, patients, spec.semantics)
             except DataError as error:
                 remarks.append(f"{name!r} cannot give the test fold: {state_reason(table, error)}")
                 return spec
@@ -409,12 +413,12 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
             break
         tried, complete = replace(spec, patient=name), drop_incomplete_rows(table, spec)
         try:
-            whose, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
+            patients, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
         except DataError as error:
             remarks.append(f"{name!r} is left out: {state_reason(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
             continue
-        count = 0 if whose is None else len(np.unique(whose))
+        count = 0 if patients is None else len(np.unique(patients))
         if CLASSES_MAX < count < len(complete):
             return tried
         if count > CLASSES_MAX:  # it may number the rows, beside a column that groups them

@@ -38,7 +38,7 @@ _CONTACT_WORDS: Final = frozenset(
 )
 _SERIAL_NUMBER: Final = re.compile(r"\+?\d{7,}(\.0)?")
 _FEW: Final = 10
-"""A column with more distinct values than this is no flag and no score."""
+"""The most distinct values of a column that may be a flag or a score."""
 
 
 def rank_outcomes(names: Sequence[str]) -> list[str]:
@@ -77,7 +77,7 @@ def find_test_values(texts: Collection[str]) -> tuple[str, ...]:
 
 
 def likely_positive(classes: Sequence[str]) -> str | None:
-    """Return the positive one of two classes, if their names show it: `ckd` beside `notckd`."""
+    """Return the positive one of two classes, if their names show it, as `ckd` and `notckd` do."""
     if len(classes) != 2:
         return None
     if all(as_number(name) is not None for name in classes):

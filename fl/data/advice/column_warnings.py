@@ -27,11 +27,12 @@ from .remarks import Remark, join_remarks
 from .unit_warnings import have_two_scales, remark_on_units
 
 ROWS_MAX: Final = 20_000
-"""Rows by which it is judged whether a column counts the rows."""
+"""The number of rows that are inspected to decide whether a column is a row counter."""
 
 _EXAMPLES_MAX: Final = 3
 _OUTLIER_GAP_RANGES: Final = 50
-"""Skewed laboratory values often leave smaller gaps, in multiples of the other values' range."""
+"""The gap that marks an outlier, in multiples of the other values' range. Skewed laboratory values
+often leave smaller gaps."""
 _OUTLIER_SHARE_MAX: Final = 0.01
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
@@ -129,7 +130,7 @@ def _warn_of_values(
 
 
 def _warn_of_outliers(present: Measurements) -> Iterator[Remark]:
-    """Remark on a few values that a gap of many times the range of all others sets apart."""
+    """Warn of a few values that lie many times the range of the others away from them."""
     values = np.unique(present)
     if len(values) <= CODES_MAX:
         return
@@ -154,7 +155,7 @@ def _compare_numbers(
     *,
     only_clear: bool = False,
 ) -> Iterator[Remark]:
-    """Remark on sites with other codes, or with another unit; a run asks `only_clear` of units."""
+    """Warn of sites with other codes or units; with `only_clear`, of clear unit changes only."""
     if len(by_site) < 2:
         return
     is_measured = ~np.isnan(column) & ~np.isin(column, list(placeholders))
@@ -241,7 +242,7 @@ def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
 
 
 def collect_warnings(dataset: Dataset) -> Iterator[str]:
-    """Yield what a run must not hide: skipped input, misread names, unlike sites, and leaks."""
+    """Yield a run's warnings: skipped input, misread names, inconsistent sites, leaks."""
     by_site = group_rows_by_site(dataset) if dataset.rules else {}
     yield from dataset.remarks
     yield from warn_of_site_names(dataset.site_names)
@@ -278,7 +279,7 @@ def _remark_on_columns(
 
 
 def _compare_sites(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> Iterator[Remark]:
-    """Repeat what `data check` says of a feature's codes and units."""
+    """Yield the same warnings about a feature's codes and units as `data check`."""
     column = dataset.measurements[:, index]
     if index in dataset.categories:
         yield from compare_categories(column, dataset.categories[index], by_site)

@@ -50,7 +50,7 @@ Role = Literal[
 Kind = Literal["numbers", "categories", "names", "dates"]
 
 NAMES_MAX: Final = 50
-"""Names of one column that are counted, the most frequent."""
+"""The most distinct names of one column that are counted; the most frequent are kept."""
 
 OUTCOME: Final = "outcome"
 """The name of the classes if no column names them."""
@@ -65,7 +65,8 @@ class ValueSummary:
     least: float | None = None
     median: float | None = None
     most: float | None = None
-    """Of numbers, as they are learned from; None where there is none."""
+    """The largest number, as the model receives it; None, like `least` and `median`, if there is
+    none."""
     names: Mapping[str, int] = field(default_factory=dict)
     """The count of each category, the most frequent first."""
 
@@ -77,19 +78,20 @@ class ColumnSummary:
     name: str
     role: Role
     kind: Kind
-    """How its cells are read."""
+    """How the column's cells are read."""
     distinct: int
-    """How many of its values are different."""
+    """The number of distinct values."""
     values: ValueSummary
-    """Its values in the rows of all sites together."""
+    """A summary of the values across all sites."""
     gap_words: Mapping[str, int] = field(default_factory=dict)
     """The markers of missing values, with their counts; an empty cell is the empty text."""
     sites: Mapping[str, ValueSummary] = field(default_factory=dict)
-    """By site, where there are sites."""
+    """A summary of the values at each site; empty if the data have no sites."""
     remarks: tuple[str, ...] = ()
-    """Oddities, one sentence each."""
+    """Warnings about the column."""
     causes: Mapping[str, str] = field(default_factory=dict)
-    """The cause of each remark that has figures of its own; other columns may share it."""
+    """Maps a warning with column-specific figures to a generic text that other columns may
+    share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +99,7 @@ class ColumnDictionary:
     """All columns of a data set."""
 
     entries: tuple[ColumnSummary, ...]
-    """In the order of the file; of images, the outcome alone."""
+    """The columns in the order of the file; for images, only the outcome."""
     remarks: tuple[str, ...]
     """Remarks on input that was skipped in the files, one sentence each."""
     events: "EventCounts | None" = None
@@ -172,7 +174,7 @@ def build_dictionary(
 
 
 def list_column_remarks(entries: Iterable[ColumnSummary]) -> Iterator[str]:
-    """Yield the remarks on some columns; a cause that many of them share stands once."""
+    """Yield the warnings on some columns, merging those that many columns share."""
     return join_remarks(
         (entry.name, Remark(text, entry.causes.get(text, "")))
         for entry in entries

@@ -18,29 +18,30 @@ _ENDPOINTS: Final = {
     **dict.fromkeys(("dss", "css"), "death of the disease"),
 }
 _INITIALS: Final = {"d": DEATH, "r": "relapse", "p": "progression"}
-"""As in `dtime` and `pstat`."""
+"""The endpoint that an initial stands for, as in `dtime` and `pstat`."""
 
 _COMMON: Final = frozenset({"overall", "vital", "living"})
 """Words of endpoints that other names have too: `vital_capacity`."""
 _CENSORED: Final = frozenset({"censored", "censorship", "cnsr"})
 _ALIVE: Final = frozenset({"alive", "living", "survived", "survivor"})
 _CENSOR: Final = frozenset({"cens", "censor", "censoring"})
-"""Some tables have 1 for an event in such a column, and others for censoring."""
+"""Ambiguous names: in such a column, 1 means an event in some tables and censoring in others."""
 _NEGATIONS: Final = frozenset({"no", "not", "without", "free", "diseasefree"})
 _NEGATED_WORD: Final = re.compile(r"[\W\d]*no[nt][\W_]*([a-z]+)([\W_]+events?)?", re.IGNORECASE)
-"""As in `Non-recurrence` and `nonsurvivor`; a `non-cancer death` is still a death."""
+"""Matches a negated word, as in `Non-recurrence` and `nonsurvivor`, but not `non-cancer death`."""
 _SURVIVAL: Final = frozenset({"survival", "surv"})
 _FOLLOW_UP: Final = frozenset({"fu", "fup", "follow", "followup", "lenfol", "contact"})
 _TIMES: Final = frozenset(
     {"time", "t", "tte", "aval", "duration", "days", "weeks", "months", "years", "yrs"}
 )
 _EVENTS: Final = frozenset({"event", "e", "status", "stat", "observed", "uncensored"})
-_OF_AN_EVENT: Final = _EVENTS | _CENSORED | _CENSOR | _SURVIVAL | _ENDPOINTS.keys()
+_EVENT_WORDS: Final = _EVENTS | _CENSORED | _CENSOR | _SURVIVAL | _ENDPOINTS.keys()
 _FILLERS: Final = frozenset(
     {"to", "up", "in", "is", "or", "not", "at", "n", "last", "free", "flag", "indicator", "until"}
 )
-_WHOSE: Final = frozenset({"patient", "s", "demographic", "diagnoses", "ups"})
-"""As in `Patient's Vital Status`; the GDC adds the name of a table: `demographic.vital_status`."""
+_OWNER_WORDS: Final = frozenset({"patient", "s", "demographic", "diagnoses", "ups"})
+"""Words that only say whose value it is, as in `Patient's Vital Status`, or name its table, as in
+the Genomic Data Commons' `demographic.vital_status`."""
 _SPELLED_OUT: Final = {
     "delta": "event",
     "fstat": "follow-up status",
@@ -58,7 +59,7 @@ _EARLIER: Final = frozenset(
 _JOINED: Final = re.compile(r"(.+?)(time|days|status|stat)")
 """Two words without a separator: `rfstime`, `fustat`."""
 _NUMBERED_LETTER: Final = re.compile(r"(?<![a-z])[a-z]\d", re.IGNORECASE)
-"""`T2` and `E2` are measurements, unlike `T` and `E`."""
+"""Matches names such as `T2` and `E2`, which are measurements, although `T` and `E` are not."""
 
 
 def _split(name: str) -> tuple[set[str], set[str]]:
@@ -69,7 +70,7 @@ def _split(name: str) -> tuple[set[str], set[str]]:
     for word in split_words(_NUMBERED_LETTER.sub(" numbered ", name)):
         joined = _JOINED.fullmatch(word)
         start, end = joined.groups() if joined else ("", "")
-        if start in _OF_AN_EVENT | _FOLLOW_UP:
+        if start in _EVENT_WORDS | _FOLLOW_UP:
             words |= {start, end}
         # Longer abbreviations are those of features: `protime`, `erstat`.
         elif (end == "time" and len(start) <= 2) or (end == "stat" and start in _INITIALS):
@@ -84,14 +85,14 @@ def _is_about_survival(words: set[str]) -> bool:
     """Whether all words are those of times and events; `disease` counts in `disease_free`."""
     if "status" in words and words & {"t", "n"}:  # stages of a tumour
         return False
-    others = words - _OF_AN_EVENT - _TIMES - _FOLLOW_UP - _FILLERS - _WHOSE
+    others = words - _EVENT_WORDS - _TIMES - _FOLLOW_UP - _FILLERS - _OWNER_WORDS
     return not others or (others == {"disease"} and not words.isdisjoint({"free", *_SURVIVAL}))
 
 
 def names_event(name: str) -> bool:
     """Whether a column is named like the end of a follow-up: `event`, `OS_STATUS`, `censored`."""
     words, _ = _split(name)
-    is_event = not words.isdisjoint(_OF_AN_EVENT - {"overall"}) and words.isdisjoint(_TIMES)
+    is_event = not words.isdisjoint(_EVENT_WORDS - {"overall"}) and words.isdisjoint(_TIMES)
     return is_event and _is_about_survival(words)
 
 
@@ -121,7 +122,7 @@ def names_date(name: str) -> bool:
 def names_survival(name: str) -> bool:
     """Whether a name speaks of survival or an endpoint: `futime`, `cause_of_death`, not `time`."""
     words, _ = _split(name)
-    telling = (_OF_AN_EVENT | _FOLLOW_UP) - _EVENTS - _COMMON - {"contact"}
+    telling = (_EVENT_WORDS | _FOLLOW_UP) - _EVENTS - _COMMON - {"contact"}
     is_telling = not words.isdisjoint(telling) or words >= {"vital", "status"}
     return is_telling and words.isdisjoint(_EARLIER)
 
@@ -162,5 +163,5 @@ def describes_event(text: str) -> bool | None:
 def _negates_something_else(text: str) -> bool:
     """Whether a text names an event, and then denies another thing: `Dead without disease`."""
     start, *rest = (split_words(word) for word in re.split(r"[\W_]+", text.strip()))
-    others = set().union(*rest) - _OF_AN_EVENT - (_NEGATIONS - {"diseasefree"})
+    others = set().union(*rest) - _EVENT_WORDS - (_NEGATIONS - {"diseasefree"})
     return not start.isdisjoint(_ENDPOINTS) and bool(others)

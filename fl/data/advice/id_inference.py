@@ -1,4 +1,4 @@
-"""Tells by their values which rows belong to one patient: they agree in traits such as age and sex.
+"""Detects a column of patient ids by its values: rows of one patient agree in traits such as age.
 
 Columns are given as float64[n], with the codes of texts, and NaN for a missing value.
 """
@@ -14,15 +14,15 @@ from ..dataset import Labels, Measurements, Rows
 from ..traits import is_trait, pair_neighbours
 
 ROWS_MAX: Final = 100_000
-"""Ids and traits are sought in the first rows of a table."""
+"""The number of leading rows that are searched for ids and traits."""
 
 _PATIENTS_MIN: Final = 20
 _GROUP_ROWS_MAX: Final = 100
-"""The mean number of rows of a patient; larger groups are wards or diagnoses."""
+"""The largest mean number of rows per patient; larger groups are wards or diagnoses."""
 _REPEATS_MIN: Final = 0.05
-"""The share of the rows that repeat an id."""
+"""The smallest share of rows that must repeat an id."""
 TRAITS_MIN: Final = 2
-"""One constant column may just describe a code."""
+"""The fewest columns that must be constant per id; a single one may just describe a code."""
 
 
 def warn_of_patient_column(

@@ -25,9 +25,9 @@ INTERVALS: Final = (
     "the whole time and the event"
 )
 _ROWS_MIN: Final = 10
-"""Fewer rows may show a sign by chance."""
+"""The fewest rows that count as evidence; fewer may fit by chance."""
 _SHARE_MIN: Final = 0.9
-"""Of the rows that show a sign; it allows for gaps and typing errors."""
+"""The share of rows that must fit the pattern; it allows for gaps and typing errors."""
 _RISING_MAX: Final = 8
 """The most columns that are compared in pairs."""
 

@@ -12,12 +12,13 @@ import numpy as np
 from ..dataset import Dataset, Labels, Measurements
 
 _ROWS_MAX: Final = 20_000
-"""Rows by which it is judged whether a column predicts the outcome alone."""
+"""The most rows that are sampled to test whether a column predicts the outcome alone."""
 _CLASSES_MAX: Final = 10
-"""Classes that are each tried against all others."""
+"""The most classes that are each tested against all others."""
 _NEARLY_ALL: Final = 0.995
 _CHANCE_MAX: Final = 1e-9
-"""That all rows with one value share their outcome; strong risk factors reach far below 1 %."""
+"""The largest p-value, for all rows with one value sharing their outcome, that counts as a leak. It
+is tiny because strong risk factors reach far below 1 %."""
 _IMPLYING_ROWS_MIN: Final = 20
 
 
@@ -61,7 +62,7 @@ def _predict_alone(values: Measurements, labels: Labels, category_count: int) ->
 
 
 def _find_later_fact(column: Measurements, categories: Sequence[str], dataset: Dataset) -> str:
-    """Say which rows all have one outcome, as those with a death in hospital do; or nothing."""
+    """Describe a value whose rows share one outcome, such as a death; empty if none."""
     if dataset.targets is None:
         outcomes = dataset.labels
         meanings = [f"have the class {name!r}" for name in dataset.class_names]
@@ -84,7 +85,7 @@ def _find_later_fact(column: Measurements, categories: Sequence[str], dataset: D
         if len(own) < _IMPLYING_ROWS_MIN or (own != own[0]).any():
             continue
         patient_count = len(own if dataset.patients is None else np.unique(dataset.patients[rows]))
-        chance = (compared == own[0]).mean() ** patient_count
-        if patient_count >= _IMPLYING_ROWS_MIN and chance <= _CHANCE_MAX:
+        p_value = (compared == own[0]).mean() ** patient_count
+        if patient_count >= _IMPLYING_ROWS_MIN and p_value <= _CHANCE_MAX:
             return f"all {len(own)} rows with {name} {meanings[own[0]]}"
     return ""

@@ -39,7 +39,7 @@ def warn_of_markers(tables: Sequence[Table], spec: TableSpec) -> Iterator[str]:
 
 
 def _list_unmatched(tables: Sequence[Table], spec: TableSpec) -> Iterator[tuple[str, list[str]]]:
-    """Yield the key of each list, with its entries that match nothing."""
+    """Yield each key that declares values, with its entries that match no cell."""
     for key, markers, names in list_markers(tables, spec):
         # Usual words are listed as a precaution.
         own = [text for text in markers if not is_missing_marker(text)]

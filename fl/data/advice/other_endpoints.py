@@ -14,7 +14,8 @@ from .target_inference import is_event, is_follow_up
 _SAME_TIME_SHARE: Final = 0.25
 """Another endpoint is censored on the same day as the first, in at least this share of rows."""
 _DISTINCT_TIMES_MIN: Final = 20
-"""Among fewer different times, a measurement may equal them by chance."""
+"""The fewest distinct times to compare a column with; with fewer, a measurement may equal them by
+chance."""
 _CORRELATION_MIN: Final = 0.7
 
 

@@ -1,4 +1,4 @@
-"""Adds to a data set the doubts about how its markers, events or time series were read."""
+"""Adds warnings to a data set about how its missing values, events or time series were read."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def with_doubts(dataset: Dataset, tables: "Sequence[Table]", spec: TableSpec | None) -> Dataset:
-    """Return the data set with these remarks, given the tables that it was read from, if any."""
+    """Return the data set with warnings about how it was read, given its source tables, if any."""
     doubts = [*warn_of_series(dataset)] if dataset.is_time_series else []
     # The markers of the heart disease files are built in, so no user could correct them.
     if spec is not None and tables and suffix_of(tables[0].path) != HEART_SUFFIX:

@@ -4,20 +4,20 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 _SEPARATE_MAX: Final = 2
-"""So many columns with one cause keep their own remarks, which have more detail."""
+"""Up to this many columns with the same cause keep their own, more detailed warnings."""
 _NAMES_MAX: Final = 12
 
 
 class Remark(NamedTuple):
-    """An oddity of one column."""
+    """A warning about one column."""
 
     text: str
     cause: str = ""
-    """The text without the figures of this column; empty if the text can stand for others too."""
+    """The warning without this column's figures; empty if `text` already suits other columns."""
 
 
 def join_remarks(remarks: Iterable[tuple[str, Remark]]) -> Iterator[str]:
-    """Yield the sentences for some remarks, each given with the name of its column."""
+    """Yield the messages for (column name, warning) pairs, merging those with a common cause."""
     by_cause: dict[str, list[tuple[str, str]]] = {}
     for name, remark in remarks:
         by_cause.setdefault(remark.cause or remark.text, []).append((name, remark.text))

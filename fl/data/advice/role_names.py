@@ -55,8 +55,8 @@ def _find_named(names: Iterable[str], stems: Sequence[str]) -> list[str]:
     ranks = {}
     for name in names:
         words = _split_joined(name)
-        if words <= {*stems, *_IDENTIFYING} and (found := words.intersection(stems)):
-            ranks[name] = min(map(stems.index, found))
+        if words <= {*stems, *_IDENTIFYING} and (matched := words.intersection(stems)):
+            ranks[name] = min(map(stems.index, matched))
     return sorted(ranks, key=ranks.__getitem__)
 
 

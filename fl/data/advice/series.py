@@ -11,11 +11,11 @@ from .remarks import Remark, join_remarks
 from .unit_warnings import SITE_ROWS_MIN, UNIT_FACTOR, describe_odd_site
 
 CHANNELS_MAX: Final = 200
-"""The channels that are described and checked."""
+"""The most channels that are described and checked."""
 
 _SAMPLE_VALUES_MAX: Final = 10**6
 _STEPS_MIN: Final = 8
-"""A shorter axis is not taken for time by its values alone."""
+"""The shortest axis that can be recognised as time from its values alone."""
 
 
 def read_channels(dataset: Dataset) -> Iterator[tuple[str, Measurements]]:
@@ -45,7 +45,7 @@ def warn_of_series(dataset: Dataset) -> Iterator[str]:
 
 
 def _has_exchanged_axes(dataset: Dataset) -> bool:
-    """A measurement differs less from the next one in time than from that of another channel."""
+    """Whether the time and channel axes seem swapped: values should change less along time."""
     channels, steps = dataset.image_shape
     if min(channels, steps) == 1:
         return channels > steps

@@ -22,11 +22,12 @@ from .id_inference import TRAITS_MIN, find_constant_columns
 from .role_names import is_name_of_site
 
 _SITE_ROWS_MIN: Final = 20
-"""The mean number of patients of a site, and the rows that show that it lacks a column."""
+"""The smallest mean number of patients per site, and the fewest rows that show that a site lacks a
+column."""
 _BLOCKS_MIN: Final = 3
-"""Two blocks of rows are more often cases and controls, or women and men."""
+"""The fewest blocks of rows that suggest sites; two are more often cases and controls, or sexes."""
 _RECORDED_MIN: Final = 0.9
-"""The share of the rows with a value, in a column that a site records."""
+"""The smallest share of rows with a value for a column to count as recorded at a site."""
 _UNRECORDED_MAX: Final = 0.1
 _STRAY_SHARE_MAX: Final = 0.02
 """Of the rows in which a column varies, the share that may differ from their site by mistake."""
@@ -92,7 +93,7 @@ def _find_sign(
 
 
 def _has_moves(patients: Labels, sites: Labels) -> bool:
-    """Whether a patient has several values, as of the number of a visit."""
+    """Whether some patient has several values, as a visit number would, but a site would not."""
     return len(np.unique(patients * (sites.max() + 1) + sites)) > len(np.unique(patients))
 
 

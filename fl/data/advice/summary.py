@@ -10,24 +10,24 @@ from .series import read_channels
 
 @dataclass(frozen=True, slots=True)
 class SetSummary:
-    """A set of rows in numbers."""
+    """Counts that summarise a set of rows."""
 
     rows: int
-    """How many there are."""
+    """The number of rows."""
     patients: int
-    """Of how many patients; as many as rows where nothing says whose they are."""
+    """The number of patients; equal to `rows` if the data have no patient ids."""
     classes: tuple[int, ...]
-    """Rows of each class."""
+    """The number of rows of each class."""
     missing: int
-    """Values that are missing."""
+    """The number of missing values."""
 
 
 def summarise_set(dataset: Dataset, rows: Rows) -> SetSummary:
     """Count what is in a set."""
-    whose = rows if dataset.patients is None else dataset.patients[rows]
+    patients = rows if dataset.patients is None else dataset.patients[rows]
     counts = np.bincount(dataset.labels[rows], minlength=len(dataset.class_names))
     missing = int(dataset.gaps(rows).sum())
-    return SetSummary(len(rows), len(np.unique(whose)), tuple(counts.tolist()), missing)
+    return SetSummary(len(rows), len(np.unique(patients)), tuple(counts.tolist()), missing)
 
 
 def missing_by_column(dataset: Dataset, rows: Rows) -> dict[str, int]:

@@ -39,16 +39,16 @@ from .endpoint_names import (
 )
 
 CLASSES_MAX: Final = 10
-"""Classes of a column that is proposed to be learned."""
+"""The most classes that a column may have to be proposed as the label."""
 SAMPLE_ROWS: Final = 2000
-"""Rows by which it is judged whether a column is a measurement."""
+"""The number of leading rows that are inspected to decide whether a column is a measurement."""
 
 _CLASS_ROWS_MIN: Final = 5
-"""A class with fewer rows cannot be in every set."""
+"""The fewest rows of a class; a smaller one cannot be in every set."""
 _UNKNOWN_SHARE_MAX: Final = 0.1
 """If more rows have an empty finding, empty cells mean absent rather than unknown."""
 _CODED: Final = re.compile(r"([01]):\D")
-"""cBioPortal writes `1:DECEASED`."""
+"""Matches a code with its meaning, such as cBioPortal's `1:DECEASED`."""
 _NAME_TARGETS: Final = "--set 'data.targets=[TIME, EVENT]'"
 _NO_PAIR: Final = (
     f"no two columns are named like a time and its event; name them with {_NAME_TARGETS}"
@@ -105,7 +105,7 @@ def propose_for_frame(table: Table, spec: TableSpec) -> Proposal:
 
 
 def offer_regression(table: Table, spec: TableSpec, *, is_guess: bool) -> Iterator[str]:
-    """Remark on a number that may be the outcome: the label, or a last column beside a guess."""
+    """Suggest regression if the label (the last column, if guessed) has many numbers."""
     name = spec.label
     if is_guess and not suggests_outcome(name):
         name = next((column for column in reversed(table.names) if column not in spec.drop), "")
@@ -119,7 +119,7 @@ def offer_regression(table: Table, spec: TableSpec, *, is_guess: bool) -> Iterat
 
 
 def has_few_values(table: Table, name: str, spec: TableSpec) -> bool:
-    """A quick test on the first rows."""
+    """Whether a column has at most `CLASSES_MAX` distinct values in its first rows."""
     return len(read_names(table.cells(name)[:SAMPLE_ROWS], spec.gaps(name)).texts) <= CLASSES_MAX
 
 
@@ -270,7 +270,7 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
     )
     remarks = [guess]
     try:
-        found = _complete_survival(table, replace(spec, targets=pairs[0]), remarks)
+        survival_spec = _complete_survival(table, replace(spec, targets=pairs[0]), remarks)
     except DataError as error:
         if is_named:
             raise
@@ -283,7 +283,7 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
             "above, or classify with --set data.label=COLUMN"
         )
         return Proposal(spec, remarks=(remark,), obstacle=obstacle)
-    return Proposal(_with_complete_rows(table, found), "survival", tuple(remarks))
+    return Proposal(_with_complete_rows(table, survival_spec), "survival", tuple(remarks))
 
 
 def _explain_lack(table: Table, names: list[str], spec: TableSpec) -> str:

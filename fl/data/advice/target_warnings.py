@@ -24,7 +24,7 @@ def warn_of_events(
     places: Labels | None,
     site_names: Sequence[str],
 ) -> Iterator[str]:
-    """Say what suggests that events and censoring were misread, if the targets are those."""
+    """Warn if events and censoring may have been misread; only for survival targets."""
     if guess_task(targets).name != "survival":
         return
     counts = count_events(tables, spec)

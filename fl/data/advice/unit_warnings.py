@@ -15,9 +15,9 @@ from ..dataset import Measurements
 from .remarks import Remark
 
 UNIT_FACTOR: Final = 5.0
-"""Between the medians of two sites, from which on they may measure in other units."""
+"""The ratio of two sites' medians from which they are suspected of using different units."""
 SITE_ROWS_MIN: Final = 10
-"""Fewer patients may all be unusual."""
+"""The fewest rows of a site that is compared; fewer patients may all be unusual."""
 
 _STANDARD_ERRORS: Final = 3
 """The half-width of a median's interval. It is wide, because many sites and columns are tried."""

@@ -65,7 +65,7 @@ def read_descriptions(paths: Sequence[Path]) -> Description:
 
 
 def read_label_names(paths: Sequence[Path]) -> Description:
-    """Read only the names of labels, as release 0.3.0 did; raises like `read_descriptions`."""
+    """Read only the label names, without channels or regions; raises like `read_descriptions`."""
     labels: dict[int, str] = {}
     for path in paths:
         labels = {**_read_description(path, with_channels=False).labels, **labels}

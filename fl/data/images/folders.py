@@ -34,12 +34,13 @@ from .pairing import (
 )
 
 ENTRY_COUNT_MAX: Final = 1_000_000
-"""Of the files and folders below a source."""
+"""The most files and folders below a source folder."""
 DEPTH_MAX: Final = 4
-"""Of the folders below a source."""
+"""The deepest nesting of folders below a source folder."""
 
 PAIRED_SHARE_MIN: Final = 0.1
-"""If fewer images have a mask by the names of the files alone, those masks are strays."""
+"""The smallest share of images with a mask, going by file names; below it, the masks count as stray
+files."""
 
 _SETS: Final = {
     **dict.fromkeys(("train", "training"), FREE),
@@ -53,17 +54,17 @@ class ImageFile(NamedTuple):
     """An image with either its class or its mask."""
 
     channels: tuple[Path, ...]
-    """Its file, or one for each channel."""
+    """The image's file, or one file for each channel."""
     mask: Path | None
     label: str
     site: str
-    """Empty if no folder names it."""
+    """The image's site; empty if no folder names it."""
     reserved: int
-    """The set for which its folder reserves it."""
+    """The set for which the image's folder reserves it: `FREE`, `FOR_G` or `FOR_T`."""
 
     @property
     def path(self) -> Path:
-        """Its first file."""
+        """The image's first file."""
         return self.channels[0]
 
 
@@ -165,11 +166,11 @@ def _label_by_folder(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ..
                 f"{root}: {_format_paths(root, [usual.path, each.path])} lie at different "
                 "depths; arrange all images as class/image or as site/class/image"
             )
-    chosen = [each for each in images if len(each.folders) == depth]
-    places = _read_places(root, [each.folders[:-1] for each in chosen])
+    labelled = [each for each in images if len(each.folders) == depth]
+    places = _read_places(root, [each.folders[:-1] for each in labelled])
     return tuple(
         ImageFile((each.path,), None, each.folders[-1], *place)
-        for each, place in zip(chosen, places, strict=True)
+        for each, place in zip(labelled, places, strict=True)
     )
 
 
@@ -229,7 +230,7 @@ def _find_evident_masks(files: Sequence[Found]) -> list[Path]:
 
 
 def _without_case_folders(pairs: Sequence[Pair]) -> Sequence[Pair]:
-    """If each pair has a folder to itself, these folders are no sites."""
+    """Drop the innermost folder if each pair has its own: it names a case, not a site."""
     if len({each.folders for each in pairs}) < len(pairs):
         return pairs
     return [each._replace(folders=each.folders[:-1]) for each in pairs]

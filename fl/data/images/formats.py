@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     from PIL.Image import Image
 
 VALUE_COUNT_MAX: Final = 2**28
-"""Of one image, with all its channels."""
+"""The most values in one image, over all its channels."""
 
 COLOUR: Final = 2**24
 """Added to the RGB code of a colour in a mask, to tell it from a grey level."""
 
 TRANSPARENT: Final = -1
-"""The value of a pixel of a mask through which a viewer shows what lies behind."""
+"""The value that stands for a transparent pixel of a mask."""
 
 LOSES_DEPTH: Final = (
     "are colour pictures of 16 bits, of which only the upper 8 are read; save them in grey or with "
@@ -39,14 +39,14 @@ LOSES_DEPTH: Final = (
 )
 
 _MASK_VALUES_MAX: Final = 16
-"""An image with so few values looks like a mask."""
+"""The most distinct values of an image that looks like a mask."""
 _FILES_INSPECTED: Final = 3
-"""To tell whether many files are masks."""
+"""The number of files that are sampled to tell whether many files are masks."""
 _GREY_MODES: Final = ("1", "L", "LA")
 _DEEP_MODES: Final = ("I", "I;16", "I;16B")
 """Pillow's modes of 16-bit grey."""
 _PNG_DEPTH_OFFSET: Final = 24
-"""Of the bit depth in a PNG file (ISO/IEC 15948, 11.2.2). Pillow does not tell it."""
+"""The byte offset of the bit depth in a PNG file (ISO/IEC 15948, 11.2.2); Pillow hides it."""
 _EXIF_ORIENTATION: Final = 0x0112
 _QUARTER_TURNS: Final = (5, 6, 7, 8)
 """The EXIF orientations that exchange height and width."""
@@ -62,13 +62,13 @@ class Header:
     dtype: type[np.number[Any]]
     """uint8 or uint16 for a picture, float32 for a volume."""
     spacing: tuple[float, ...] = ()
-    """The edges of a voxel."""
+    """The edge lengths of a voxel; empty for a picture."""
     affine: npt.NDArray[np.float64] | None = None
-    """Of a volume, float64[4, 4]: from the index of a voxel, along R, A and S, to its place."""
+    """For a volume, float64[4, 4]: maps a voxel's index along R, A and S to its position."""
     qform: npt.NDArray[np.float64] | None = None
-    """The same map by the file's quaternion, which is less precise; None if it has none."""
+    """The affine according to the file's quaternion, which is less precise; None if it has none."""
     loses_depth: bool = False
-    """Whether it is a colour picture of 16 bits, of which Pillow reads the upper 8."""
+    """Whether the image is a 16-bit colour picture, of which Pillow reads only the upper 8 bits."""
 
     @property
     def stored_bits(self) -> int:
@@ -208,9 +208,9 @@ def _read_volume_mask(path: Path) -> npt.NDArray[np.int32]:
     labels = voxels.round()
     is_label = (np.abs(voxels - labels) < 0.01) & (labels >= 0) & (labels < COLOUR)
     if len(voxels) > 1 or not is_label.all():
-        found = f"{len(voxels)} channels" if len(voxels) > 1 else f"{voxels[~is_label][0]:g}"
+        actual = f"{len(voxels)} channels" if len(voxels) > 1 else f"{voxels[~is_label][0]:g}"
         raise DataError(
-            f"{path}: expected one label (0, 1, 2 …) for each voxel, found {found}; "
+            f"{path}: expected one label (0, 1, 2 …) for each voxel, found {actual}; "
             "save the mask as whole numbers"
         )
     whole: npt.NDArray[np.int32] = labels[0].astype(np.int32)
@@ -228,7 +228,10 @@ def _read_palette(entries: npt.NDArray[np.uint8], codes: npt.NDArray[np.uint8]) 
 
 
 def _is_visible(alpha: npt.NDArray[np.uint8], most: int) -> npt.NDArray[np.bool_]:
-    """An overlay may be translucent all over, and a smoothed edge belongs to the nearer side."""
+    """Which pixels have more than half the greatest opacity, `most`.
+
+    The threshold is relative because an overlay may be translucent all over.
+    """
     return alpha > most // 2
 
 
@@ -312,7 +315,7 @@ def _sides(volume: Any) -> tuple[int, ...]:
 
 @contextmanager
 def _decoding(path: Path) -> Iterator[None]:
-    """Silence the libraries, and turn whatever they raise for a damaged file into a sentence."""
+    """Silence the libraries, and turn whatever they raise for a damaged file into a `DataError`."""
     module, package = ("nibabel", "nibabel") if is_volume(path) else ("PIL", "pillow")
     kind = "NIfTI" if is_volume(path) else "PNG or JPEG"
     if find_spec(module) is None:

@@ -15,10 +15,11 @@ from .formats import Header, format_size
 Size = tuple[int, ...]
 
 OFFSET_VOXELS_MAX: Final = 0.1
-"""Between two grids that are the same. Programs round the numbers of an affine differently."""
+"""The largest offset between two grids that count as the same; programs round affines
+differently."""
 
 PADDING_FACTORS_MAX: Final = {0.9: 3, 0.5: 16}
-"""For a share of the volumes, how many times their voxels the size that holds all may have."""
+"""Maps a quantile of the volume sizes to the largest factor by which padding may enlarge it."""
 
 
 def check_same_grid(

@@ -14,7 +14,7 @@ from .copies import name_image
 IGNORED_NAME: Final = "ignore"
 
 REMARKS_MAX: Final = 5
-"""On labels that some sites lack."""
+"""The most separate warnings about labels that some sites lack."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -22,7 +22,7 @@ class LabelCounts:
     """The pixels of each label; the padding of volumes is not counted."""
 
     names: tuple[str, ...]
-    """Those of the labels, and then `IGNORED_NAME` if some pixels are not annotated."""
+    """The label names, followed by `IGNORED_NAME` if some pixels are not annotated."""
     by_row: npt.NDArray[np.int64]
     """int64[rows, names]."""
     by_site: npt.NDArray[np.int64]

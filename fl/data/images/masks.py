@@ -26,7 +26,7 @@ from .formats import COLOUR, LOSES_DEPTH, TRANSPARENT, Header, format_size, read
 from .grids import Size, centre, check_same_grid, resize_nearest
 
 LABEL_COUNT_MAX: Final = 128
-"""Of all masks together; more values are those of a blurred mask, or of an image."""
+"""The most distinct values in all masks together; more suggest a blurred mask, or an image."""
 
 IGNORED: Final = LABEL_MAX
 """The target of the pixels that `dataset.json` says to ignore."""
@@ -51,7 +51,7 @@ class _Survey(NamedTuple):
     shown: _Values
     """The value that a viewer shows for each code."""
     counts: npt.NDArray[np.intp]
-    """The pixels of each code."""
+    """The number of pixels with each code."""
     is_indexed: bool
     is_translucent: bool
 
@@ -61,7 +61,7 @@ class _Labels:
     """The labels of all masks."""
 
     names: tuple[str, ...]
-    """By label; 0 is the background."""
+    """The name of each label; 0 is the background."""
     of_values: Mapping[int, int]
     """The label of each value that occurs, or `IGNORED`."""
 
@@ -189,14 +189,14 @@ def _read_as_shown(surveys: Sequence[_Survey]) -> list[_Values]:
     """
     _check_numbers_against_palettes(surveys)
     with_black = [each for each in surveys if _BLACK in each.shown.values()]
-    drawn = [each for each in with_black if TRANSPARENT in each.shown.values()]
+    overlays = [each for each in with_black if TRANSPARENT in each.shown.values()]
     opaque = [each for each in with_black if TRANSPARENT not in each.shown.values()]
-    if drawn and opaque:
+    if overlays and opaque:
         raise DataError(
-            f"{drawn[0].path} has black on a transparent background, and {opaque[0].path} has a "
+            f"{overlays[0].path} has black on a transparent background, and {opaque[0].path} has a "
             "black background; save all masks alike"
         )
-    meanings = {TRANSPARENT: 0, _BLACK: COLOUR if drawn else 0}
+    meanings = {TRANSPARENT: 0, _BLACK: COLOUR if overlays else 0}
     return [
         {code: meanings.get(value, value) for code, value in each.shown.items()} for each in surveys
     ]

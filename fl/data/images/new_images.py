@@ -1,4 +1,4 @@
-"""Reads the image files of new patients as a run read its own, and returns masks to their grids."""
+"""Reads new patients' images like the training images, and maps predicted masks back."""
 
 import os
 import re
@@ -63,14 +63,14 @@ def read_new_image(files: Channels, shape: Sequence[int], pixel_max: int) -> npt
     """
     path = files[0]
     channels, *sides = shape
-    (found,) = read_headers([files])
-    if len(found.size) != len(sides):
+    (header,) = read_headers([files])
+    if len(header.size) != len(sides):
         kind = "PNG or JPEG pictures" if is_volume(path) else "NIfTI volumes"
         raise DataError(f"{path}: the model was trained on {kind}; give such a file")
-    if found.dtype is np.uint16 and pixel_max == 255:
+    if header.dtype is np.uint16 and pixel_max == 255:
         raise DataError(f"{path}: expected 8 bits as in training, found 16; convert the picture")
-    dtype = np.uint16 if pixel_max > 255 else found.dtype
-    wanted = Header(channels=found.channels // len(files), size=tuple(sides), dtype=dtype)
+    dtype = np.uint16 if pixel_max > 255 else header.dtype
+    wanted = Header(channels=header.channels // len(files), size=tuple(sides), dtype=dtype)
     pixels = np.concatenate([read_pixels(file, wanted) for file in files])
     if len(pixels) == channels:
         return pixels

@@ -25,7 +25,7 @@ Folders = tuple[str, ...]
 
 _USUAL_IMAGES: Final = ("images", "imagestr")
 _USUAL_MASKS: Final = ("labels", "labelstr", "masks")
-"""The folders that release 0.3.0 knew. They are preferred to others with the same files."""
+"""The conventional names of mask folders. They are preferred to others with the same files."""
 
 
 def _any_word(words: str) -> re.Pattern[str]:
@@ -37,7 +37,8 @@ def _any_word(words: str) -> re.Pattern[str]:
 _IMAGES: Final = "(?:jpeg)?images?|imgs?|imaging|scans?|volumes?|frames?"
 _IMAGE_FOLDER: Final = _any_word(_IMAGES)
 _IMAGE_WORD: Final = _any_word(f"{_IMAGES}|ct|mri")
-"""A modality may stand for `images`, but also lie below `masks`."""
+"""Matches a word for images or a modality; unlike `_IMAGE_FOLDER`, it may also occur below
+`masks`."""
 _MASK_WORD: Final = _any_word(
     "masks?|labels?|annotations?|anno|segs?|segmentations?(?:class)?|gts?|ground[ _-]?truths?"
 )
@@ -46,7 +47,7 @@ _CHANNEL: Final = re.compile(r"(.+)_([0-9]{4})")
 
 
 class Found(NamedTuple):
-    """A file below the source."""
+    """A file below the source folder."""
 
     folders: Folders
     """The names of the folders between the source and the file."""
@@ -54,12 +55,12 @@ class Found(NamedTuple):
 
     @property
     def parent(self) -> str:
-        """The name of its folder, for comparisons."""
+        """The normalised name of the file's folder."""
         return fold_text(self.folders[-1]) if self.folders else ""
 
     @property
     def stem(self) -> str:
-        """Its name without the suffix."""
+        """The file's name without its suffix."""
         return normalise_text(image_stem(self.path))
 
 
@@ -114,7 +115,7 @@ def is_named_as_mask(file: Found) -> bool:
 
 
 def pair_neighbours(files: Sequence[Found]) -> list[Pair]:
-    """Pair as release 0.3.0 did: equal names in `images/` and in `labels/` or `masks/`."""
+    """Pair only files with equal names in `images/` and a neighbouring `labels/` or `masks/`."""
     masks = {(f.folders[:-1], f.stem): f.path for f in files if f.parent in _USUAL_MASKS}
     pairs = []
     for each in files:

@@ -34,7 +34,7 @@ from .grids import Size, centre, check_padding, check_same_grid
 from .profile import ImageProfile
 
 SPACING_RATIO_MAX: Final = 1.1
-"""Voxels whose edges differ by more get a remark."""
+"""The largest ratio between the voxel sizes of two volumes that causes no warning."""
 
 PROPOSED_SIDE_MAX: Final = 256
 """The longer side of pictures in a proposed scenario."""

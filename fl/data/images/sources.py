@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ...readers.table import Table
 
 _ROWS_INSPECTED: Final = 100
-"""To tell whether a column holds paths."""
+"""The number of rows that are inspected to tell whether a column holds paths."""
 _MASK_COLUMN: Final = re.compile(r"mask|label|seg|truth|annotation|(\b|_)gt(\b|_)", re.IGNORECASE)
 
 
@@ -231,7 +231,7 @@ def _read_sites(
 def _number(
     texts: Sequence[str], where: str, semantics: Semantics
 ) -> tuple[Labels, tuple[str, ...]]:
-    """Return the index of each text among the sorted distinct ones, and those."""
+    """Return the index of each text among the sorted distinct texts, and those distinct texts."""
     each_own = Names(np.arange(len(texts)), tuple(texts), ())
     as_numbers = not semantics.prefers_exact_names
     names = sort_groups(where, rename_names(each_own, {}), as_numbers=as_numbers)

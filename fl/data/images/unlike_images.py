@@ -12,7 +12,8 @@ from .pixels import SPACING_RATIO_MAX, Channels, count_used_bits, read_headers
 from .profile import ImageProfile
 
 BITS_APART_MAX: Final = 1
-"""A slightly brighter or darker picture may need one bit more or less; depths differ by two."""
+"""The tolerated difference in used bits. Brightness may change it by one; bit depths differ by
+two."""
 
 _Remark = tuple[str, str]
 """The kind of a difference, and its description."""
@@ -43,9 +44,13 @@ def describe_unlike(
         for kind, text in remarks:
             by_kind.setdefault(kind, []).append((files[0], text))
 
-    for found in by_kind.values():
-        path, text = found[0]
-        share = f" ({len(found)} of {len(images)} images differ in this)" if len(images) > 1 else ""
+    for differences in by_kind.values():
+        path, text = differences[0]
+        share = (
+            f" ({len(differences)} of {len(images)} images differ in this)"
+            if len(images) > 1
+            else ""
+        )
         yield f"{path}: {text}{share}"
 
 
@@ -77,7 +82,7 @@ def _compare_picture(
     files: Channels, header: Header, profile: ImageProfile, shape: Sequence[int], pixel_max: int
 ) -> Iterator[_Remark]:
     advice = "save it like those, or the prediction may be wrong"
-    # An earlier release stored only the divisor, which is 255 for colours of 16 bits too.
+    # Without stored depths, go by the divisor, which is 255 for colours of 16 bits too.
     depths = profile.stored_bits or ([8, 16] if pixel_max == 255 else [16])
     if header.stored_bits not in depths:
         text = f"it is saved with {header.stored_bits} bits, and the training pictures with"
