@@ -23,14 +23,14 @@ from tclearn.fl.readers.codes import without_leading_zeros
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
 class PatientIndex:
-    """What a withdrawal needs to know of each row of a data set."""
+    """The per-row arrays of a data set that are needed to resolve withdrawals."""
 
     patients: Labels
-    """Its patient's number, from 0."""
+    """The number of each row's patient, from 0."""
     ids: TableIds
     blocks: Labels
     homes: Labels
-    """The number of its patient's hospital."""
+    """The number of the hospital that each row's patient belongs to."""
     sites: Labels | None
 
 
@@ -41,11 +41,13 @@ def assign_hospitals(dataset: Dataset, division: Division, patients: Labels) -> 
         homes[train] = homes[local] = number
     sites = np.zeros_like(homes) if dataset.sites is None else dataset.sites
     for site in np.unique(sites):
-        there, public = (
+        site_hospitals, public = (
             np.unique(homes[(sites == site) & (homes >= 0)]),
             (sites == site) & (homes < 0),
         )
-        homes[public] = there[patients[public] % len(there)] if len(there) else 0
+        homes[public] = (
+            site_hospitals[patients[public] % len(site_hospitals)] if len(site_hospitals) else 0
+        )
     return homes
 
 
@@ -60,17 +62,21 @@ def withdrawal_rounds(
     """
     rounds = np.full(len(index.patients), NEVER, np.int64)
     remarks: list[str] = []
-    for number, each in sorted(enumerate(scenario.withdraw), key=lambda pair: pair[1].from_round):
-        home = None if each.hospital is None else scenario.hospitals.index(each.hospital)
-        if each.fraction_ppm is None:
-            chosen = _find_listed(scenario, number, index, home, remarks)
+    for number, withdrawal in sorted(
+        enumerate(scenario.withdraw), key=lambda pair: pair[1].from_round
+    ):
+        home = (
+            None if withdrawal.hospital is None else scenario.hospitals.index(withdrawal.hospital)
+        )
+        if withdrawal.fraction_ppm is None:
+            withdrawn = _find_listed(scenario, number, index, home, remarks)
         else:
-            arrived = 1 if calendar is None else calendar.arrived(each.from_round)
+            arrived = 1 if calendar is None else calendar.arrived(withdrawal.from_round)
             current = (index.blocks < arrived) & (rounds == NEVER)
             pool = np.unique(index.patients[current & (home is None or index.homes == home)])
-            count = -(-len(pool) * each.fraction_ppm // PPM)
-            chosen = stream(seed, "withdraw", number).permutation(pool)[:count]
-        rounds[np.isin(index.patients, chosen) & (rounds == NEVER)] = each.from_round
+            count = -(-len(pool) * withdrawal.fraction_ppm // PPM)
+            withdrawn = stream(seed, "withdraw", number).permutation(pool)[:count]
+        rounds[np.isin(index.patients, withdrawn) & (rounds == NEVER)] = withdrawal.from_round
     return rounds, tuple(remarks)
 
 
@@ -111,7 +117,7 @@ class _Patient(NamedTuple):
     row: int | None
     """The first row; None if all rows were dropped."""
     is_own: bool
-    """False if hospitals are sites, and this is a patient of another than the list's."""
+    """False if hospitals are sites, and the patient is not from the site that supplied the list."""
 
 
 def _find_listed(
@@ -123,7 +129,7 @@ def _find_listed(
     similar = defaultdict(list)
     for patient in _list_patients(index, home if by_site else None):
         similar[without_leading_zeros(patient.id)].append(patient)
-    chosen, inexact, dropped = [], [], []
+    rows, inexact, dropped = [], [], []
     for place, listed in listed_ids(scenario.withdraw[number], data.patient):
         entry = canonical_id(listed, as_number=not data.behaviour.reads_codes_as_text)
         candidates = similar.get(without_leading_zeros(entry), [])
@@ -140,8 +146,8 @@ def _find_listed(
         if patient.row is None:
             dropped.append(place)
         else:
-            chosen.append(patient.row)
-    if not chosen and not dropped:  # as after a failed export
+            rows.append(patient.row)
+    if not rows and not dropped:  # as after a failed export
         raise DataMismatchError(path, "the list has no id; fill it, or remove this withdrawal")
     for places, what in (
         (inexact, "matches an id only up to leading zeros"),
@@ -149,7 +155,7 @@ def _find_listed(
     ):
         more = f", as do {len(places) - 1} more" if len(places) > 1 else ""
         remarks += [f"withdraw.{number}: {place} {what}{more}" for place in places[:1]]
-    return index.patients[chosen]
+    return index.patients[rows]
 
 
 def _list_patients(index: PatientIndex, home: int | None) -> Iterator[_Patient]:

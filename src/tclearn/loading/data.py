@@ -98,7 +98,7 @@ def read_data(data: DataSection) -> Dataset:
     Raises:
         DataError: A file cannot be read, or a cell in it is invalid.
         InputChangedError: A file differs from its pin.
-        SealError: A file was changed since its signer sealed it.
+        DataSignatureError: A file was changed since its signer sealed it.
     """
     key = _content_key(data)
     if key is None:
@@ -141,7 +141,7 @@ def scenario_warnings(scenario: Scenario) -> list[str]:
 
 
 def account_for_rows(scenario: Scenario, dataset: Dataset) -> tuple[RowCounts, tuple[str, ...]]:
-    """Return what becomes of the rows in a run, and remarks; raises like `split_cohort`."""
+    """Return how a run uses the rows, and warnings about that; raises like `split_cohort`."""
     if not scenario.keeps_blocks:
         return dataset.row_counts, ()
     timeline = load_timeline(scenario, cohort_seed(scenario))
@@ -150,7 +150,7 @@ def account_for_rows(scenario: Scenario, dataset: Dataset) -> tuple[RowCounts, t
 
 
 def draw_data(data: DataSection, seed: int) -> Dataset:
-    """Read the data of one run: with `redraw`, those of its seed. Raises what `read_data` does."""
+    """Like `read_data`, for one run; with `redraw`, generate the data from its seed."""
     if data.redraw:
         return _BY_NAME[str(data.source)](seed=stream_seed(seed, "redraw"))
     return read_data(data)
@@ -307,7 +307,7 @@ def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
 
 
 def preparation_of(data: DataSection) -> Preparation:
-    """Return how the features of a scenario are made ready."""
+    """Return the preprocessing settings of a `data` section."""
     prepare = data.prepare
     return Preparation(
         fit=prepare.fit,
@@ -325,7 +325,7 @@ def _plan_preparation(scenario: Scenario) -> Preparation:
 
 
 def remark_on_preparation(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
-    """Yield a sentence for each choice in the preparation that the scenario does not state."""
+    """Yield a warning for each preprocessing choice that the scenario does not make explicitly."""
     if cohort.pooled_columns:
         yield f"data: {describe_pooling(cohort.pooled_columns, in_g=scenario.privacy is not None)}"
     prepare = scenario.data.prepare

@@ -73,11 +73,11 @@ class DataCheck:
     there is no label to learn.
     """
     first_step: str = "A generated scenario; save it as a .yaml file, and run it:"
-    """Instructions for using that scenario."""
+    """Instructions for using `first_scenario`."""
     obstacle: str = ""
-    """Why that scenario is empty, if it is."""
+    """The reason why `first_scenario` is empty, if it is."""
     rows: RowCounts | None = None
-    """What becomes of the rows in a run; None without a scenario."""
+    """How a run uses the rows; None without a scenario."""
     preparation: Preparation = DEFAULT_PREPARATION
     """How images are scaled before the model gets them."""
 
@@ -241,7 +241,7 @@ def inspect_table(
 def _with_starter(
     check: DataCheck, request: StarterRequest, keys: Mapping[str, Any], reread: Reread
 ) -> DataCheck:
-    """Add a scenario with these data keys and the user's own, or why none would run."""
+    """Add a starter scenario with these `data` keys and the user's, or why none would run."""
     data, fractions = request.data, fractions_of(request.data)
     if obstacle := find_split_obstacle(check.dataset, fractions, keys.get("label")):
         return replace(check, first_scenario="", obstacle=obstacle)

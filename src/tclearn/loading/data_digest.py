@@ -11,7 +11,7 @@ from tclearn.config.schema.data_section import DataSection
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 
-_OF_THE_DIVISION: Final = frozenset(
+_SPLIT_FIELDS: Final = frozenset(
     {"partition", "alpha", "wards", "prepare", "random_salts"}
     | {f"{each}_fraction_ppm" for each in ("global", "test", "root", "local", "expert")}
 )
@@ -20,7 +20,7 @@ _OF_THE_DIVISION: Final = frozenset(
 
 def describe_reading(data: DataSection) -> str:
     """Return a text that is equal for sections which read the same data in the same way."""
-    unread = dict.fromkeys([*_OF_THE_DIVISION, "sha256"], True)
+    unread = dict.fromkeys([*_SPLIT_FIELDS, "sha256"], True)
     return data.model_dump_json(exclude={**unread, "arrivals": {"used"}})
 
 
@@ -52,7 +52,7 @@ def source_input(data: DataSection, path: Path) -> Input:
 
 
 def folder_input(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Input:
-    """Describe a folder by the names and contents of the files that are read, without strays."""
+    """Describe a folder by the names and contents of only the files that are read."""
     from tclearn.fl.data.images.folders import list_folder, relative_name  # loads numpy
 
     def list_paths() -> list[Path]:

@@ -1,4 +1,4 @@
-"""Gives a run on a stored data frame the guesses and remarks that `data check` has for a file."""
+"""Gives a run on a data frame the same guesses and warnings that `data check` gives for a file."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -16,9 +16,9 @@ from .table_spec import build_table_spec
 
 
 def review_frame(scenario: Scenario) -> tuple[Scenario, list[str]]:
-    """Return the scenario with the frame's own test fold, and the remarks on its data.
+    """Return the scenario with the frame's own test fold applied, and warnings about its data.
 
-    Other guesses only get a remark, so that a call decides what its model takes.
+    Other guesses only cause a warning, so that the caller decides what the model's inputs are.
 
     Raises:
         DataError: The data cannot be read.

@@ -28,7 +28,7 @@ _Preparation = tuple[str, Targets]
 
 
 class OwnTask(Task):
-    """A user's task. It has the scores that it names, and `likelihood`, which is exp(-loss)."""
+    """A custom task. Its scores are the declared ones and `likelihood`, exp(-loss)."""
 
     def __init__(self, reference: str) -> None:
         """Load `mine.py` or `mine.py:Name`.

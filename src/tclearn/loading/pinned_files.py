@@ -1,4 +1,4 @@
-"""Pins all files of a scenario ahead, so that its workers read what this process has seen."""
+"""Records the digests of a scenario's files in advance, so that workers read the same versions."""
 
 import hashlib
 from collections.abc import Collection, Iterable, Iterator
@@ -21,7 +21,7 @@ from .data_digest import source_input
 from .scenario import is_data, iter_files
 
 _CHECKPOINT: Final = "checkpoint"
-"""The reading of a file that a user's code opens itself."""
+"""The `InputKey.reading` of a checkpoint, which custom code opens itself."""
 
 
 def pin_files(scenario: Scenario, code: Collection[str]) -> Pins:
@@ -78,8 +78,8 @@ def _list_checkpoints(code: Iterable[str], scenario: Scenario | None) -> list[Pa
         paths += find_input_checkpoints(Path(model.file), model.arguments.values())
     # The string of `HERE / "body.pt"` also leads there from this working directory, if that is the
     # code's folder. A worker has another one.
-    absolute = {path.resolve() for path in paths if path.is_absolute()}
-    return [path for path in paths if path.is_absolute() or path.resolve() not in absolute]
+    absolute_paths = {path.resolve() for path in paths if path.is_absolute()}
+    return [path for path in paths if path.is_absolute() or path.resolve() not in absolute_paths]
 
 
 @contextmanager

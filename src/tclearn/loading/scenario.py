@@ -134,7 +134,7 @@ def scenario_from(document: Document, overrides: Sequence[str] = ()) -> Scenario
 def announce_notes(
     document: Document, scenario: Scenario, tell: Callable[[str], None]
 ) -> tuple[str, ...]:
-    """Tell the notes on the settings of a loaded document, and return them for its result."""
+    """Pass each note on a document's settings to `tell`, and return the notes."""
     notes = note_settings(document, scenario, grammar())
     for note in notes:
         tell(note)
@@ -296,7 +296,7 @@ def scenario_digest(scenario: Scenario) -> Digest:
 
 
 def committed_scenario_digest(scenario: Scenario, ledger_format: int) -> Digest:
-    """Return the digest of a scenario as a genesis states it, from ledger format 4 on.
+    """Return a scenario's digest as the genesis block records it since ledger format 4.
 
     Raises:
         ScenarioError: A file of the scenario cannot be read.
@@ -342,7 +342,10 @@ def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
 
 
 def _drop_ids(fields: dict[str, Any], scenario: Scenario) -> None:
-    """Ids are short enough to guess from a digest. Keyed digests in the genesis bind them."""
+    """Remove patient ids, which are short enough to guess from a digest.
+
+    Keyed digests in the genesis block bind them instead.
+    """
     for section, withdrawal in zip(fields["withdraw"], scenario.withdraw, strict=True):
         if withdrawal.fraction_ppm is None:
             del section["patients"]
@@ -446,7 +449,7 @@ def is_data(path: YamlPath) -> bool:
 
 
 def site_of(path: YamlPath) -> str:
-    """The site of a data field; empty if one file serves all sites."""
+    """The site whose data file a YAML path names; empty if one file serves all sites."""
     return str(path[-1]) if len(path) > len(DATA) else ""
 
 

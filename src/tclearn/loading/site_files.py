@@ -49,15 +49,18 @@ def find_source(arguments: Sequence[str]) -> tuple[str | dict[str, str], list[st
     for sites in (stems, [normalise_text(path.parent.name) for path in paths]):
         if len(set(sites)) == len(files):
             return dict(zip(sites, files, strict=True)), remarks
-    twins = [file for file, stem in zip(files, stems, strict=True) if stems.count(stem) > 1]
+    clashes = [file for file, stem in zip(files, stems, strict=True) if stems.count(stem) > 1]
     raise ScenarioError(
-        f"a site is named after its file, and {format_names(twins)} have the same name; give one "
+        f"a site is named after its file, and {format_names(clashes)} have the same name; give one "
         "file for each site, or rename them"
     )
 
 
 def _list_tables(folder: Path) -> tuple[list[Path], list[Path]]:
-    """Return the topmost tables below a folder, and what lies beside them; none among images."""
+    """Return the least deeply nested tables in a folder, and the other entries at that depth.
+
+    Both lists are empty for a folder of images.
+    """
     entries, tables = [], []
     image_count = 0
     for parent, folders, names in islice(os.walk(folder, followlinks=True), ENTRY_COUNT_MAX):

@@ -33,9 +33,10 @@ _COMMENT_COLUMN: Final = 24
 _SHARING: Final = "# global_fraction is the share of patients whose records every hospital gets."
 _SELECTION: Final = "selection: {}            # on: drops the worst updates; needs them unhidden"
 _SELECTING_HOSPITALS_MIN: Final = 4
-"""Selection leaves out fewer than a third of the updates: none of three."""
+"""The fewest hospitals for which `selection` is proposed. It leaves out fewer than a third of the
+updates, so none of three."""
 _AMPLE_ROWS: Final = 500
-"""With so many rows in every stratum, G and T have a score."""
+"""The number of rows per stratum above which the validation and test sets surely have a score."""
 
 
 def propose_scenario(
@@ -174,7 +175,11 @@ def _with_positive_class(dataset: Dataset, data: Mapping[str, Any]) -> Mapping[s
 
 
 def _state_fractions(fractions: Fractions, *, draws_g: bool) -> dict[str, str]:
-    """Return the keys of those fractions that differ from the defaults, or make patients public."""
+    """Return the fraction keys that differ from the defaults.
+
+    `global_fraction` is always included if the shared validation set is drawn at random, because
+    that makes patients public.
+    """
     defaults = asdict(fractions_of(DataSection()))
     return {
         name.replace("_ppm", "_fraction"): f"{ppm / 10_000:g} %"

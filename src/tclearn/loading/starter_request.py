@@ -31,7 +31,7 @@ class StarterRequest:
     source: str | Mapping[str, str] = ""
     """The file or folder as the user named it, or that of each site; empty for a frame."""
     data: DataSection = field(default_factory=DataSection)
-    """The section `data`, checked."""
+    """The validated `data` section."""
     data_keys: Mapping[str, Any] = field(default_factory=dict)
     """The keys of `data` as they were typed."""
     task: str | None = None
@@ -43,7 +43,7 @@ class StarterRequest:
     other_settings: Sequence[str] = ()
     """The settings outside `data`, such as `rounds=20`."""
     conflicting: Sequence[Feature] = ()
-    """The features that the settings rule out, such as selection beside masks."""
+    """The features that the settings rule out, such as `selection` together with masking."""
 
 
 def read_request(source: str | Mapping[str, str], settings: Sequence[str]) -> StarterRequest:

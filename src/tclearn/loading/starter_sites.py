@@ -32,9 +32,9 @@ class MergedSites:
 
     dataset: Dataset
     merge: Merge
-    """The value of `data.merge` that gives it."""
+    """The value of `data.merge` that produces `dataset`."""
     remarks: tuple[str, ...] = ()
-    """What was merged beyond the user's own entries, a sentence each."""
+    """A warning for each merge beyond the user's own."""
 
 
 def fit_sites(given: MergedSites, reread: Reread, fractions: Fractions, wards: int) -> MergedSites:
@@ -148,14 +148,14 @@ def _name_group(members: Sequence[str], given: MergedSites) -> str:
             return member
     pair = [f"{members[1]} + {members[0]}"] if len(members) == 2 else []
     names = chain(pair, [_SMALL_SITES], (f"{_SMALL_SITES} {number}" for number in count(2)))
-    taken = {hospital_name(site) or site for site in (*given.dataset.site_names, *given.merge)}
+    used_names = {hospital_name(site) or site for site in (*given.dataset.site_names, *given.merge)}
     return next(
-        name for name in names if len(name) <= NAME_MAX and hospital_name(name) not in taken
+        name for name in names if len(name) <= NAME_MAX and hospital_name(name) not in used_names
     )
 
 
 def _add_group(merge: Merge, name: str, members: Sequence[str]) -> Merge:
-    """Add an entry to `data.merge`. A member that is an entry itself gives way to its sites."""
+    """Add an entry to `data.merge`, replacing a member that is a group by its sites."""
     remaining = dict(merge)
     sites: list[str] = []
     for member in members:

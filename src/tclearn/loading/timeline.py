@@ -126,7 +126,7 @@ def _calendar(scenario: Scenario) -> Calendar | None:
 def _separate_experts(
     scenario: Scenario, division: Division, patients: Labels, seed: int
 ) -> tuple[Division, Sequence[Rows]]:
-    """The division without the experts' patients, and the rows of these by hospital."""
+    """Return the split without the experts' patients, and those patients' rows by hospital."""
     fraction_ppm, rng = scenario.data.expert_fraction_ppm, stream(seed, "experts")
     if not fraction_ppm:
         return division, ()
@@ -134,16 +134,16 @@ def _separate_experts(
     for rows in division.hospitals:
         train = rows.train
         try:
-            chosen = expert_rows(patients[train], fraction_ppm, rng)
+            is_expert = expert_rows(patients[train], fraction_ppm, rng)
         except DataError as error:
             raise DataMismatchError(("data", "expert_fraction"), str(error)) from None
-        hospitals.append(rows._replace(train=train[np.flatnonzero(~chosen)]))
-        experts.append(train[np.flatnonzero(chosen)])
+        hospitals.append(rows._replace(train=train[np.flatnonzero(~is_expert)]))
+        experts.append(train[np.flatnonzero(is_expert)])
     return replace(division, hospitals=tuple(hospitals)), experts
 
 
 def _check_first_block(scenario: Scenario, first: Division, rounds: Labels) -> None:
-    """Later blocks may never reach the ledger, so the first must keep each set from being empty."""
+    """Check that the first block leaves no set empty: later ones may never be committed."""
     for name, rows in _needed_sets(scenario, first):
         if not len(rows):
             raise DataMismatchError(

@@ -17,19 +17,19 @@ from tclearn.config.user_code.plugins import read_content, read_siblings
 from tclearn.fl.errors import FlError
 
 ID_MAX: Final = 2**24
-"""Features are float32, which holds every whole number up to this one."""
+"""The largest token id: float32 features represent every integer up to this one exactly."""
 
 _EMBEDDING_NAMES: Final = frozenset({"Embedding", "EmbeddingBag", "input_ids", "transformers"})
 _EMBEDDING_CALLS: Final = ("F.embedding", "functional.embedding", "embedding_bag")
 
 
 def keep_token_ids(scenario: Scenario) -> Scenario:
-    """Return a scenario that does not scale its token ids, unless it states `scale` itself."""
+    """Turn off `data.prepare.scale` if the features are token ids, unless the scenario sets it."""
     data, model = scenario.data, scenario.model
-    stated = data.prepare.model_fields_set
+    explicit_keys = data.prepare.model_fields_set
     if not isinstance(model, ModuleModel) or not data.behaviour.keeps_token_ids:
         return scenario
-    if "scale" in stated or data.prepare.normalise:
+    if "scale" in explicit_keys or data.prepare.normalise:
         return scenario
     try:
         has_token_ids = _names_embedding(Path(model.file)) and _holds_ids(scenario)
@@ -38,7 +38,7 @@ def keep_token_ids(scenario: Scenario) -> Scenario:
     if not has_token_ids:
         return scenario
     # The key still counts as not stated, so that the run can remark on the choice.
-    prepare = data.prepare.model_construct(stated, **{**dict(data.prepare), "scale": False})
+    prepare = data.prepare.model_construct(explicit_keys, **{**dict(data.prepare), "scale": False})
     return scenario.model_copy(update={"data": data.model_copy(update={"prepare": prepare})})
 
 
