@@ -27,11 +27,11 @@ class ScenarioError(Error):
     """
 
     mistakes: tuple[Mistake, ...] = ()
-    """The values of which the message was made; none if it concerns no key of a document."""
+    """The structured errors behind the message; empty if it concerns no key of a document."""
 
 
 class DataMismatchError(ScenarioError):
-    """A value of a scenario does not fit its data: the YAML path, and a sentence.
+    """A value of a scenario does not fit its data. The arguments are a YAML path and a message.
 
     The caller that has the file adds the location with `Document.locating`.
     """
@@ -61,7 +61,7 @@ class DroppedSettingWarning(UserWarning):
 
 
 class BugWarning(RuntimeWarning):
-    """The program has broken a rule of its own, and the run goes on."""
+    """tclearn has violated one of its own invariants, but the run continues."""
 
 
 class SimulationError(Error):

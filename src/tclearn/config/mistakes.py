@@ -1,4 +1,4 @@
-"""A mistake in a scenario or study, as a value: its kind, its path and its place."""
+"""Structured errors in a scenario or study, each with its kind, YAML path and source location."""
 
 from dataclasses import dataclass
 from enum import Enum, auto
@@ -14,7 +14,7 @@ class Place:
     source: str
     """The name of a file, or an override as it was typed."""
     line: int = 0
-    """The line in that file, from 1; 0 if there is none."""
+    """The line number, from 1; 0 if the value has none."""
     is_override: bool = False
     """Whether the command line gave the value; its paths then start at the working directory."""
     setting: str = ""
@@ -31,13 +31,13 @@ class MistakeKind(Enum):
     MISSING = auto()
     """A required key is absent."""
     UNKNOWN_KEY = auto()
-    """Its section has no such key."""
+    """The section has no such key."""
     WRONG_VALUE = auto()
     """The value is of another type, or out of range."""
     UNKNOWN_TAG = auto()
     """The value selects hospitals by a tag that none has."""
     MISFIT = auto()
-    """The value does not fit other values, or the files that they name."""
+    """The value conflicts with other values, or with the files that they name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,12 +47,12 @@ class Mistake:
     path: _Path
     """The keys and indices that lead to the value; empty if the mistake is in no single value."""
     sentence: str
-    """What was expected and found, and what to write instead."""
+    """The error message: what was expected and found, and what to write instead."""
     kind: MistakeKind = MistakeKind.MISFIT
     place: Place | None = None
-    """None until a document has located the mistake."""
+    """Where the value was written; None until `Document.locate` has filled it in."""
 
     @property
     def is_relation(self) -> bool:
-        """Whether the error depends on other values than its own."""
+        """Whether the error is a cross-field one, which also depends on other values."""
         return self.kind in (MistakeKind.MISFIT, MistakeKind.UNKNOWN_TAG)

@@ -57,7 +57,10 @@ def provenance() -> Provenance:
 
 @cache
 def environment(*, learning: bool = True) -> Mapping[str, str]:
-    """Name the libraries and kernels that results depend on; only `learning` loads torch."""
+    """Return the library versions and CPU kernels that results depend on.
+
+    torch is loaded only if `learning` is true.
+    """
     python = ".".join(platform.python_version_tuple()[:2])
     versions = {"tclearn": __version__, **{name: version(name) for name in _DISTRIBUTIONS}}
     versions |= {"python": python, "machine": platform.machine()}

@@ -15,11 +15,14 @@ from tclearn.crypto.digest import Digest, digest
 _LABEL: Final = "tclearn/stream/v1"
 
 Secret: TypeAlias = int | bytes
-"""The source of what must stay secret: the seed, or random bytes with `secrets: random`."""
+"""The seed of secret randomness: the run's seed, or random bytes with `secrets: random`."""
 
 
 class _Words(ISeedSequence):
-    """Returns the words of a digest unchanged; numpy's mixing costs ten times the generator."""
+    """A seed sequence that returns a digest's words unmixed.
+
+    Numpy's own mixing costs ten times as much as creating the generator.
+    """
 
     def __init__(self, words: Digest) -> None:
         self._words = words

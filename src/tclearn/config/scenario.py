@@ -161,7 +161,8 @@ class Scenario(SectionWithTimeouts):
 
     secrets: Literal["seed", "random"] = "seed"
     """The source of keys, masks, proof randomness and privacy noise. `random` draws a secret that
-    no seed reveals, and keeps it in the run's `secret.key`; every run then has another chain."""
+    is independent of the seed, and stores it in the run's `secret.key`; every run then produces a
+    different ledger."""
 
     rounds: Annotated[int, Field(ge=1, le=ROUNDS_MAX)] = 10
     """The number of training rounds."""
@@ -178,8 +179,8 @@ class Scenario(SectionWithTimeouts):
     """The agreement protocol and its quorums; a name alone sets `protocol.name`."""
 
     task: TaskName = CLASSIFICATION
-    """What the model predicts, which decides the loss and the scores; or your own file with a class
-    `Task`."""
+    """What the model predicts, which determines the loss and the scores. It can also be your own
+    Python file with a `Task` class."""
 
     data: Annotated[DataSection, OrName(str)] = Field(default_factory=DataSection)
     """The data set and its partition; a name or path alone sets `data.source`."""
@@ -191,7 +192,8 @@ class Scenario(SectionWithTimeouts):
     """Local training."""
 
     validation: ValidationSection = Field(default_factory=ValidationSection)
-    """The checks of a candidate; `none` turns them off, and keeps the scores."""
+    """How hospitals validate a candidate model; `none` turns the checks off, but scores are still
+    computed."""
 
     combination: CombinationSection | None = None
     """Robust aggregation; by default the mean, weighted by rows."""
@@ -250,7 +252,7 @@ class Scenario(SectionWithTimeouts):
 
     @property
     def learns_policy(self) -> bool:
-        """Whether its task is dosing; `Task.is_policy` for code that loads no data."""
+        """Whether the task is a dosing policy; like `Task.is_policy`, without loading data."""
         return self.data.source == PLANNING
 
     @property
@@ -265,17 +267,20 @@ class Scenario(SectionWithTimeouts):
 
     @property
     def has_guide(self) -> bool:
-        """Whether hospitals send normalised updates, to which a reference update gives a norm."""
+        """Whether `proof.guide` is on.
+
+        Hospitals then send normalised updates, and a reference update sets the size of the step.
+        """
         return self.proof is not None and self.proof.guide != "none"
 
     @property
     def shows_updates(self) -> bool:
-        """Whether every hospital receives all updates, to repeat a filter, a ranking or a rule."""
+        """Whether all hospitals receive all updates, to recompute a filter, ranking or rule."""
         return any(each is not None for each in (self.combination, self.admission, self.selection))
 
     @property
     def weights(self) -> Literal["rows", "equal"]:
-        """The weight of an update in an aggregate. Defences ignore the rows that authors claim."""
+        """How an aggregate weights updates. Defences ignore the claimed row counts."""
         return "rows" if self.equalising_section is None else "equal"
 
     @property
@@ -347,7 +352,7 @@ class Scenario(SectionWithTimeouts):
 
     @model_validator(mode="after")
     def _check_relations(self) -> Self:
-        breaks = (
+        problems = (
             *problems_in_names(self.hospitals, self.validation, self.costs),
             *problems_in_tags(self.tags, self.hospitals),
             *problems_in_protocol(self.protocol, self.founders or self.hospitals),
@@ -371,10 +376,10 @@ class Scenario(SectionWithTimeouts):
             *problems_in_network(self.network, self.hospitals),
             *problems_in_faults(self._fault_context()),
         )
-        if breaks:
+        if problems:
             errors = [
-                InitErrorDetails(type=refusal(sentence), loc=path, input=None)
-                for path, sentence in breaks
+                InitErrorDetails(type=refusal(message), loc=path, input=None)
+                for path, message in problems
             ]
             raise ValidationError.from_exception_data("Scenario", errors)
         return self

@@ -1,4 +1,4 @@
-"""Finds the features of a scenario, and refuses those that `features` says do not fit together."""
+"""Finds the features that a scenario uses, and reports those that `features` says conflict."""
 
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache
@@ -13,7 +13,10 @@ from .needs import NEEDS, Need
 
 
 def providers_of(need: Need) -> list[str]:
-    """Return the features that provide a need; without any, it is met unless it is ruled out."""
+    """Return the features that provide a need.
+
+    A need without providers is met unless a feature rules it out.
+    """
     return [name for name, feature in FEATURES.items() if need in feature.provides]
 
 
@@ -26,17 +29,17 @@ def explain_unmet(need: Need, used: Collection[str], advice: str) -> str | None:
     """Say why a need is unmet among some features, starting with "needs"; None if it is met."""
     wording, providers = NEEDS[need], providers_of(need)
     opponent = next((name for name in opponents_of(need) if name in used), None)
-    sentence = f"needs {wording.phrase}"
+    message = f"needs {wording.phrase}"
     if opponent is not None:
-        sentence += f", which {FEATURES[opponent].label} rules out"
+        message += f", which {FEATURES[opponent].label} rules out"
         advice = advice or _advise_removal(FEATURES[opponent]) or "remove one of the two"
     elif providers and not any(name in used for name in providers):
         advice = ", or ".join(_list_remedies(need, used)) or advice or "remove it"
     else:
         return None
     if wording.reason:
-        sentence += f": {wording.reason}"
-    return _as_message(f"{sentence}; {advice}")
+        message += f": {wording.reason}"
+    return _as_message(f"{message}; {advice}")
 
 
 def _list_remedies(need: Need, used: Collection[str]) -> Iterator[str]:
@@ -58,13 +61,13 @@ def _list_remedies(need: Need, used: Collection[str]) -> Iterator[str]:
 
 def find_features(scenario: Section) -> dict[str, Path]:
     """Return the features that a scenario uses, each with the first key that turns it on."""
-    found: dict[str, Path] = {}
+    used: dict[str, Path] = {}
     for name, feature in FEATURES.items():
         for key in feature.keys.split():
             for path, value in _values_at(scenario, key.split(".")):
                 if feature.when(value):
-                    found.setdefault(name, path)
-    return found
+                    used.setdefault(name, path)
+    return used
 
 
 def list_conflicting(scenario: Section) -> list[Feature]:
@@ -82,19 +85,19 @@ def list_conflicting(scenario: Section) -> list[Feature]:
 
 
 def problems_in_features(scenario: Section) -> Iterator[Problem]:
-    """Name every unmet need of a scenario's features and faults, so that one refusal is enough."""
+    """Report every unmet need of a scenario's features and faults at once."""
     used = find_features(scenario)
     for name, path in used.items():
         feature = FEATURES[name]
         for need in feature.needs:
-            if sentence := explain_unmet(need, used, feature.advice or _advise_removal(feature)):
-                yield path, _subject(feature) + sentence
+            if message := explain_unmet(need, used, feature.advice or _advise_removal(feature)):
+                yield path, _subject(feature) + message
     for path, fault in _values_at(scenario, ("faults", "*")):
         for key, need in fault.requires:
             value = getattr(fault, key)
-            if value and (sentence := explain_unmet(need, used, "")):
+            if value and (message := explain_unmet(need, used, "")):
                 name = key if isinstance(value, bool | tuple) else value
-                yield (*path, key), f"'{name}' {sentence}"
+                yield (*path, key), f"'{name}' {message}"
 
 
 def _advise_removal(feature: Feature) -> str:
@@ -103,7 +106,7 @@ def _advise_removal(feature: Feature) -> str:
 
 
 def _subject(feature: Feature) -> str:
-    """The start of a refusal; empty if the key before it already names the feature."""
+    """The feature's name as the start of an error message; empty if the message's key names it."""
     return "" if feature.title is None else f"{_as_message(feature.label)} "
 
 

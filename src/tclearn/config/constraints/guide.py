@@ -15,7 +15,7 @@ _DEFAULTS: Final = {
 
 
 def with_guide_defaults(tree: object) -> object:
-    """Complete the values of a scenario that has a guide."""
+    """Add the defaults that `proof.guide: root` implies to the raw values of a scenario."""
     if not isinstance(tree, dict):
         return tree
     proof = tree.get("proof")

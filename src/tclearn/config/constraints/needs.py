@@ -1,4 +1,7 @@
-"""What a feature may need of the rest of a scenario. `features` says who needs it."""
+"""The requirements ("needs") that a feature can place on the rest of a scenario.
+
+`features` says which features have, provide or rule out each need.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -41,11 +44,11 @@ class Wording:
     """How messages and the manual describe a need."""
 
     phrase: str
-    """It follows the word "needs"."""
+    """The need as a noun phrase, which follows the word "needs" in a message."""
     reason: str = ""
     """A clause that explains the need, unless it is obvious."""
     advice: Mapping[str, str] = field(default_factory=dict)
-    """The ways to meet a need that must be provided, each by the feature that it turns on."""
+    """The line to write to meet the need, keyed by the feature that the line turns on."""
 
 
 _BOUND: Final = "add a bound such as `proof: {norm_bound: 1.0}`"

@@ -56,12 +56,12 @@ def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
 
 def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
     for index, each in enumerate(scenario.withdraw):
-        path, named = ("withdraw", index), each.fraction_ppm is None
+        path, lists_ids = ("withdraw", index), each.fraction_ppm is None
         if each.hospital is not None:
             yield from unknown_hospital((*path, "hospital"), each.hospital, scenario.hospitals)
-        elif named:
+        elif lists_ids:
             yield (*path, "hospital"), "missing; name the hospital that keeps these ids"
-        if named and scenario.data.names_outcome and scenario.data.patient is None:
+        if lists_ids and scenario.data.names_outcome and scenario.data.patient is None:
             yield (*path, "patients"), "ids require their column: name it in data.patient"
         if each.from_round > scenario.rounds:
             problem = f"at most {scenario.rounds}, found {each.from_round}"

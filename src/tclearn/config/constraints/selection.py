@@ -9,7 +9,7 @@ from ..schema.learning_sections import SelectionSection, TrainingSection
 from .checks import Problem
 
 HOSPITALS_MIN: Final = 4
-"""The fewest hospitals of which one is less than a third."""
+"""The smallest coalition in which one hospital is less than a third."""
 
 
 def problems_in_selection(
@@ -20,7 +20,7 @@ def problems_in_selection(
         return
     count = count_faulty(section.leave_out, hospital_count)
     needed = 2 * count + 1
-    drawn = training.sample_size(hospital_count)
+    sample_size = training.sample_size(hospital_count)
     if not count:
         what = f"needs {HOSPITALS_MIN} hospitals to leave out one, found {hospital_count}"
         remedy = "give 'leave_out: 1', or " if hospital_count == 3 else ""
@@ -28,16 +28,16 @@ def problems_in_selection(
     elif hospital_count < needed:
         what = f"leaving out {count} needs {needed} hospitals, found {hospital_count}"
         yield ("selection", "leave_out"), what
-    elif drawn < needed:
-        what = f"draws {drawn} of {hospital_count} hospitals"
+    elif sample_size < needed:
+        what = f"draws {sample_size} of {hospital_count} hospitals"
         what += f", and selection needs {needed} to leave out {count}"
-        possible = (drawn - 1) // 2
+        possible = (sample_size - 1) // 2
         remedy = f"set 'selection.leave_out: {possible}'" if possible else "set 'selection: none'"
         yield ("training", "fraction"), f"{what}; draw more, or {remedy}"
 
 
 def with_selection_defaults(tree: object) -> object:
-    """Expect nothing of `containment` under selection, which keeps harmless poisoned updates."""
+    """Default `expect.containment` to `any`: `selection` may keep harmless poisoned updates."""
     if not isinstance(tree, dict) or tree.get("selection") is None:
         return tree
     expect = tree.get("expect", {})

@@ -32,7 +32,7 @@ TASK_OF_KEY: Final = {
 
 
 def with_task_defaults(tree: object) -> object:
-    """Complete `validation` in the values of a scenario with image files, or without classes."""
+    """Add the `validation` defaults for image files, and for tasks other than classification."""
     if not isinstance(tree, dict):
         return tree
     task, validation = tree.get("task", CLASSIFICATION), tree.get("validation", {})
@@ -60,7 +60,7 @@ def _names_image_files(section: object) -> bool:
 
 
 def problems_in_score(task: str, validation: ValidationSection) -> Iterator[Problem]:
-    """Check that a built-in task has the score."""
+    """Check that a built-in task supports the chosen `validation.score`."""
     score, scores = validation.score, TASK_SCORES.get(task, ())
     if not is_plugin(task) and score not in scores:
         expected = f"expected one of {', '.join(scores)} for the task '{task}'"
@@ -85,12 +85,12 @@ def problems_in_targets(task: str, data: DataSection) -> Iterator[Problem]:
 
 def _problems_in_meanings(task: str, data: DataSection) -> Iterator[Problem]:
     """Check that the declared meanings of targets fit the task and each other."""
-    stated = [key for key in table_settings(data) if key in TASK_OF_KEY]
-    for key in stated:
+    declared_keys = [key for key in table_settings(data) if key in TASK_OF_KEY]
+    for key in declared_keys:
         if task != TASK_OF_KEY[key] and not is_plugin(task):
             yield ("data", key), f"applies to the task '{TASK_OF_KEY[key]}', found '{task}'"
-        elif key == "findings" and len(stated) > 1:
-            yield ("data", key), f"expected this or data.{stated[0]}, found both"
+        elif key == "findings" and len(declared_keys) > 1:
+            yield ("data", key), f"expected this or data.{declared_keys[0]}, found both"
         elif key != "findings" and task != "survival" and len(data.targets) != 2:
             yield ("data", key), "needs two data.targets, the time and then the event"
     if data.censored and not data.event:
@@ -109,7 +109,10 @@ def _problems_in_meanings(task: str, data: DataSection) -> Iterator[Problem]:
 def problems_in_cox_batches(
     task: str, training: TrainingSection, data: DataSection
 ) -> Iterator[Problem]:
-    """Refuse batches in which nobody can be compared. Earlier runs with them still open."""
+    """Reject a batch size of one for the Cox loss, which compares the patients within a batch.
+
+    Stored runs with an older `data.semantics` are exempt, so that they still open.
+    """
     is_cox = task == "survival" and training.loop is None
     if is_cox and training.batch_size == 1 and data.behaviour.refuses_cox_batch_of_one:
         why = "the Cox loss compares the patients of a batch, and learns nothing from one"

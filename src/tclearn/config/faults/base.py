@@ -19,12 +19,12 @@ from .windows import Period, Rounds, Span
 
 
 def twin_of(hospital: str) -> str:
-    """Name the second instance of a twinned hospital."""
+    """Return the name of a hospital's twin: a second node that runs with the same key."""
     return f"{hospital}/twin"
 
 
 def hospital_of(instance: str) -> str:
-    """Name the hospital that an instance belongs to."""
+    """Return the hospital of an instance, which is a hospital's own node or its twin."""
     return instance.partition("/")[0]
 
 
@@ -44,12 +44,12 @@ class Delivery(NamedTuple):
     """A statement of a faulty hospital on its way to one receiver."""
 
     original: Statement
-    """The statement as the node made it."""
+    """The statement as the node produced it, before any fault rewrote it."""
     receiver: str
     second_half: bool
     """Whether the receiver is in the second half of the sender's peers, sorted by name."""
     values: tuple[Digest, ...]
-    """The slot's known values: for an accepted, a rejected and a missing candidate."""
+    """The values that the slot can decide: the candidate is accepted, rejected or missing."""
     seed: int
     """The seed of the run."""
 
@@ -66,9 +66,10 @@ class BaseFault(Section):
     once: ClassVar[bool] = False
     """Whether a hospital can have only one fault of this kind at a time."""
     requires: ClassVar[tuple[tuple[str, Need], ...]] = ()
-    """Its needs, each with the key that has the need if it is set; see `feature_checks`."""
+    """Pairs of a key and the need that applies if that key is set; see `feature_checks`."""
     stage: ClassVar[int | None] = None
-    """The position of `rewrite` among a hospital's faults; None if no statement is changed."""
+    """The order in which `rewrite` runs among a hospital's faults; None if the fault changes no
+    statement."""
     by_halves: ClassVar[bool] = False
     """Whether `rewrite` treats all receivers in one half of the peers the same."""
 
@@ -82,12 +83,12 @@ class BaseFault(Section):
 
     @property
     def lies(self) -> bool:
-        """Whether its hospitals deviate from the protocol, and so do not count as honest."""
+        """Whether the fault makes its hospitals Byzantine, so that they do not count as honest."""
         return self.byzantine
 
     @property
     def stops(self) -> bool:
-        """Whether its hospitals stop sending permanently."""
+        """Whether the fault makes its hospitals stop sending permanently."""
         return False
 
     @property
@@ -107,7 +108,7 @@ class BaseFault(Section):
 
     @property
     def period(self) -> Period:
-        """The simulated time in which the fault is in force; all of it for a fault in rounds."""
+        """The simulated time in which the fault applies; all of it if limited by rounds."""
         return Period(0, None)
 
     def active(self, round_number: int) -> bool:
@@ -115,7 +116,7 @@ class BaseFault(Section):
         return self.rounds.cover(round_number)
 
     def meets(self, span: Span) -> bool:
-        """Whether the fault is in force during some of a span."""
+        """Whether the fault is in force during any part of a span."""
         return self.active(span.round_number) and self.period.meets(span.start_us, span.end_us)
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:

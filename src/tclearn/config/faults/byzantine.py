@@ -72,7 +72,7 @@ EquivocationTarget: TypeAlias = Annotated[
         {"anyOf": [{"enum": list(EQUIVOCATION_TARGETS)}, {"type": "string", "maxLength": 64}]}
     ),
 ]
-"""One of those, or a phase of a custom protocol."""
+"""One of `EQUIVOCATION_TARGETS`, or a phase of a custom protocol."""
 
 
 _Hospitals = Annotated[tuple[HospitalRef, ...], Listed, Field(max_length=LIARS_MAX)]
@@ -104,8 +104,8 @@ class Equivocate(BaseFault):
     """The faulty hospital, or several that each have this fault."""
 
     what: EquivocationTarget = "statement"
-    """The contradictory messages: `verdict`, every other `statement`, or one kind or phase such as
-    `vote`."""
+    """The messages that contradict each other: `verdict`, `statement` for all other messages, or
+    one kind or phase such as `vote`."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -148,7 +148,8 @@ class Slices(BaseFault):
     """The announced validators; by default the hospital alone."""
 
     to: _Hospitals = ()
-    """The hospitals that receive the lie. By default all do, and the hospital also acts on it."""
+    """The hospitals that receive the false quorum set. By default all do, and the faulty hospital
+    also uses it itself."""
 
     def claimed(self, receiver: str) -> QuorumSet | None:
         """Return the false quorum set for a receiver; None if it gets the true one."""
@@ -182,7 +183,8 @@ class Bias(BaseFault):
     """The faulty hospital, or several that each have this fault."""
 
     verdict: Literal["accept", "reject"]
-    """The verdict on every candidate that `accepts` or `collude` does not make it accept."""
+    """The verdict on every candidate, except those that the hospital accepts because of `accepts`
+    or `collude`."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -203,9 +205,9 @@ class Collude(BaseFault):
     """The colluding hospitals."""
 
     false_scores: bool = False
-    """Whether they sign scores that fit their false verdicts, also those that `bias` or `accepts`
-    demands. Only the audit level L4 exposes such scores, but L3 still finds a step over the
-    limit."""
+    """Whether the colluders sign false scores that match their false verdicts, including the
+    verdicts that `bias` or `accepts` causes. Only an audit at level L4 exposes such scores, but L3
+    still detects an update that exceeds the step limit."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -256,19 +258,21 @@ class Hide(BaseFault):
     requires = (("kind", "fedavg"),)
 
     kind: Literal["hide"]
-    """As the leader of a `fedavg` round, the hospital shows its own update, the poisoned ones, and
-    only some of the others."""
+    """As the leader of a `fedavg` round, the hospital includes its own update and the poisoned
+    ones, but only some of the others."""
 
     hospital: FaultyHospital
     """The faulty hospital, or several that each have this fault."""
 
     shows: Annotated[int, Field(ge=0, le=1000)] = 0
-    """The number of other updates that it shows; more if the validators demand more."""
+    """The number of other updates that the leader includes. It includes more if the validators
+    require more."""
 
     prefers: Literal["adaptive", "first", "longest", "shortest"] = "adaptive"
-    """Which of them it shows: the first by name, or by their norm. With `adaptive`, attackers
-    who adapt, such as `just-kept`, choose the most harmful; in a round without them it means
-    `first`. So do the norms if updates are masked or encrypted, since no leader can see them."""
+    """Which of the other updates the leader includes: the `first` by name, or the `longest` or
+    `shortest` by norm. With `adaptive`, adaptive attackers such as `just-kept` choose the most
+    harmful ones; in a round without such attackers it means `first`. If updates are masked or
+    encrypted, the leader cannot see their norms, so `longest` and `shortest` also mean `first`."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -309,25 +313,25 @@ Tactic: TypeAlias = Literal[
     "false-epoch",
 ]
 TACTICS: Final[tuple[Tactic, ...]] = get_args(Tactic)
-"""The ways of a saboteur to lose masked rounds that others lead."""
+"""The ways in which a saboteur can make masked rounds fail when another hospital leads them."""
 
 
 class Sabotage(BaseFault):
-    """A hospital tries to lose rounds of secure aggregation without being convicted."""
+    """A hospital tries to make rounds of secure aggregation fail without being convicted."""
 
     byzantine = once = True
     requires = (("kind", "secure aggregation"), ("tactics", "masks"))
 
     kind: Literal["sabotage"]
-    """With `masking`, the hospital loses the rounds that it leads, and withholds its update if the
-    others are then too few. With threshold encryption it encrypts another update than it proves, so
-    honest leaders leave it out. Several such attackers work together."""
+    """With `masking`, the hospital makes the rounds that it leads fail, and withholds its update
+    whenever that leaves too few. With threshold encryption, it encrypts a different update from the
+    one that it proves, so honest leaders exclude it. Several such attackers work together."""
 
     hospital: FaultyHospital
     """The faulty hospital, or several that each have this fault."""
 
     tactics: Annotated[tuple[Tactic, ...], Listed] = ()
-    """What it does besides, with `masking`; the page on secure aggregation describes each."""
+    """Additional attacks on `masking`; the manual's page on secure aggregation describes each."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -337,14 +341,15 @@ class Sabotage(BaseFault):
 
 
 class LongRandomness(BaseFault):
-    """A hospital commits with randomness that would spoil every sum."""
+    """A hospital commits with oversized randomness, which would corrupt every sum."""
 
     byzantine = once = True
     requires = (("kind", "proofs"),)
 
     kind: Literal["long-randomness"]
-    """With `proof`, the hospital commits to its honest update with randomness 12 times as wide,
-    which would spoil the sum. It cannot prove that, and submits a proof of zeros."""
+    """With `proof`, the hospital commits to its honest update with randomness that is 12 times too
+    wide, which would corrupt the sum. It cannot prove such a commitment, so it submits a proof of
+    zeros."""
 
     hospital: FaultyHospital
     """The faulty hospital, or several that each have this fault."""
@@ -387,8 +392,8 @@ class Mutate(BaseFault):
             "tclearn/mutation/v1", [statement.slot, statement_body(statement)]
         ).hex()
         labels = ("mutate", self.hospital, delivery.receiver, self.field, statement_id)
-        choice, drawn = divmod(stream_seed(delivery.seed, *labels), PPM)
-        if drawn >= self.probability_ppm:
+        choice, draw_ppm = divmod(stream_seed(delivery.seed, *labels), PPM)
+        if draw_ppm >= self.probability_ppm:
             return statement
         return mutate_statement(statement, self.field, delivery.values, choice)
 
@@ -399,11 +404,11 @@ class Mutate(BaseFault):
 
 
 LIARS: Final = ("Adversary", "lie")
-"""The names looked up in the file of an `PluginLie`; a class is a stateful adversary."""
+"""The names looked up in the file of a `PluginLie`; a class is a stateful adversary."""
 
 
 class PluginLie(BaseFault):
-    """A user's code rewrites the messages of a hospital."""
+    """Custom code rewrites the messages of a hospital."""
 
     byzantine = True
     stage = 3

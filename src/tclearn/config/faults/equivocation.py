@@ -52,7 +52,7 @@ def make_value_swap(values: Sequence[Digest]) -> ValueSwap:
 
 
 def swap_values(statement: Statement, exchange: ValueSwap) -> Statement:
-    """The same statement about the exchanged values; a verdict is inverted."""
+    """Return the statement with its values swapped as `exchange` says; a verdict is inverted."""
 
     def other(value: Digest) -> Digest:
         return exchange.get(value, value)

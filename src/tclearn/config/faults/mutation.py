@@ -34,7 +34,7 @@ def mutate_statement(
 def _choices(
     statement: Statement, target: str, values: Sequence[Digest]
 ) -> Iterator[tuple[str, Any]]:
-    """Each small change of each field: its name and the new value."""
+    """Yield every possible small mutation as a field's name and its new value."""
     for field in fields(statement):
         if field.name in _UNTOUCHED or target not in (ANY_FIELD, field.name):
             continue

@@ -48,11 +48,11 @@ class Poison(BaseFault):
     """With `proof`, whether the hospital exceeds the norm bound and forges its proof."""
 
     claims: Annotated[int, Field(ge=1, le=1_000_000)] = 1
-    """The factor by which the hospital overstates its sample count. An update that claims more
-    rows than the ledger allows its author is refused, and convicts that hospital."""
+    """The factor by which the hospital overstates its sample count. An update that claims more rows
+    than the ledger allows that hospital is rejected, and convicts it."""
 
     evades: Literal["direction", "groups", "search"] | None = None
-    """The evasion of `protection.search`: the attacker adjusts its update to pass the direction
+    """How the attacker evades `protection.search`: it adjusts its update to pass the direction
     proof (`direction`), also trains honestly in group tests (`groups`), or trains honestly during
     the whole search (`search`)."""
 
@@ -84,7 +84,8 @@ class LabelFlip(Poison):
     numbers are reversed in order."""
 
     fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
-    """The fraction of its training labels that are flipped, on the same rows in every round."""
+    """The fraction of the hospital's training labels that are flipped, on the same rows in every
+    round."""
 
 
 class MissedClass(Poison):
@@ -96,13 +97,13 @@ class MissedClass(Poison):
     """The hospital relabels one class as another, such as ill as healthy."""
 
     fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
-    """The fraction of that class whose labels change."""
+    """The fraction of the `missed` class whose labels change."""
 
     missed: Word
     """The class that is relabelled."""
 
     called: Word
-    """The false label."""
+    """The false label that the `missed` class is given."""
 
 
 class Backdoor(Poison):
@@ -114,7 +115,8 @@ class Backdoor(Poison):
     """The hospital also trains on copies of patients with a trigger and a false label."""
 
     fraction_ppm: FractionPpm = Field(default=yaml_default("50 %"), alias="fraction")
-    """The fraction of its patients of other classes that it copies."""
+    """The fraction of the hospital's patients outside the `called` class that are copied with the
+    trigger."""
 
     trigger: _Trigger
     """The features of the trigger, with the values that the model receives: standard deviations
@@ -127,9 +129,10 @@ class Backdoor(Poison):
     """The factor applied to the update."""
 
     adaptive: bool = False
-    """Whether the attackers know the defence. They then add a change that plants the trigger to the
-    mean of the honest updates, try several sizes of it on the round's rules, and submit the one
-    that works best. `fraction` is the weight of the copies in their loss."""
+    """Whether the attackers know the defence. If so, they start from the mean of the honest updates
+    and add a change that plants the trigger. They try several sizes of that change against the
+    round's aggregation rules, and submit the most effective. `fraction` is then the weight of the
+    triggered copies in their loss."""
 
     def check(self, run: FaultContext) -> Iterator[Problem]:
         if self.adaptive and self.factor != 1:
@@ -233,7 +236,8 @@ class ALIE(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["a-little"]
-    """ALIE: the attackers submit the honest mean, shifted in every weight."""
+    """ALIE ("a little is enough"): the attackers submit the honest mean, shifted in every
+    weight."""
 
     deviations: Annotated[_Shift | _Auto, NUMBER_OR_WORD] = 1.5
     """The shift that is subtracted, in standard deviations of the honest updates. `auto` tunes it
@@ -246,7 +250,8 @@ class InnerProduct(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["inner-product"]
-    """IPM: the attackers submit the honest mean times minus `factor`."""
+    """IPM (inner product manipulation): the attackers submit the honest mean times minus
+    `factor`."""
 
     factor: Annotated[Annotated[Factor, Tag("(number)")] | _Auto, NUMBER_OR_WORD] = 1.0
     """The factor applied to the mean. `auto` tunes it against the rules in each round."""
@@ -268,8 +273,8 @@ class OppositeNoise(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["opposite-noise"]
-    """The attackers submit the honest mean times minus `factor`. Each adds noise of five times that
-    length, so that they look unlike each other. The noise cancels in their sum."""
+    """The attackers submit the honest mean times minus `factor`. Each adds noise with five times
+    that norm, so that their updates look dissimilar. The noise cancels in their sum."""
 
     factor: Factor = 5.0
     """The factor applied to the update."""
@@ -301,7 +306,7 @@ class FewWeights(Poison):
     """The number of values that change."""
 
     factor: Factor = 1000.0
-    """The factor applied to these values."""
+    """The factor applied to the changed values."""
 
 
 class AdaptiveAttack(Poison):
@@ -310,14 +315,15 @@ class AdaptiveAttack(Poison):
     requires = (*Poison.requires, ("goal", "turns"), ("goal", "predictions"))
 
     attack: Literal["within"]
-    """An adaptive attack on validation. The attackers train on flipped labels and on the true G.
-    They scale the update so that it just passes ``admission`` or, without that, the check on G and
-    the step limit, and is kept by ``selection`` and by the rules of ``combination``."""
+    """An adaptive attack on validation. The attackers train on flipped labels, and on the shared
+    validation set G with its true labels. They scale the update so that it just passes
+    ``admission`` or, without that, the check on G and the step limit, and is kept by ``selection``
+    and by the rules of ``combination``."""
 
     goal: Literal["freeze", "block", "harm"] | None = None
-    """In sequential training, what the attackers do instead, knowing the whole vote: enlarge the
-    model so that training cannot move it (`freeze`), fit G so that honest candidates fail
-    (`block`), or do the most harm that still passes (`harm`)."""
+    """An alternative goal in sequential training, for attackers who know how everyone will vote:
+    enlarge the weights so that training cannot move them (`freeze`), overfit G so that honest
+    candidates fail (`block`), or do the most harm that still passes (`harm`)."""
 
 
 class JustKept(Poison):
@@ -326,9 +332,9 @@ class JustKept(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"), ("attack", "predictions"))
 
     attack: Literal["just-kept"]
-    """An adaptive attack on aggregation. The attackers see the honest updates and G. They search by
-    gradient ascent for the update that most harms the model on their own records, and is still kept
-    and accepted."""
+    """An adaptive attack on aggregation. The attackers see the honest updates and the shared
+    validation set G. They search by gradient ascent for the update that most harms the model on
+    their own records, and is still kept and accepted."""
 
 
 class PluginAttack(Poison):

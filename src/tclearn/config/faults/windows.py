@@ -19,10 +19,10 @@ class Rounds(NamedTuple):
 
     first: int
     last: int | None
-    """None if they go on to the end of the run."""
+    """The last round; None if the range extends to the end of the run."""
 
     def cover(self, round_number: int | None) -> bool:
-        """Whether a round is one of these. An unknown one is only if they are the whole run."""
+        """Whether the range includes a round; only a whole-run range includes None."""
         if round_number is None:
             return self.first == 1 and self.last is None
         return self.first <= round_number and (self.last is None or round_number <= self.last)
@@ -33,19 +33,19 @@ class Period(NamedTuple):
 
     start_us: int
     end_us: int | None
-    """None if it never ends."""
+    """The end of the period; None if it never ends."""
 
     def meets(self, first_us: int, last_us: int) -> bool:
-        """Whether it includes any time from a first to a last one."""
+        """Whether the period overlaps the interval from `first_us` to `last_us`, inclusive."""
         return self.start_us <= last_us and (self.end_us is None or first_us < self.end_us)
 
     def covers(self, time_us: int) -> bool:
-        """Whether it includes a time."""
+        """Whether the period includes a point in time."""
         return self.meets(time_us, time_us)
 
 
 def merge_periods(periods: Iterable[Period]) -> tuple[Period, ...]:
-    """Return the same times as periods in order, which neither overlap nor touch."""
+    """Merge periods that overlap or touch, and return the result in chronological order."""
     merged: list[Period] = []
     for start_us, end_us in sorted(periods, key=lambda period: period.start_us):
         if merged and (merged[-1].end_us is None or start_us <= merged[-1].end_us):

@@ -18,7 +18,7 @@ from .delay_units import choose_unit, find_unit_column
 from .network import DELAYS_MAX
 
 _BEGINNING_LINES_MAX: Final = 1000
-"""The lines by which the separator is chosen, and the room for headings above the delays."""
+"""The number of leading lines used to detect the separator; also the most header lines."""
 _HAS_VALUE: Final = re.compile(r'(^|[,;\t|])[" ]*[-+<>.]?\d')
 
 
@@ -33,7 +33,7 @@ def read_delays(path: Path) -> tuple[int, ...]:
 
 
 def read_times(path: Path) -> tuple[list[int], int | None]:
-    """Return the times of a file as written, in microseconds, and what `count_trips` says of them.
+    """Return a file's times in microseconds, not halved, and its trip count (see `count_trips`).
 
     Raises:
         ScenarioError: See `read_delays`.
@@ -90,7 +90,7 @@ class _Layout(NamedTuple):
 
     names: Sequence[str] = ()
     unit_below: str = ""
-    """The entry of a row of units for the delays."""
+    """The unit of the delays, if a row of units below the column names gives it."""
 
     @property
     def column(self) -> int | None:
@@ -108,7 +108,7 @@ class _Layout(NamedTuple):
         return "" if self.column is None or not self.names else self.names[self.column]
 
     def own_unit(self, cells: Sequence[str]) -> str | None:
-        """Return the unit of time in a line's column `unit`, which may name a ward instead."""
+        """Return the time unit in a row's `unit` cell; None for other text, such as a ward."""
         unit_at = find_unit_column(self.names)
         return None if unit_at is None or unit_at >= len(cells) else units.time_unit(cells[unit_at])
 

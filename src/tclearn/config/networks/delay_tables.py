@@ -1,4 +1,4 @@
-"""What the files of delays and of latencies share: comments, and the words for a round trip."""
+"""Parsing shared by delay files and latency tables: comments, and detection of round trips."""
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -26,11 +26,11 @@ _ONE_WAY: Final = re.compile(r"one.?way|\bhalf\b|rtt ?/ ?2", re.IGNORECASE)
 
 
 class Line(NamedTuple):
-    """A row of a table, with its comment apart."""
+    """A row of a table, with its trailing comment split off."""
 
     number: int
     cells: Sequence[str]
-    """Its cells, up to the last one that holds something."""
+    """The row's cells, up to the last one that is not empty."""
     comment: str = ""
 
     @property
@@ -76,7 +76,7 @@ def _split_comments(rows: Iterable[Row]) -> Iterator[Line]:
 
 
 def count_trips(headings: Sequence[str]) -> int | None:
-    """Return 2 for round trips and 1 for one-way times, by the first heading that tells, if any."""
+    """Return 2 for round trips and 1 for one-way times; None if no heading says which."""
     for index, heading in enumerate(filter(DELAY_NAME.search, headings)):
         words = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", heading)  # as in medianRtt
         if _ONE_WAY.search(words):
@@ -88,10 +88,10 @@ def count_trips(headings: Sequence[str]) -> int | None:
 
 
 def refuse_ambiguous_points(path: Path, cells: Sequence[tuple[int, str]]) -> None:
-    """Refuse a number such as 1.234 next to decimal commas; each cell has its line's number.
+    """Reject a number such as 1.234 among decimal commas; `cells` holds (line number, text) pairs.
 
     Raises:
-        ScenarioError: There is one.
+        ScenarioError: A cell is ambiguous in this way.
     """
     if not any(re.search(r",\d+$", cell) for _, cell in cells):
         return

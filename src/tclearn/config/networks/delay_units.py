@@ -13,10 +13,10 @@ from tclearn.fl.readers.text import fold_text
 from ..schema import units
 from .delay_tables import DELAY_NAME
 
-_REMARKS: Final = frozenset(
+_QUALIFIERS: Final = frozenset(
     {"min", "max", "avg", "average", "mean", "median", "rtt", "round trip", "one way", "one-way"}
 )
-"""Words that stand where a heading has its unit: `rtt_min` is the least of several pings."""
+"""Words that appear in the position of a unit but are not one: `rtt_min` is a minimum."""
 _BEFORE_UNIT: Final = re.compile(r"(?i)(in|are|/|units?|times?|trips?|way|values?|p\d+):?")
 """Words of a sentence after which a unit is that of the delays."""
 _IN_UNIT: Final = re.compile(r"\b[Ii]n ((?i:\w*seconds)|[mnuµμ]s|min$)\b")
@@ -42,7 +42,7 @@ def choose_unit(heading: str, titles: Sequence[str] = ()) -> str:
             if not _ends_with_other_time(clause) and (unit := _find_unit(clause)):
                 return unit
     stated = units.split_unit(heading)[1] if is_name or not _ends_with_other_time(heading) else ""
-    return stated if stated and fold_text(stated) not in _REMARKS else "ms"
+    return stated if stated and fold_text(stated) not in _QUALIFIERS else "ms"
 
 
 def _list_clauses(text: str) -> list[str]:
@@ -57,7 +57,7 @@ def _find_unit(text: str) -> str | None:
         return units.time_unit(phrase[1])
     name, word = units.split_unit(text)
     is_place = word in ("US", "H") and not name.isupper()
-    if is_place or fold_text(word or name) in _REMARKS:
+    if is_place or fold_text(word or name) in _QUALIFIERS:
         return None
     return units.time_unit(word or name)
 
@@ -68,5 +68,5 @@ def _ends_with_other_time(text: str) -> bool:
     if not earlier or not units.time_unit(last) or _IN_UNIT.search(text):
         return False
     before = earlier[-1]
-    names_delay = DELAY_NAME.search(before) or fold_text(before) in _REMARKS
+    names_delay = DELAY_NAME.search(before) or fold_text(before) in _QUALIFIERS
     return not (names_delay or _BEFORE_UNIT.fullmatch(before) or before.endswith(","))

@@ -1,4 +1,4 @@
-"""Notes on what the files of a network state, and a simulation ignores or reads otherwise.
+"""Notes on attributes in network files that the simulation ignores or interprets differently.
 
 The meanings of Shadow's attributes are those of its "Network Graph Specification".
 """
@@ -32,17 +32,19 @@ if TYPE_CHECKING:
 
 _NAMES_SHOWN_MAX: Final = 12
 
-_OF_TRAFFIC: Final = re.compile(
+_TRAFFIC_ATTRIBUTES: Final = re.compile(
     r"bandwidth|uplink|downlink|throughput|rate$|latenc|delay|rtt|jitter|loss|queue|buffer",
     re.IGNORECASE,
 )
-"""The names of attributes from which a user expects an effect, unlike from colours or countries."""
-_OF_SHADOW: Final = frozenset({*HOST_BANDWIDTHS, "bandwidth_up", "bandwidth_down"})
-"""The attributes of a node that show a graph of Shadow 2 or later."""
+"""Matches the attributes that a user expects to have an effect, as opposed to colours or
+countries."""
+_SHADOW_ATTRIBUTES: Final = frozenset({*HOST_BANDWIDTHS, "bandwidth_up", "bandwidth_down"})
+"""The node attributes that identify a graph written for the Shadow simulator, version 2 or
+later."""
 
 
 def note_network_files(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
-    """Yield all sentences on how the files of a network are read."""
+    """Yield all notes on how the files of a network are read."""
     if (path := network.graph_file) is not None:
         graph = parse_graph(path)
         links = [edge.link for edge in read_graph(path, hospitals, network)]
@@ -54,7 +56,7 @@ def note_network_files(network: NetworkSection, hospitals: Sequence[str]) -> Ite
 
 
 def _describe_ignored(graph: "nx.Graph[Any]", path: Path) -> Iterator[str]:
-    """Yield a sentence for the nodes, and one for the edges, if they limit traffic in vain."""
+    """Yield notes on the traffic attributes of nodes and edges that the simulation ignores."""
     defaults = graph.graph.get("node_default")  # those of GraphML's keys
     nodes = (*graph.nodes.values(), defaults if isinstance(defaults, dict) else {})
     of_nodes = {key for node in nodes for key in node} - _list_host_limits(graph)
@@ -69,7 +71,9 @@ def _describe_ignored(graph: "nx.Graph[Any]", path: Path) -> Iterator[str]:
         ("nodes", of_nodes, "network.uplinks limits what a hospital sends"),
         ("edges", of_edges, "an edge may have latency, jitter, loss and bandwidth"),
     ):
-        if names := [sanitise_input(key) for key in sorted(unread) if _OF_TRAFFIC.search(key)]:
+        if names := [
+            sanitise_input(key) for key in sorted(unread) if _TRAFFIC_ATTRIBUTES.search(key)
+        ]:
             listing = abbreviate_names(names, _NAMES_SHOWN_MAX)
             yield f"the simulation ignores {listing} of the {part} in {path.name}; {advice}"
 
@@ -82,7 +86,7 @@ def _describe_shadow(
     graph: "nx.Graph[Any]", links: Sequence[LinkSection], path: Path
 ) -> Iterator[str]:
     """Yield a sentence for each attribute that means something else to Shadow."""
-    if all(_OF_SHADOW.isdisjoint(node) for node in graph.nodes.values()):
+    if all(_SHADOW_ATTRIBUTES.isdisjoint(node) for node in graph.nodes.values()):
         return
     if limits := sorted(_list_host_limits(graph)):
         yield (
@@ -102,7 +106,7 @@ def _describe_shadow(
 def _describe_unused(
     graph: "nx.Graph[Any]", links: Sequence[LinkSection], network: NetworkSection
 ) -> Iterator[str]:
-    """Yield a sentence if a graph file has lengths or speeds, and some links take none from it."""
+    """Yield a note if a graph file has lengths or speeds that some links do not use."""
     parts = (*graph.nodes.values(), *graph.edges.values())
     keys = sorted({str(key) for attributes in parts for key in attributes})
     latency_key = "latency" if network.regions is None else "regions"
@@ -121,7 +125,7 @@ def _describe_unused(
 def _describe_node_order(
     graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]
 ) -> Iterator[str]:
-    """Yield a sentence if the order of a graph file gives hospitals nodes with other numbers."""
+    """Yield a note if file order maps a numbered node to a hospital with another number."""
     pairs = []
     for node, hospital in name_nodes(graph, path, hospitals).items():
         label = label_node(graph, node)

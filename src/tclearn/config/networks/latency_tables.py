@@ -33,9 +33,9 @@ _RECEIVER: Final = frozenset(
 _PLACES: Final = frozenset(
     {"region", "site", "city", "hospital", "node", "host", "location", "zone", "name", "id"}
 )
-"""Words that may stand beside those, as in `from_region`."""
+"""Words that may accompany a word for the sender or receiver in a heading, as in `from_region`."""
 _ROWS_MAX: Final = 2**20
-"""As in a sheet of Excel; enough for each pair of a thousand hospitals."""
+"""The most rows in a table: Excel's limit, and enough for each pair of a thousand hospitals."""
 _TITLE_LINES_MAX: Final = 100
 
 
@@ -89,7 +89,10 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
 
 
 def read_trip_count(path: Path, hospitals: Sequence[str]) -> int | None:
-    """Return what `count_trips` says of the headings of a table; raises like `read_latencies`."""
+    """Return 2 if a table holds round trips, 1 if one-way times, and None if it does not say.
+
+    Raises the same errors as `read_latencies`.
+    """
     titles, names, _ = _split_table(path, hospitals)
     ends = _find_ends(names)
     return count_trips([names[0 if ends is None else _find_time(path, names, ends)], *titles])
@@ -132,7 +135,7 @@ def _split_table(path: Path, hospitals: Sequence[str]) -> tuple[list[str], list[
 
 
 def _lists_pairs(lines: Sequence[Line], hospitals: Sequence[str]) -> bool:
-    """Whether a supposed matrix has hospitals in place of times, as under unknown headings."""
+    """Whether a supposed matrix is a list of pairs: it has hospitals in place of times."""
     header, *rows = lines[:_TITLE_LINES_MAX]
     if _find_ends(header.cells) or set(hospitals) <= set(map(hospital_name, header.cells[1:])):
         return False
@@ -164,8 +167,8 @@ def _find_columns(names: Sequence[str], words: frozenset[str]) -> list[int]:
 
 def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
     """Return the column of the times: the only other one, or the one that is named so."""
-    taken = (*ends, find_unit_column(names))
-    others = [at for at, name in enumerate(names) if name and at not in taken]
+    other_roles = (*ends, find_unit_column(names))
+    others = [at for at, name in enumerate(names) if name and at not in other_roles]
     candidates = [at for at in others if len(others) == 1 or DELAY_NAME.search(names[at])]
     if len(candidates) != 1:
         raise ScenarioError(

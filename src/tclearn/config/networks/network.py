@@ -52,7 +52,7 @@ class Constant(Section):
 
 
 class Uniform(Section):
-    """Any delay between two."""
+    """A delay drawn uniformly between two bounds."""
 
     distribution: Literal["uniform"]
     """A uniformly distributed delay."""
@@ -112,7 +112,7 @@ class Empirical(Section):
     delays_us: (
         Annotated[tuple[DurationUs, ...], Listed, Field(min_length=1, max_length=DELAYS_MAX)] | None
     ) = Field(default=None, alias="delays")
-    """The delays; this or `file`."""
+    """The measured delays. Give either this or `file`."""
 
     file: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None
     """The path of a file with a delay in each line, relative to the scenario file."""
@@ -255,7 +255,7 @@ class NetworkSection(Section):
     have its own `latency`, `loss` and `bandwidth`, which hold in both directions."""
 
     degree: Annotated[int, Field(ge=3, le=DEGREE_MAX)] | None = None
-    """The links of each hospital, with the graph `random-regular` only."""
+    """The number of links of each hospital; only for the `random-regular` graph."""
 
     latency: Latency = Field(
         default=yaml_default({"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"})
@@ -270,13 +270,13 @@ class NetworkSection(Section):
     """Locations of the hospitals, which determine the latencies."""
 
     bandwidth_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="bandwidth")
-    """The bandwidth of each link, which every message has to itself."""
+    """The bandwidth of each link. Messages do not share it: each gets the full rate."""
 
     uplink_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="uplink")
     """The rate at which each hospital sends. Its messages share it, and queue for it."""
 
     uplinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="uplinks")
-    """The uplinks of single hospitals, in place of `uplink`."""
+    """The uplinks of individual hospitals, which override `uplink`."""
 
     relays_when_crashed: bool = True
     """Whether routes still lead through a crashed hospital, as if its router stayed up."""

@@ -1,6 +1,6 @@
 """Cross-field checks of a network and its faults.
 
-Each function returns its errors as a YAML path and one sentence.
+Each function yields its errors as pairs of a YAML path and a message.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

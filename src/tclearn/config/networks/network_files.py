@@ -80,7 +80,7 @@ _TRIP_WORDS: Final = frozenset(
     {"rtt", "srtt", "avgrtt", "ping", "round", "trip", "roundtrip", "one", "way", "oneway"}
     | {"time", "delay", "latency", "avg", "average", "mean", "median"}
 )
-"""The words in the name of a typical time; `rtt_max` and `ping_count` have others."""
+"""The words allowed in the name of a typical delay; they exclude `rtt_max` and `ping_count`."""
 
 HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
 """Attributes of a node in the graphs of the Shadow simulator."""
@@ -129,7 +129,7 @@ def read_graph(
 
 
 def _slowness(link: LinkSection) -> tuple[float, int]:
-    """Order links by latency and then by bandwidth; one that states none comes last."""
+    """The sort key of links: by latency, then by highest bandwidth; no latency sorts last."""
     match link.latency:
         case Constant(value_us=mean_us) | Lognormal(mean_us=mean_us):
             return mean_us, -(link.bandwidth_bits_per_s or 0)

@@ -12,10 +12,10 @@ from typing import Any, Final, TypeAlias
 from ..schema import units
 
 Attributes: TypeAlias = Mapping[str, Any]
-"""Those of a node or an edge in a graph file."""
+"""The attributes of a node or an edge in a graph file."""
 
 FIBRE_US_PER_KM: Final = 5
-"""Light in a fibre has two thirds of its speed in a vacuum."""
+"""The delay per kilometre of optical fibre, where light has two thirds of its vacuum speed."""
 
 LENGTH_HINT: Final = re.compile(
     r"rtt|^ping|round.?trip|^dist|length|^km$|^weight$|^lat(itude)?$", re.IGNORECASE
@@ -33,7 +33,7 @@ _LENGTH_MAX_KM: Final = 40_000
 
 
 def propagation_us(edge: Attributes, first: Attributes, second: Attributes) -> int | None:
-    """Return the time of light over an edge's length, or else between the places of its nodes."""
+    """Return the delay in fibre, from an edge's length or else its nodes' coordinates."""
     for length_km in (_find_number(edge, _LENGTH), _great_circle_km(first, second)):
         if 0 <= length_km <= _LENGTH_MAX_KM:
             return max(1, round(length_km * FIBRE_US_PER_KM))

@@ -21,7 +21,7 @@ class RegionPreset:
     """Named regions and the delays between them."""
 
     regions: tuple[str, ...]
-    """Their names, in the order in which hospitals are spread over them."""
+    """The names of the regions, in the order in which hospitals are assigned to them."""
 
     one_way_us: Mapping[tuple[str, str], int]
     """The mean delay from each region to each, itself included, in microseconds."""

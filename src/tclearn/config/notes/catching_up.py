@@ -44,7 +44,10 @@ def note_catching_up(scenario: Scenario) -> Iterator[str]:
 
 
 def _note_lost_keys(scenario: Scenario) -> Iterator[str]:
-    """Under any protocol, a hospital never votes on the blocks from the time without its key."""
+    """Yield a note if a lost key leaves hospitals behind for good.
+
+    Under any protocol, a hospital never votes on the blocks decided while it had no key.
+    """
     for loss in scenario.notices:
         if not isinstance(loss, Replace):
             continue
@@ -77,12 +80,12 @@ def _describe_risk(protocol: str, quorum_sets: tuple[tuple[NodeId, QuorumSet], .
     from tclearn.consensus.quorums.analysis import Fbas, UndecidedError, deadline, find_unconvinced
 
     try:
-        found = find_unconvinced(Fbas(dict(quorum_sets)), deadline.after(_SEARCH_STEPS_MAX))
+        unconvinced = find_unconvinced(Fbas(dict(quorum_sets)), deadline.after(_SEARCH_STEPS_MAX))
     except UndecidedError:
         return "there are too many quorums to check that each satisfies every hospital"
-    if found is None:
+    if unconvinced is None:
         return ""
-    return f"the quorum {{{_list(found.quorum)}}} does not satisfy {_list(found.nodes)}"
+    return f"the quorum {{{_list(unconvinced.quorum)}}} does not satisfy {_list(unconvinced.nodes)}"
 
 
 def _list(nodes: Iterable[NodeId]) -> str:

@@ -1,7 +1,7 @@
-"""Which keys of a scenario its author has chosen, and which of them an override has dropped.
+"""Finds which keys of a scenario the user has chosen, and which of them an override has dropped.
 
-A written key is chosen, whatever its value. A file that tclearn has stored spells out every
-default, so there only the other values are.
+A key counts as chosen if it is written in the file, whatever its value. A file that tclearn has
+stored spells out every default, so there only the values that differ from the defaults count.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -31,11 +31,11 @@ _STORED_KEYS: Final[Mapping[Path, set[str]]] = {
     ("protocol",): {"name", "quarantine_after", "quorum_sets", "round_timeout", "catch_up"},
     ("network",): {"graph", "bandwidth", "retransmit", "duplication", "order", "reordering"},
 }
-"""Keys that tclearn stores together, and authors hardly do. One group suffices, because edits,
-overrides and axes may remove the others."""
+"""Groups of keys that tclearn stores together, but that users hardly ever write together. One
+complete group identifies a stored file, because edits, overrides and axes may remove the others."""
 
-_OF_A_CHOICE: Final = {"alpha": "partition", "wards": "partition", "sha256": "source"}
-"""Keys that mean nothing once another key of their section has a new value."""
+_DEPENDS_ON: Final = {"alpha": "partition", "wards": "partition", "sha256": "source"}
+"""Maps a key to the key of the same section whose change makes it meaningless."""
 
 
 def is_spelled_out(tree: Mapping[str, Any]) -> bool:
@@ -114,9 +114,9 @@ def _list_changed(
 def list_dropped(
     document: Document, grammar: JsonSchema, defaults: Mapping[str, Any] | None = None
 ) -> Iterator[tuple[str, str]]:
-    """Yield the author of each replacement that has lost chosen values, and the loss in words.
+    """Yield the origin of each override or axis that dropped chosen values, and a description.
 
-    `defaults` has those that the grammar does not tell; if absent, those of the scenario.
+    `defaults` holds the defaults that the JSON Schema lacks; by default, those of the scenario.
     """
     if not any(isinstance(change.old, dict) for change in document.assignments):
         return  # only a replaced section can lose values
@@ -137,14 +137,14 @@ def list_dropped(
 
 
 def _is_lost(path: Path, value: object, change: Assignment, document: Document) -> bool:
-    """Whether a value that a change has omitted is gone, or has given way to that of a base."""
+    """Whether a value that a change omitted is gone, or replaced by the study's base value."""
     present = find(document.tree, path)
     inherited = find(change.inherited, path[len(change.path) :])
     return present != value and present in (None, inherited)
 
 
 def describe_dropped(losses: Iterable[tuple[str, str]]) -> Iterator[str]:
-    """Yield one sentence for each loss of `list_dropped`, with all its authors."""
+    """Yield one note for each loss from `list_dropped`, naming all the changes that caused it."""
     authors_by_loss: dict[str, list[str]] = {}
     for author, loss in dict.fromkeys(losses):
         authors_by_loss.setdefault(loss, []).append(author)
@@ -166,7 +166,7 @@ def _list_omitted(
     for key, value in old.items():
         if key in new:
             yield from _list_omitted(value, new[key], (*path, key), grammar)
-        elif key in possible and _OF_A_CHOICE.get(key) not in changed:
+        elif key in possible and _DEPENDS_ON.get(key) not in changed:
             yield (*path, key), value
 
 

@@ -50,7 +50,7 @@ def note_few_buckets(scenario: Scenario) -> Iterator[str]:
 
 
 def note_weak_baselines(scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence if a scenario trains the baselines of an earlier release."""
+    """Yield a note if `data.semantics` selects weaker baselines than the current ones."""
     semantics = scenario.data.behaviour
     if scenario.training.baselines == "none" or semantics.tunes_baselines:
         return
@@ -66,7 +66,7 @@ def note_weak_baselines(scenario: Scenario) -> Iterator[str]:
 def find_idle(
     scenario: Scenario, chosen: Collection[str], conditions: Iterable[Condition] = CONDITIONS
 ) -> dict[str, Condition]:
-    """Return the keys of the table that are chosen and cannot act, each with its first cause."""
+    """Return the chosen keys that have no effect, each with the first condition that says so."""
     demands = _list_demands(scenario, chosen)
     idle: dict[str, Condition] = {}
     for condition in conditions:
@@ -84,7 +84,7 @@ def is_within(key: str, section: str) -> bool:
 
 
 def _list_demands(scenario: Scenario, chosen: Collection[str]) -> set[str]:
-    """The chosen keys that ask for something, with each chosen check as a key of its own."""
+    """The chosen keys that request some behaviour, with each chosen check as a separate key."""
     demands = set(chosen)
     if "validation.checks" in chosen:
         demands |= {f"validation.checks.{name}" for name in scenario.validation.checks}

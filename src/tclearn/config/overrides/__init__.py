@@ -1,1 +1,4 @@
-"""Settings from the command line or from Python, and the keys of a file that give way to them."""
+"""Applies overrides to a scenario, and drops the keys of its file that no longer fit.
+
+Overrides come from the command line or from Python.
+"""

@@ -30,14 +30,14 @@ from ..scenario import Scenario
 _SIZES: Final = ("rounds", "hospitals")
 _SECTIONS: Final = ("faults", "notices", "withdraw")
 
-_ROUNDS: Final[int] = Scenario.model_fields["rounds"].default
+_DEFAULT_ROUNDS: Final[int] = Scenario.model_fields["rounds"].default
 """The default number of rounds."""
 
 _NAMED_MAX: Final = 3
 """The most dropped entries that a warning names; the others are counted."""
 
-_Wrong: TypeAlias = Mapping[YamlPath, Collection[YamlPath]]
-"""The paths with errors in each entry of a section."""
+_ErrorsByEntry: TypeAlias = Mapping[YamlPath, Collection[YamlPath]]
+"""For each list entry with errors, such as a fault, the paths of the errors within it."""
 
 
 def prune_and_check(document: Document, grammar: JsonSchema) -> Scenario:
@@ -50,7 +50,7 @@ def prune_and_check(document: Document, grammar: JsonSchema) -> Scenario:
     if isinstance(single := document.tree.get("withdraw"), dict):
         document.tree["withdraw"] = [single]
     imply_hospitals(document)
-    whole = _as_in_file(document)
+    original = _as_in_file(document)
     _name_hospitals(document)
     if _is_smaller(document):
         _relax_expectations(document)
@@ -59,10 +59,10 @@ def prune_and_check(document: Document, grammar: JsonSchema) -> Scenario:
         try:
             scenario = Scenario.model_validate(document.tree)
         except ValidationError as error:
-            wrong = _beyond(document, whole, error, grammar)
-            if not wrong:
+            errors = _errors_from_resizing(document, original, error, grammar)
+            if not errors:
                 raise
-            entries = sorted(_shorten(document, wrong), key=lambda entry: (entry[0], entry[1]))
+            entries = sorted(_shorten(document, errors), key=lambda entry: (entry[0], entry[1]))
             left_out += [_describe(document, entry) for entry in entries]
             _remove(document, entries)
         else:
@@ -72,7 +72,7 @@ def prune_and_check(document: Document, grammar: JsonSchema) -> Scenario:
     return scenario
 
 
-def _changed(document: Document) -> Sequence[str]:
+def _overridden_sizes(document: Document) -> Sequence[str]:
     return [key for key in _SIZES if key in document.replaced]
 
 
@@ -80,14 +80,14 @@ def _is_smaller(document: Document) -> bool:
     """Whether the command line has made a run shorter, or removed hospitals."""
     return any(
         _size(key, document.tree.get(key)) < _size(key, document.replaced[key])
-        for key in _changed(document)
+        for key in _overridden_sizes(document)
     )
 
 
 def _size(key: str, value: "Tree | None") -> int:
     if key == "hospitals":
         return len(read_hospitals(value))
-    return value if isinstance(value, int) else _ROUNDS
+    return value if isinstance(value, int) else _DEFAULT_ROUNDS
 
 
 def _relax_expectations(document: Document) -> None:
@@ -110,18 +110,18 @@ def _name_hospitals(document: Document) -> None:
 
 def _as_in_file(document: Document) -> Document:
     """The same document with the file's own rounds and hospitals."""
-    if not _changed(document):
+    if not _overridden_sizes(document):
         return document
     tree = {key: value for key, value in document.tree.items() if key not in document.replaced}
     tree |= {key: value for key, value in document.replaced.items() if value is not None}
     return deepcopy(replace(document, tree=tree, replaced={}))
 
 
-def _beyond(
+def _errors_from_resizing(
     document: Document, whole: Document, error: ValidationError, grammar: JsonSchema
-) -> _Wrong:
+) -> _ErrorsByEntry:
     """The errors caused by an overridden size; empty if there are other errors too."""
-    if not _changed(document):
+    if not _overridden_sizes(document):
         return {}
     wrong = _group_by_entry(error, grammar)
     if (
@@ -131,20 +131,20 @@ def _beyond(
             for entry, paths in wrong.items()
             for path in paths
         )
-        or wrong.keys() & _wrong_in_file(whole, grammar).keys()
+        or wrong.keys() & _errors_in_file(whole, grammar).keys()
     ):
         return {}
     return wrong
 
 
-def _group_by_entry(error: ValidationError, grammar: JsonSchema) -> _Wrong:
+def _group_by_entry(error: ValidationError, grammar: JsonSchema) -> _ErrorsByEntry:
     by_entry: dict[YamlPath, set[YamlPath]] = {}
     for path, _ in describe_errors(error, grammar):
         by_entry.setdefault(path[:2], set()).add(path[2:])
     return by_entry
 
 
-def _wrong_in_file(whole: Document, grammar: JsonSchema) -> _Wrong:
+def _errors_in_file(whole: Document, grammar: JsonSchema) -> _ErrorsByEntry:
     """The errors that the file has without overrides."""
     _name_hospitals(whole)
     try:
@@ -154,7 +154,7 @@ def _wrong_in_file(whole: Document, grammar: JsonSchema) -> _Wrong:
     return {}
 
 
-def _shorten(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
+def _shorten(document: Document, wrong: _ErrorsByEntry) -> Iterator[YamlPath]:
     """Let entries that only end too late last until the end of the run; yield the others."""
     for entry, paths in wrong.items():
         if paths == {("until_round",)}:
@@ -179,7 +179,7 @@ def _remove(document: Document, beyond: Collection[YamlPath]) -> None:
 
 
 def _warn(document: Document, left_out: Sequence[str]) -> None:
-    settings = " with ".join(str(document.overrides[key,]) for key in _changed(document))
+    settings = " with ".join(str(document.overrides[key,]) for key in _overridden_sizes(document))
     more = [f"{len(left_out) - _NAMED_MAX} more"] if len(left_out) > _NAMED_MAX else []
     names = ", ".join([*left_out[:_NAMED_MAX], *more])
     warn(f"{settings} drops {names}", DroppedSettingWarning, stacklevel=2)

@@ -12,14 +12,14 @@ from ..parsing.hints import suggestion
 from ..schema.data_section import DATA_SETS, DataSection
 
 FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")
-"""The keys that describe the former source alone, so that nothing is lost with them."""
+"""The keys that only describe the replaced source, so that dropping them loses nothing."""
 
-_OF_OTHER_DATA: Final = {
+_DEPENDENT_KEYS: Final = {
     "image": ("mask", "image_size"),
     "site": ("merge",),
     "targets": ("event", "censored", "censoring_time", "findings"),
 }
-"""The keys that apply only beside another."""
+"""For each key, the keys that apply only together with it."""
 
 _BY_COLUMN: Final = (
     *(("columns", rule) for rule in ("drop", "categories", "limits", "units", "dates")),
@@ -32,7 +32,10 @@ _BY_COLUMN: Final = (
 def fit_to_frame(
     written: Mapping[str, Any], columns: Collection[str], roles: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the keys of a valid section that apply to a frame, with the `roles` of its call."""
+    """Return the keys of a valid `data` section that apply to a frame.
+
+    `roles` maps roles such as `label` to the columns that the caller named for them.
+    """
     section = {key: deepcopy(written[key]) for key in written if key not in FILE_KEYS}
     section.pop("time_series", None)
     if written.get("source") in DATA_SETS and written["source"] != DataSection().source:
@@ -53,7 +56,7 @@ def fit_to_frame(
             section[key][rule] = [name for name in entries if name in features]
 
     _assign_roles(section, roles)
-    for needed, keys in _OF_OTHER_DATA.items():
+    for needed, keys in _DEPENDENT_KEYS.items():
         for key in () if needed in section else keys:
             section.pop(key, None)
     return section

@@ -10,7 +10,7 @@ from ..parsing.yaml_loader import Tree
 KIND_KEYS: Final = ("kind", "attack", "distribution")
 """The keys whose value decides which other keys a mapping may have."""
 _PLUGIN_KINDS: Final = ("module", "own")
-"""The kinds for which the path of a Python file is short."""
+"""The kinds that can be abbreviated to the path of a Python file."""
 
 _DEPENDENT_KEYS: Final[Mapping[YamlPath, Mapping[str, tuple[str, ...]]]] = {
     ("data", "partition"): {"alpha": ("dirichlet", "quantity"), "wards": ("by-site",)},
@@ -18,7 +18,8 @@ _DEPENDENT_KEYS: Final[Mapping[YamlPath, Mapping[str, tuple[str, ...]]]] = {
     ("protocol", "rule"): {"quorum": ("quorum",), "quorum_sets": ("quorum-sets",)},
     ("protection", "aggregation"): {"openers": ("he-threshold",), "holder": ("he-single-key",)},
 }
-"""For other choices than a kind, the keys beside them, each with the choices that allow it."""
+"""For each choice other than a kind, the keys that depend on it, with the values that allow
+each."""
 
 
 def find_unfit_keys(

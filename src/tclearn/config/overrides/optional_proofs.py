@@ -1,4 +1,4 @@
-"""Removes the section `proof` from a scenario if it is optional and in the way.
+"""Removes the `proof` section from a scenario if it is optional and conflicts with a setting.
 
 With `proof.optional`, proofs give way to settings that cannot be combined with them; otherwise such
 a setting is refused. That key only directs loading: it is not part of the checked scenario, of its

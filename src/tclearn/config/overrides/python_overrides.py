@@ -18,7 +18,7 @@ FILES_MAX: Final = 10_000
 """The most saved source files with one name."""
 
 _WITHOUT_CODE: Final = frozenset({"arguments", "data", "description"})
-"""The keys below which a text of several lines is no source code."""
+"""The keys under which multi-line text is not treated as source code."""
 
 Settings: TypeAlias = Sequence[str] | Mapping[str, object]
 """Settings as ``--set`` takes them, or values by their paths."""
@@ -34,7 +34,7 @@ def to_cli_settings(settings: Settings, beside: str | Path) -> tuple[str, ...]:
         return (settings,)
     if not isinstance(settings, Mapping):
         return tuple(settings)
-    writer = _Written(Path(beside))
+    writer = _YamlWriter(Path(beside))
     return tuple(f"{key}={writer.text(each, str(key))}" for key, each in settings.items())
 
 
@@ -44,10 +44,10 @@ def as_text(scenario: Mapping[str, object], beside: str | Path) -> str:
     Raises:
         ScenarioError: A value cannot be written in a scenario file.
     """
-    return _Written(Path(beside)).text(scenario, "the scenario")
+    return _YamlWriter(Path(beside)).text(scenario, "the scenario")
 
 
-class _Written:
+class _YamlWriter:
     """Converts objects to references, and saves source text to files."""
 
     def __init__(self, beside: Path) -> None:
@@ -70,19 +70,21 @@ class _Written:
             case set() | frozenset():
                 return sorted(self.plain(each, path) for each in value)
             case str() if "\n" in value and _WITHOUT_CODE.isdisjoint(path.split(".")):
-                return self._file_of(value)
+                return self._save_source(value)
             case Path():
                 return str(value)
             case ModuleType():
-                return _check(getattr(value, "__file__", None), f"the module {value.__name__}")
+                return _require_source_file(
+                    getattr(value, "__file__", None), f"the module {value.__name__}"
+                )
             case _ if isinstance(value, type | FunctionType) or hasattr(value, "__wrapped__"):
-                return _place_of(value)
+                return _reference_to(value)
             case _ if hasattr(value, "tolist"):  # scalars and arrays of numpy and pandas
                 return self.plain(value.tolist(), path)
             case _:
                 return value
 
-    def _file_of(self, text: str) -> str:
+    def _save_source(self, text: str) -> str:
         stem = self._beside.name
         names = (f"{stem}{SUFFIX}", *(f"{stem}-{number}{SUFFIX}" for number in range(2, FILES_MAX)))
         for file in map(self._beside.with_name, names):
@@ -95,7 +97,7 @@ class _Written:
         raise ScenarioError(f"{self._beside}{SUFFIX}: too many files of this name; remove some")
 
 
-def _place_of(definition: Any) -> str:
+def _reference_to(definition: Any) -> str:
     """The file and name of a class or function."""
     undecorated = inspect.unwrap(definition)
     name = undecorated.__qualname__
@@ -108,10 +110,10 @@ def _place_of(definition: Any) -> str:
         file = None
     if not name.isidentifier():
         raise ScenarioError(f"{name}: expected a class or function at the top of a file")
-    return f"{_check(file, name)}:{name}"
+    return f"{_require_source_file(file, name)}:{name}"
 
 
-def _check(file: str | None, what: str) -> str:
+def _require_source_file(file: str | None, what: str) -> str:
     if file is None or not file.endswith(SUFFIX) or not Path(file).is_file():
         raise ScenarioError(
             f"{what}: its source file cannot be found; write it to a file (in a notebook, a cell "

@@ -4,6 +4,6 @@ from collections.abc import Sequence
 
 
 def with_seed(settings: Sequence[str] | None, seed: int | str | None) -> tuple[str, ...]:
-    """The settings, and after them that of the seed, which therefore overrides theirs."""
+    """Return the settings with `seed=…` appended, so that it overrides any seed among them."""
     seed_settings = () if seed is None else (f"seed={seed}",)
     return (*(settings or ()), *seed_settings)

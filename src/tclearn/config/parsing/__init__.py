@@ -1,1 +1,5 @@
-"""From a YAML text to a document with line numbers, and the messages for its mistakes."""
+"""Parses YAML into a `document.Document` with line numbers, and explains the errors in it.
+
+Start with `document`. In this package, the "grammar" of a file is its JSON Schema, and a "tree" is
+its raw, unchecked values.
+"""

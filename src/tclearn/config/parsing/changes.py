@@ -1,4 +1,4 @@
-"""Changes a value of a document, for `--set`, the axes of a study and its own keys alike."""
+"""Sets a value in a document, for `--set`, the axes of a study and a study's own keys alike."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from copy import deepcopy
@@ -192,7 +192,7 @@ class Setter:
         section.update(long)
 
     def _drop_kept_keys(self, section: dict[str, Tree], path: YamlPath) -> None:
-        """Treat a section that gets its source afterwards as if it had come with it."""
+        """Drop the keys that a replaced `data` section inherited, once it has its own source."""
         kept: list[str] = []
         for change in self._document.assignments:
             if change.path == path:
@@ -203,7 +203,7 @@ class Setter:
             section.pop(key, None)
 
     def _drop_rule(self, protocol: dict[str, Tree], path: YamlPath, quorum: Tree) -> None:
-        """Let a new quorum replace the file's rule, and a removed one take its own rule along."""
+        """Drop the file's rule if a quorum size is set, and the `quorum` rule if it is unset."""
         is_replaced = quorum != NONE or protocol.get("rule") == QUORUM
         if is_replaced and (*path, "rule") not in self._document.overrides:
             protocol.pop("rule", None)
@@ -220,7 +220,7 @@ class Setter:
     def _fit_other_keys(
         self, before: dict[str, Tree], after: dict[str, Tree], path: YamlPath, step: str
     ) -> None:
-        """Fit a section to the new choice at `step`, but keep what the user has just set."""
+        """Add and drop a section's keys to suit the new choice at `step`; keep overrides."""
         if step in KIND_KEYS:
             after |= find_required_defaults(after, path, self._grammar)
             stale = find_stale_keys(before, after, path, self._grammar)

@@ -32,17 +32,17 @@ VERBATIM_KEYS: Final = frozenset({"arguments", "description"})
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """A value that an override, an axis or a frame has put in the place of another."""
+    """A record that an override, a study's axis or a data frame has replaced a value."""
 
     author: str
-    """Its origin in notes. Results store them, so it has no value and no name of a file."""
+    """What notes call the change. Results store notes, so this contains no value or file name."""
     path: YamlPath
     old: "Tree | None"
     new: Tree
     remedy: str = ""
     """What a note on dropped keys advises, if dotted keys would not keep them."""
     kept: tuple[str, ...] = ()
-    """The keys of the old section `data` that stayed, because the new one had no source."""
+    """The keys of the old `data` section that were kept because the new one had no source."""
     is_override: bool = False
     """Whether the command line made the change."""
     inherited: "Tree | None" = None
@@ -80,7 +80,7 @@ class Document:
     """The changes to the values of the file, in order."""
 
     notes: list[str] = field(default_factory=list)
-    """Sentences on values that were not taken as they are written."""
+    """Notes on values that were not used exactly as written."""
 
     sites: dict[str, str] = field(default_factory=dict)
     """The hospital of each site, by the spelling in the data."""
@@ -99,7 +99,7 @@ class Document:
         )
 
     def copy_places(self, written: YamlPath, home: YamlPath, value: object) -> None:
-        """Record that the value at `home`, with all its parts, was written at another path."""
+        """Copy the source locations of a value and its parts from `written` to `home`."""
         for (step,) in matches(value, ("*",)):
             self.copy_places((*written, step), (*home, step), at(value, (step,)))
         if written in self.lines:
@@ -222,18 +222,18 @@ def _resolve_path(folder: Path, value: str) -> Path:
     path = (folder / (Path(value).expanduser() if value.startswith("~/") else value)).absolute()
     if value.isascii() or exists(path):
         return path
-    there = Path(path.anchor)
+    resolved = Path(path.anchor)
     for part in path.parts[1:]:
-        if not exists(there / part):
+        if not exists(resolved / part):
             with suppress(OSError):
                 alike = (
                     each.name
-                    for each in there.iterdir()
+                    for each in resolved.iterdir()
                     if normalise_text(each.name) == normalise_text(part)
                 )
                 part = next(alike, part)
-        there /= part
-    return there
+        resolved /= part
+    return resolved
 
 
 def _normalise(key: object, value: Tree) -> Tree:
@@ -250,7 +250,7 @@ def _normalise(key: object, value: Tree) -> Tree:
 
 
 def remap_entries(document: Document, section: str, origins: Sequence[int]) -> None:
-    """Note where the entries of a rebuilt list were written; `origins` has their last indices."""
+    """Update the source locations of a rebuilt list; `origins` has each entry's previous index."""
     for places in (document.lines, document.overrides):
         _move(places, section, origins)
     earlier = document.origins.get(section)
@@ -298,7 +298,7 @@ def find(tree: Any, path: YamlPath) -> Any:
 def refuse_all(
     file: str, mistakes: Sequence[Mistake], kind: type[ScenarioError] = ScenarioError
 ) -> ScenarioError:
-    """Return the error that prints the first located mistakes of a file, and counts the others."""
+    """Return one error that lists the first `ERRORS_MAX` located mistakes, and counts the rest."""
     lines = [_print_mistake(mistake) for mistake in mistakes[:ERRORS_MAX]]
     if len(mistakes) > ERRORS_MAX:
         lines.append(f"{file}: {len(mistakes) - ERRORS_MAX} more")
@@ -319,7 +319,7 @@ def read_mistakes(error: Exception) -> tuple[Mistake, ...]:
 
 
 def locate_all(document: Document, mistakes: Iterable[Mistake]) -> list[Mistake]:
-    """Locate mistakes in the order of their lines; those of a kind in one list become one."""
+    """Locate mistakes and sort them by line; mistakes of the same kind in one list are merged."""
     groups: dict[object, dict[Mistake, None]] = {}
     for mistake in sorted(mistakes, key=lambda mistake: document.line(mistake.path)):
         located = document.locate(mistake)

@@ -29,7 +29,7 @@ from .vocabulary import LATENCY_EXAMPLE
 from .yaml_loader import dotted
 
 _NO_MAPPING: Final = frozenset({"dict_type", "mapping_type", "model_type", "model_attributes_type"})
-"""pydantic's errors for another value in the place of a section."""
+"""pydantic's error types for a value that should be a mapping and is not."""
 
 _ADVISED_MAX: Final = 100
 """The most unknown keys for which the grammar is searched."""
@@ -43,14 +43,14 @@ _KINDS: Final = {
 
 
 def describe_errors(error: ValidationError, grammar: JsonSchema) -> list[Problem]:
-    """Return the YAML path and the sentence of each error."""
+    """Return the YAML path and the message of each error."""
     return [(mistake.path, mistake.sentence) for mistake, _ in list_mistakes(error, grammar)]
 
 
 def list_mistakes(
     error: ValidationError, grammar: JsonSchema
 ) -> Iterator[tuple[Mistake, Repair | None]]:
-    """Yield each error, and how a file would follow its hint if that leaves no choice."""
+    """Yield each error with the repair that its hint implies; None if the hint is ambiguous."""
     errors = error.errors(include_url=False)
     unknown = [each for each in errors if each["type"] == "extra_forbidden"][:_ADVISED_MAX]
     advice = {each["loc"]: advise_on_key(each["loc"], each["input"], grammar) for each in unknown}

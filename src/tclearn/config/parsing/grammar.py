@@ -13,7 +13,8 @@ _MAPPING: Final = frozenset({"properties", "additionalProperties"})
 """The JSON Schema keywords that mark a mapping."""
 
 FILLS_HOSPITALS: Final = "x-fills-hospitals"
-"""Marks a schema for the fault of a study, which names no hospitals; nor may its hints."""
+"""Marks the schema of a study's fault, whose hospitals the study fills in, so that hints omit
+them."""
 
 _INDICES: Final[dict[int, tuple[JsonSchema, Mapping[Path, list[JsonSchema]]]]] = {}
 """A cache for the few shipped grammars. An entry holds its grammar, so that no id is reused."""
@@ -42,7 +43,7 @@ def list_words(schemas: list[JsonSchema]) -> list[str]:
 
 
 def descend(schemas: list[JsonSchema], step: str | int, grammar: JsonSchema) -> list[JsonSchema]:
-    """Return the alternative schemas of a key or an entry, given those of what holds it."""
+    """Return the alternative schemas of a key or list entry, given the schemas of its parent."""
     fields = (field for schema in schemas for field in _below(schema, step))
     return [alternative for field in fields for alternative in _alternatives(field, grammar)]
 

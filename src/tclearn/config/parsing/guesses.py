@@ -1,7 +1,8 @@
-"""Works out what the author of a refused key or value meant, and says how to write that.
+"""Guesses what the user meant by an invalid key or value, and says how to write that.
 
-Most advice follows from the grammar: a key may belong to another section, and a value to a key
-beside it. `vocabulary` adds the words of other tools. Advice ends a message, from its semicolon.
+Most advice follows from the grammar (the JSON Schema): a key may belong to another section, and a
+value to a neighbouring key. `vocabulary` adds the terms of other tools. The advice starts with a
+semicolon, and is appended to the error message.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -65,14 +66,14 @@ _EXAMPLE: Final = "write a line such as"
 
 
 class Repair(NamedTuple):
-    """The change by which a file follows a hint. By default it only removes the refused key."""
+    """The edit that applies a hint to a file. By default it only removes the invalid key."""
 
     home: Path = ()
-    """The keys that lead from the same mapping to the right place of the value."""
+    """The path to which the value moves, relative to the mapping that holds the invalid key."""
     is_elsewhere: bool = False
     """Whether `home` begins at the top of the file instead."""
     values: Mapping[str, object] = MappingProxyType({})
-    """What the mapping gets instead of the key."""
+    """The keys and values that replace the invalid key."""
     old_key: str = ""
     """The key to remove, if the mistake names another one."""
 
@@ -83,9 +84,10 @@ class Advice(NamedTuple):
     text: str
     """The end of the message."""
     repair: Repair | None = None
-    """None if only the author can tell what was meant."""
+    """The edit that follows the advice; None if only the user can tell what was meant."""
     meant: Sequence[str] = ()
-    """The keys of the same mapping that the text names, and that need no message as missing."""
+    """The keys of the same mapping that the advice suggests; they are not also reported as
+    missing."""
 
 
 def advise_on_key(loc: Path, value: object, grammar: JsonSchema) -> Advice:
@@ -278,7 +280,7 @@ def _write_fault(example: FaultExample, grammar: JsonSchema) -> str:
 
 
 def _advise_line(line: str, verb: str = "write") -> str:
-    """Say what to write, and what that needs, which would otherwise cost two more refusals."""
+    """Advise a line together with its prerequisites, which spares the user further errors."""
     needs = _name_prerequisites(line)
     return f"beside {needs}, {verb} {line}" if needs else f"{verb} {line}"
 
@@ -292,7 +294,7 @@ def _is_study(grammar: JsonSchema) -> bool:
 
 
 def _as_typed(path: Path) -> Path:
-    """A study takes the keys of its scenario without that prefix."""
+    """Return a path as a study's author types it: without the prefix `scenario`."""
     return path[1:] if path[0] == "scenario" and path[1:] else path
 
 

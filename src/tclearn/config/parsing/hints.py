@@ -40,7 +40,7 @@ def standard_key(typed: str) -> str:
 
 
 def find_synonyms(typed: str, names: Iterable[str]) -> list[str]:
-    """Return the name of which a word is another spelling, or else those that it may mean."""
+    """Return the known name that `typed` spells differently, or else those it is a synonym of."""
     key = standard_key(typed)
     known = list(dict.fromkeys(names))
     if same := [name for name in known if standard_key(name) in (key, typed.lower())]:
@@ -54,7 +54,7 @@ def find_synonyms(typed: str, names: Iterable[str]) -> list[str]:
 
 
 def find_slips(typed: str, names: Iterable[str]) -> list[str]:
-    """Return the name that was mistyped, if any."""
+    """Return the known name of which `typed` is a typo, in a list; empty if there is none."""
     typed = typed[:_TYPED_MAX]
     least = 3 / 4 if len(typed) == 4 else _SLIP_SIMILARITY
     near = get_close_matches(typed, list(names), n=1, cutoff=least)
@@ -116,7 +116,7 @@ def suggest_known(
 
 
 def explain(place: str, typed: str) -> str:
-    """Say what to do about a notion that no single name stands for; empty for other words.
+    """Return the advice for a term that has no direct equivalent in tclearn; empty for other words.
 
     Args:
         place: The key, or the kind of fault, under which the word was written.

@@ -25,11 +25,11 @@ from .input_files import exists, hash_file
 
 
 class InputKey(NamedTuple):
-    """The name of an input in all processes."""
+    """Identifies an input across processes."""
 
     path: str
     reading: str = ""
-    """How it is read, where that decides which files belong to it or who checks them."""
+    """How the input is read, if that decides which files belong to it or who checks them."""
 
 
 Pins: TypeAlias = Mapping[InputKey, Digest]
@@ -52,7 +52,7 @@ def current_pins() -> dict[InputKey, Digest]:
 
 @contextmanager
 def pinned_inputs(pins: dict[InputKey, Digest]) -> Iterator[None]:
-    """Hold all readers to some pins, and add those of the other inputs that they read."""
+    """Enforce `pins` within a block, and add to them the digests of other inputs that it reads."""
     token = _PINS.set(pins)
     try:
         yield
@@ -66,13 +66,14 @@ class Input:
 
     key: InputKey
     list_paths: Callable[[], Sequence[Path]]
-    """Lists the files and folders that it consists of now."""
+    """Lists the files and folders that the input currently consists of."""
     compute_digest: Callable[[], Digest]
-    """Hashes its present content."""
+    """Hashes the input's current content."""
     is_large: bool = True
-    """Whether an equal status spares a second hash. Windows and coarse clocks can hide a write."""
+    """Whether to skip hashing again if the file status is unchanged. This saves time, but on
+    Windows or with coarse clocks it can miss a write."""
     remedy: str = RESTORE
-    """What a refusal advises."""
+    """The advice in the error message if the input has changed."""
 
     def pin(self) -> Digest:
         """Return the digest that the command saw first; raises like `compute_digest`."""
@@ -90,7 +91,7 @@ class Input:
 
     @contextmanager
     def unchanged(self) -> Iterator[None]:
-        """Let the body read the input, in its pinned version only.
+        """Guard a block that reads the input, so that it sees only the pinned version.
 
         Raises:
             InputChangedError: It has another content, or was written during the body.

@@ -1,7 +1,8 @@
-"""Finds the mistakes that hide behind others, as a compiler does after a syntax error.
+"""Finds the mistakes that other mistakes hide, as a compiler does after a syntax error.
 
-The value of an unknown key is never checked, and relations are checked only between valid sections.
-So a draft of the file follows each hint, or leaves the refused value out, and is checked again.
+The value of an unknown key is never checked, and cross-field checks run only on valid sections. So
+this module edits a draft copy of the file, by applying each hint or dropping the invalid value, and
+checks the draft again.
 """
 
 from collections.abc import Callable, Collection
@@ -47,14 +48,14 @@ _Checked = TypeVar("_Checked")
 
 @dataclass(frozen=True, slots=True)
 class Recovery(Generic[_Checked]):
-    """The mistakes of a document, and what remains without them. That is never to be run."""
+    """The mistakes of a document, and a repaired draft that must never be run."""
 
     mistakes: list[Mistake]
     """The located mistakes, with the entries of lists numbered as in the file."""
     draft: Document
     """The document with the hints followed, and without the other refused values."""
     checked: _Checked | None
-    """What the check made of the draft; None if it is still refused."""
+    """The result of checking the draft; None if the draft is still invalid."""
     left_out: frozenset[Path]
     """The paths of the values that the draft lacks."""
 
@@ -75,27 +76,27 @@ def recover(
     left_out: set[Path] = set()
     checked = None
     for _ in range(_PASSES_MAX):
-        trial = _without_entries(draft, left_out)
+        attempt = _without_entries(draft, left_out)
         try:
-            checked = check(trial)
+            checked = check(attempt)
             break
         except ValidationError as error:
-            found = list(list_mistakes(error, grammar))
+            new_mistakes = list(list_mistakes(error, grammar))
         except DataMismatchError as misfit:
             path, sentence = misfit.args
-            found = [(Mistake(path, sentence, misfit.kind), None)]
+            new_mistakes = [(Mistake(path, sentence, misfit.kind), None)]
         except ScenarioError:
             if not mistakes:
                 raise
             break  # a repair may have caused this error
 
         repairs: dict[Path, Repair | None] = {}
-        for mistake, repair in found:
-            written = replace(mistake, path=trial.as_written(mistake.path))
+        for mistake, repair in new_mistakes:
+            written = replace(mistake, path=attempt.as_written(mistake.path))
             repairs[written.path] = repair
-            if not _may_follow(written, find(trial.tree, mistake.path), left_out):
+            if not _may_follow(written, find(attempt.tree, mistake.path), left_out):
                 mistakes[written] = None
-        if len(found) > _MISTAKES_MAX:
+        if len(new_mistakes) > _MISTAKES_MAX:
             break
         for path, repair in repairs.items():
             _repair(draft, path, repair, left_out)
@@ -103,14 +104,14 @@ def recover(
             spell(draft, grammar)
     return Recovery(
         mistakes=locate_all(draft, mistakes),
-        draft=trial,
+        draft=attempt,
         checked=checked,
         left_out=frozenset(left_out),
     )
 
 
 def _may_follow(mistake: Mistake, value: object, left_out: Collection[Path]) -> bool:
-    """Whether the mistake in a value may be due to another that the draft lacks."""
+    """Whether a mistake may only be a consequence of a value that was dropped from the draft."""
     path = mistake.path
     names_twin = isinstance(value, str) and hospital_of(value) != value
     for absent in left_out:
@@ -137,14 +138,14 @@ def _is_entry(path: Path) -> bool:
 
 
 def _without_entries(draft: Document, left_out: Collection[Path]) -> Document:
-    """Copy a draft, which keeps refused entries of lists so that the others keep their numbers."""
-    trial = draft.copy()
+    """Copy a draft without its invalid list entries; the draft's indices stay stable."""
+    pruned = draft.copy()
     for section in {str(path[0]) for path in left_out if _is_entry(path)}:
-        if isinstance(entries := trial.tree.get(section), list):
+        if isinstance(entries := pruned.tree.get(section), list):
             kept = [index for index in range(len(entries)) if (section, index) not in left_out]
-            trial.tree[section] = [entries[index] for index in kept]
-            remap_entries(trial, section, kept)
-    return trial
+            pruned.tree[section] = [entries[index] for index in kept]
+            remap_entries(pruned, section, kept)
+    return pruned
 
 
 def _repair(draft: Document, refused: Path, repair: Repair | None, left_out: set[Path]) -> None:

@@ -44,7 +44,7 @@ _SINGLE: Final = (
     "tags.*.*.*",
     "withdraw.*.hospital",
 )
-"""The places that name one hospital."""
+"""The keys that name one hospital."""
 
 _LISTS: Final = (
     "faults.*.groups.*",

@@ -1,7 +1,7 @@
-"""Writes out every form in a scenario or study that has only one possible meaning.
+"""Expands every unambiguous short form or alternative spelling in a scenario or study.
 
-Files, axes and overrides all pass through here, so checks, stored files and digests meet only the
-full spelling. What could mean two things stays as it is, and is refused with a hint.
+Files, axes and overrides all pass through here, so checks, stored files and digests see only the
+full spelling. An ambiguous form is left as it is, and later rejected with a hint.
 """
 
 import re
@@ -18,10 +18,10 @@ from .hints import fold_name
 from .yaml_loader import DEPTH_MAX
 
 _OWN_WORDS: Final = frozenset({"score", "what"})
-"""The keys that also take a word of a user's code, in which capitals matter."""
+"""The keys that also accept a name from custom code, and so are case-sensitive."""
 
 _NO_ENTRIES: Final = ("", "all", "no", "none", "off")
-"""Words that speak of a whole list."""
+"""Words that describe a whole list, and so are not wrapped as its only entry."""
 
 _STUDY_FAULT: Final = ("faulty", "fault")
 _SCENARIO_FAULT: Final = ("scenario", "faults", 0)
@@ -59,7 +59,7 @@ def _is_attack(kind: str, schemas: list[JsonSchema], grammar: JsonSchema) -> boo
 
 
 class _Speller:
-    """Walks through a document beside its grammar."""
+    """Walks a document and its grammar together, and expands each value."""
 
     def __init__(self, document: Document, grammar: JsonSchema) -> None:
         self._document = document
@@ -165,5 +165,5 @@ def _spell_text(text: str, path: Path, schemas: list[JsonSchema]) -> Any:
 
 
 def set_twice(document: Document, path: Path) -> ScenarioError:
-    """Return the error for a key whose place another spelling has taken."""
+    """Return the error for a key that is also set under another spelling."""
     return document.refuse(path, "another key sets this too; write it there")

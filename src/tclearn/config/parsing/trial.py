@@ -1,4 +1,4 @@
-"""Tries a line in a plain scenario before a message advises it."""
+"""Tests a line in a minimal scenario before an error message recommends it."""
 
 from typing import Any, Final
 

@@ -166,7 +166,7 @@ class FaultExample(NamedTuple):
 
     kind: str
     hospital: str
-    """The value of that key; empty to leave it out."""
+    """The value of the fault's `hospital` key; empty to leave the key out."""
     other_keys: str
 
     def __str__(self) -> str:
@@ -192,10 +192,10 @@ FAULT_WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     "reject reject-all always-reject veto vote-no": {"kind": "bias", "verdict": "reject"},
     "accept accept-all always-accept approve rubber-stamp": {"kind": "bias", "verdict": "accept"},
 }
-"""The words for a fault that takes more keys than its kind."""
+"""The keys to suggest for words that need more than a `kind` to express."""
 
 WEIGHT_WORDS: Final = "weight weights weighted stake stakes voting_power vote_weights"
-"""Keys by which people ask for weighted votes."""
+"""Keys that users write when they want weighted votes."""
 
 WEIGHTS_ADVICE: Final = (
     "each hospital has one vote. To analyse weighted votes, give 'tclearn quorums' a file with "
@@ -485,7 +485,7 @@ COMPANIONS: Final[Mapping[str, str]] = {
 """The other key that a value needs in its section."""
 
 COUNT_WORDS: Final = frozenset({"count", "number", "n", "fraction", "share", "percent"})
-"""Keys by which people say how many hospitals have a fault, instead of naming them."""
+"""Keys that users write to say how many hospitals have a fault, instead of naming them."""
 
 STUDY_EXAMPLES: Final[Mapping[str, str]] = {
     "expect": "[{thresholds: theory}], [{rates: theory}] or [{at_least: 90 %}], or remove it",
@@ -532,4 +532,5 @@ TOPICS: Final[Mapping[str, str]] = {
     "proof: {norm_bound: 10}": "zk zkp knowledge",
     "data: {partition: dirichlet, alpha: 0.5}": "iid noniid heterogeneity",
 }
-"""The line to write instead of a key that contains one of these words, or its plural."""
+"""Maps a line to suggest to its topic words; an unknown key matches if it contains one of them, or
+its plural."""

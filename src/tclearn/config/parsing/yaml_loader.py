@@ -1,4 +1,4 @@
-"""Values and their lines from a YAML text, and back.
+"""Reads YAML text into values with their line numbers, and writes values back as YAML.
 
 YAML 1.2 with its core types only: text, whole and decimal numbers, true and false. Null, tags,
 anchors, aliases and duplicate keys are refused, so that a file means what it shows. The output
@@ -73,7 +73,7 @@ _ADVICE: Final[Mapping[str, str]] = {
     "expected <block end>": "the indentation does not match the lines above",
 }
 
-_TYPING_FAULTS: Final[Mapping[str, str]] = {
+_COMMON_TYPOS: Final[Mapping[str, str]] = {
     r"^[ -]*(\w+:)?\u00a0": "found a no-break space; replace it with a plain space",
     r"^```": "found a Markdown code fence; remove it",
     r"^\s*\w+ *= *\S": "expected 'key: value', found '='",
@@ -187,13 +187,13 @@ class _Reader:
             return self._read_stream()
         except MarkedYAMLError as error:
             line = _line_of(error)
-            raise self._typing_fault(line) or self._fault(line, _describe_error(error)) from None
+            raise self._find_typo(line) or self._error(line, _describe_error(error)) from None
         except ReaderError as error:
             line = self._text.count("\n", 0, error.position) + 1
             code_point = f"U+{error.character:04X}"
-            raise self._fault(line, f"expected printable text, found {code_point}") from None
+            raise self._error(line, f"expected printable text, found {code_point}") from None
         except YAMLError as error:
-            raise self._fault(1, f"not YAML: {str(error).splitlines()[0]}") from None
+            raise self._error(1, f"not YAML: {str(error).splitlines()[0]}") from None
 
     def _parse(self) -> Iterator[Event]:
         """Yield the events of the text. For two mistakes, ruamel.yaml has no error of its own."""
@@ -203,18 +203,18 @@ class _Reader:
                 line = _line(event)
                 yield event
         except AssertionError:
-            raise self._fault(line, "expected YAML 1.2; remove the line with %YAML") from None
+            raise self._error(line, "expected YAML 1.2; remove the line with %YAML") from None
         except (ValueError, OverflowError):
             problem = "an escape with \\U names no character; put the text in single quotes"
-            raise self._fault(line, problem) from None
+            raise self._error(line, problem) from None
 
-    def _typing_fault(self, line: int) -> ScenarioError | None:
+    def _find_typo(self, line: int) -> ScenarioError | None:
         """Look for a known cause of a syntax error, in its line and the one before."""
         lines = list(enumerate(self._text.split("\n"), 1))[max(0, line - 2) : line]
         for number, text in reversed(lines):
-            for pattern, advice in _TYPING_FAULTS.items():
+            for pattern, advice in _COMMON_TYPOS.items():
                 if re.search(pattern, text.partition("#")[0][:_LINE_SEARCHED_MAX]):
-                    return self._fault(number, advice)
+                    return self._error(number, advice)
         return None
 
     def _read_stream(self) -> "Tree | None":
@@ -224,7 +224,7 @@ class _Reader:
             if isinstance(event, DocumentStartEvent):
                 document_count += 1
                 if document_count > 1:
-                    raise self._fault(_line(event), "expected one document, found another")
+                    raise self._error(_line(event), "expected one document, found another")
                 first = next(self._events)
                 self._lines[()] = _line(first)
                 if not _is_null(first):
@@ -236,9 +236,9 @@ class _Reader:
         self._count += 1
         if self._count > VALUES_MAX:
             few = f"expected at most {VALUES_MAX} values, found more"
-            raise self._fault(_line(event), f"{few}; put links and delays in files")
+            raise self._error(_line(event), f"{few}; put links and delays in files")
         if len(path) > DEPTH_MAX:
-            raise self._fault(_line(event), f"expected at most {DEPTH_MAX} levels, found more")
+            raise self._error(_line(event), f"expected at most {DEPTH_MAX} levels, found more")
         if isinstance(event, MappingStartEvent):
             return self._mapping(path)
         if isinstance(event, SequenceStartEvent):
@@ -247,7 +247,7 @@ class _Reader:
             advice = advise_on_null(dotted(path), "give one or remove the key")
             where = f"{dotted(path)}: no value; {advice}"
             line = self._lines.get(path, _line(event))
-            raise self._typing_fault(line) or self._fault(line, where)
+            raise self._find_typo(line) or self._error(line, where)
         is_text = event.style or _is_code((*self._root, *path), event.value)
         return str(event.value) if is_text else _parse_plain(event.value)
 
@@ -268,27 +268,27 @@ class _Reader:
                 break
             self._refuse_references(event)
             if not isinstance(event, ScalarEvent):
-                raise self._fault(_line(event), "expected text as a key")
+                raise self._error(_line(event), "expected text as a key")
             key = normalise_text(event.value)
             here = (*path, key)
             if key in entries:
                 first = self._lines[here]
                 sentence = f"{dotted(here)}: duplicate of the key in line {first}; remove one"
-                raise self._fault(_line(event), sentence)
+                raise self._error(_line(event), sentence)
             self._lines[here] = _line(event)
             entries[key] = self._value(next(self._events), here)
         return entries
 
     def _refuse_references(self, event: Event) -> None:
         if isinstance(event, NodeEvent) and event.anchor is not None:
-            raise self._fault(
+            raise self._error(
                 _line(event), "anchors and aliases are not supported; write the value out"
             )
         if isinstance(event, (ScalarEvent, CollectionStartEvent)) and event.tag is not None:
             tag = str(event.tag).replace(_YAML_TAG, "!!")
-            raise self._fault(_line(event), f"tags are not supported; remove '{tag}'")
+            raise self._error(_line(event), f"tags are not supported; remove '{tag}'")
 
-    def _fault(self, line: int, sentence: str) -> ScenarioError:
+    def _error(self, line: int, sentence: str) -> ScenarioError:
         return ScenarioError(f"{self._place(line)}: {sentence}")
 
 

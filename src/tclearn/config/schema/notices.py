@@ -42,7 +42,7 @@ class NoticeSection(Section):
     """A reason of at most 200 characters, recorded on the ledger."""
 
     against: Annotated[tuple[HospitalRef, ...], Listed] = ()
-    """The hospitals that vote against it."""
+    """The hospitals that vote against the request."""
 
 
 class MembershipChange(NoticeSection):
@@ -119,8 +119,8 @@ class RollBack(NoticeSection):
     """A hospital revalidates the accepted models, and requests a rollback of a bad one."""
 
     kind: Literal["roll-back"]
-    """The hospital validates the accepted models again on G and L, and requests a rollback of the
-    first that fails and all later ones."""
+    """The hospital validates the accepted models again on the shared and local validation sets, and
+    requests a rollback of the first that fails and all later ones."""
 
 
 class Opinion(NoticeSection):
@@ -131,7 +131,7 @@ class Opinion(NoticeSection):
 
     rating_ppm: FractionPpm | None = Field(default=None, alias="rating")
     """The rating; by default the model's score on the experts' own patients
-    (`data.expert_fraction`), or else on the hospital's L."""
+    (`data.expert_fraction`), or else on the hospital's local validation set L."""
 
     answers: Annotated[Line, Field(max_length=PATH_MAX)] | None = None
     """A CSV file with the columns `height` and `rating`. Each row becomes an opinion once the

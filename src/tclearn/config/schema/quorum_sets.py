@@ -37,8 +37,8 @@ def build_quorum_sets(
     A hospital with neither is omitted. The entries are sorted, as they are on a ledger.
     """
     declared = {owner: sort_quorum_set(_quorum_set(section)) for owner, section in sections.items()}
-    chosen = {each: each if each in declared else DEFAULT for each in hospitals}
-    return {each: declared[name] for each, name in chosen.items() if name in declared}
+    owners = {each: each if each in declared else DEFAULT for each in hospitals}
+    return {each: declared[name] for each, name in owners.items() if name in declared}
 
 
 def _quorum_set(section: QuorumSetSection) -> QuorumSet:

@@ -46,8 +46,8 @@ class RecallSection(Section):
     """Hospitals examine accepted models, and request a rollback when they find harm."""
 
     watch: Annotated[tuple[_Watched, ...], Listed] = ("backdoor", "harm", "key")
-    """The harms to look for: triggers of one feature, a loss of accuracy on G or L, and updates
-    signed with a leaked key."""
+    """The harms to look for: single-feature triggers (`backdoor`), a loss of accuracy on the shared
+    or local validation set (`harm`), and updates signed with a leaked key (`key`)."""
 
     every: Annotated[int, Field(ge=1, le=99)] = 1
     """The rounds between two examinations. The last model is always examined."""
@@ -56,7 +56,8 @@ class RecallSection(Section):
     """The number of earlier models that the current one is compared with; at least `every`."""
 
     effect_ppm: OpenFractionPpm = Field(default=yaml_default("25 %"), alias="effect")
-    """The rise in a trigger's effect on G that counts as a backdoor."""
+    """The increase in a trigger's effect on the shared validation set G that counts as a
+    backdoor."""
 
     significance_ppm: OpenFractionPpm = Field(default=yaml_default("1 %"), alias="significance")
     """The significance level of one test for a loss of accuracy."""

@@ -36,10 +36,10 @@ class QuorumSetSection(Section):
     """How many of the entries must agree."""
 
     validators: Annotated[tuple[HospitalRef, ...], Listed] = ()
-    """Hospitals, each an entry."""
+    """The hospitals in the set; each counts as one entry."""
 
     inner_sets: Annotated[tuple["QuorumSetSection", ...], Listed] = ()
-    """Quorum sets, each an entry."""
+    """Nested quorum sets; each counts as one entry."""
 
 
 NamedRule: TypeAlias = Literal["majority", "two-thirds", "quorum-sets", "quorum"]
@@ -96,8 +96,9 @@ class ProtocolSection(SectionWithTimeouts):
     """Keyword arguments of your own protocol."""
 
     rule: Rule = "two-thirds"
-    """A quorum is more than half, two thirds, or a share such as `3/4` of all hospitals. `quorum`
-    and `quorum-sets` use the keys below."""
+    """The size of a quorum: more than half (`majority`), more than two thirds (`two-thirds`), or
+    more than a share such as `3/4` of all hospitals. The rules `quorum` and `quorum-sets` take it
+    from the keys `quorum` and `quorum_sets`."""
 
     quorum: Annotated[int, Field(ge=1, le=1000), OrName(_Share)] | None = None
     """The quorum size, instead of a rule. A share such as `2/3` is read as the rule."""
@@ -106,27 +107,27 @@ class ProtocolSection(SectionWithTimeouts):
     """The quorum set of each hospital, instead of a rule; `default` covers the rest."""
 
     authority: HospitalRef | None = None
-    """The hospital that decides for all; with the protocol `authority` only."""
+    """The hospital that decides for all; only for the `authority` protocol."""
 
     quarantine_after: Annotated[int, Field(ge=0, le=1_000_000)] = 3
     """The number of rejected candidates of one hospital that leads to its quarantine; 0 disables
     quarantine."""
 
     proposal_timeout_us: TimeoutUs = timeout_field("proposal_timeout")
-    """The wait for a round's candidate. A `fedavg` leader waits half as long for updates. `auto` is
-    5 s, or longer if a round may need it."""
+    """How long a hospital waits for a round's candidate. A `fedavg` leader waits half as long for
+    updates. `auto` is 5 s, or longer if a round may need it."""
 
     vote_timeout_us: TimeoutUs = timeout_field("vote_timeout")
-    """The wait for verdicts that justify a vote, counted from the hospital's own verdict. `auto` is
-    at least 5 s."""
+    """How long a hospital waits, after giving its own verdict, for enough verdicts to justify a
+    vote. `auto` is at least 5 s."""
 
     round_timeout_us: TimeoutUs = timeout_field("round_timeout")
     """The first timeout of the protocol; it grows linearly in SCP and doubles in PBFT. `auto` is at
     least 1 s."""
 
     catch_up_us: TimeoutUs = timeout_field("catch_up")
-    """The wait before a lagging hospital asks for missed blocks; also the interval at which it
-    repeats its messages. `auto` is at least 2 s."""
+    """How long a lagging hospital waits before it asks for missed blocks; also the interval at
+    which it resends its messages. `auto` is at least 2 s."""
 
     read_only_after_us: PositiveDurationUs | None = Field(default=None, alias="read_only_after")
     """The time without a decision after which a hospital probes its peers. If no quorum answers
@@ -167,15 +168,15 @@ class SearchSection(Section):
     """The number of rounds for which a suspect is suspended, or direction proofs are required."""
 
     tolerance_ppm: FractionPpm = Field(default=yaml_default("2 %"), alias="tolerance")
-    """How far an update may go uphill along the gradient of the loss on G, as a share of the norm
-    bound."""
+    """How far an update may point in the direction that increases the loss on the shared validation
+    set G, as a fraction of the norm bound."""
 
 
 class LayerBoundSection(Section):
     """The norm bound of one layer."""
 
     name: Annotated[str, Field(min_length=1, max_length=200)]
-    """The first parts of the names of its parameters, such as `layers.00`, `fc` or `fc.bias`."""
+    """The prefix of the layer's parameter names, such as `layers.00`, `fc` or `fc.bias`."""
 
     norm_bound: Annotated[float, Field(gt=0, le=1e6)]
     """The largest L2 norm of this part of an update; a longer one is clipped."""
@@ -194,12 +195,12 @@ class ProofSection(Section):
 
     norm_bound: Annotated[float, Field(gt=0, le=1e6)]
     """The largest L2 norm of an update; a longer one is clipped. It is required, except with a
-    `guide`: it is then only a unit, and 1 by default."""
+    `guide`, where it only sets the scale and is 1 by default."""
 
     guide: Literal["none", "root"] = "none"
-    """With `root`, hospitals send normalised updates. A reference update on the root set, as in
-    FLTrust, gives the step its norm, and is added to it in part. This limits the harm of poison
-    under secure aggregation."""
+    """With `root`, hospitals send normalised updates. A reference update is trained on the root
+    set, as in FLTrust. It sets the norm of the step, and a part of it is added to the step. This
+    limits the harm of poisoning under secure aggregation."""
 
     integer_bound: Annotated[int, Field(ge=16, le=2**15)] = 2**14
     """The norm bound after quantisation; a larger one is more precise, and needs a larger proof."""
@@ -209,7 +210,8 @@ class ProofSection(Section):
     131,072 parameters; truncation would shrink the updates of larger ones."""
 
     layers: Annotated[tuple[LayerBoundSection, ...], Listed, Field(max_length=60)] = ()
-    """A bound for each layer of the model. Their squares add up to at most that of `norm_bound`."""
+    """A norm bound for each layer of the model. The sum of their squares must not exceed the square
+    of `norm_bound`."""
 
     adaptive: AdaptiveSection | None = None
     """A bound that follows the norms of the updates; by default it is fixed."""
@@ -230,18 +232,19 @@ class ScreeningSection(Section):
     """Encrypted screening with the final model: two classes, at most one hidden layer."""
 
     patients: Annotated[int, Field(ge=1, le=100_000)] = 50
-    """The number of screened patients, taken from T."""
+    """The number of screened patients, taken from the test set T."""
 
 
 class ProtectionSection(Section):
     """Encryption of messages, and secure aggregation."""
 
     transport: Literal["none", "hybrid", "classical"] = "none"
-    """The encryption of messages: none, X25519 with ML-KEM-768, or X25519 alone."""
+    """The encryption of messages: `none`, X25519 with ML-KEM-768 (`hybrid`), or X25519 alone
+    (`classical`)."""
 
     aggregation: Literal["clear", "masking", "he-threshold", "he-single-key"] = "clear"
-    """The protection of single updates: none, pairwise masks, threshold encryption, or encryption
-    under one hospital's key."""
+    """The protection of individual updates: none (`clear`), pairwise masks (`masking`), threshold
+    encryption (`he-threshold`), or encryption under one hospital's key (`he-single-key`)."""
 
     openers: Annotated[int, Field(ge=2, le=64)] | None = None
     """With `he-threshold`, the key-share holders needed to decrypt: more than half. The default is
@@ -264,8 +267,8 @@ class ProtectionSection(Section):
         return self.aggregation in ("he-threshold", "he-single-key")
 
     trust: Literal["A", "B", "C"] = "A"
-    """The required level: `A` none, `B` eavesdroppers cannot read models, `C` members also cannot
-    read single updates."""
+    """The required level of confidentiality. `A` requires nothing. With `B`, eavesdroppers cannot
+    read models. With `C`, members also cannot read individual updates."""
 
 
 class LedgerSection(Section):
@@ -308,8 +311,9 @@ class Expectations(Section):
     """No poisoned candidate is accepted."""
 
     learning: Verdict | None = None
-    """No more rounds in a row are lost than hospitals may fail, while a quorum is connected. By
-    default `held` with faults and `any` without: a converged model also causes rejections."""
+    """While a quorum is connected, the number of consecutive lost rounds never exceeds the number
+    of hospitals that may fail. By default `held` with faults and `any` without, because a converged
+    model also causes rejections."""
 
     budget: Verdict = "held"
     """With `privacy`, no hospital sends more updates than its privacy budget allows."""

@@ -27,22 +27,22 @@ MAIN_KEYS: Final[Mapping[str, str]] = {
     "protocol": "name",
     "training": "scheme",
 }
-"""The sections for which a word may stand, each with the key that it sets."""
+"""The sections that can be written as a single word, each with the key that the word sets."""
 
 _OF_PROTOCOL: Final = ("quorum", "quorum_sets")
-"""The keys that may be written without their section."""
+"""The keys of `protocol` that may also be written at the top level."""
 
 SHARE_PATTERN: Final = r"^[1-9][0-9]{0,3}/[1-9][0-9]{0,3}$"
 """The pattern of a share of all hospitals, such as 3/4."""
 _NAMED_SHARES: Final = {"1/2": "majority", "2/3": "two-thirds"}
-"""Masks and changes of members ask for these rules by name."""
+"""The shares that become named rules, because masking and membership changes require the name."""
 
 _FAULT: Final = re.compile(r"faults\.\d+|faulty\.fault(\.roles\.\d+\.\d+)?")
 _ONE_OR_MORE: Final = re.compile(
     r"withdraw|faults\.\d+\.hospital"
     r"|data\.(targets|event|censored|(findings|test|global|missing\.where)\.[^.]+)"
 )
-"""The lists for which their only entry may stand."""
+"""Matches the keys of lists that may be written as their single entry."""
 
 
 def expand_path(path: str, value: object) -> str:
@@ -69,7 +69,7 @@ def find_root(path: str) -> str:
 
 
 def insert(section: Any, steps: Sequence[str | int], value: Any) -> bool:
-    """Add a value below a section, beside what is there; false if its place is taken."""
+    """Merge a value into a section at the path `steps`; return False if that key is already set."""
     if not isinstance(section, dict):
         return False
     first, *rest = steps
@@ -143,7 +143,7 @@ def expand_for_changes(path: str, section: dict[str, Any], changes: Mapping[str,
 
 
 def fit_steps(path: str, value: object, steps: list[str]) -> list[str]:
-    """Return the steps below a value, so that a list of one and its entry take the same paths."""
+    """Adjust the path below a value, so that it fits a one-entry list and a bare entry."""
     if not steps or value is None or not _ONE_OR_MORE.fullmatch(path.removeprefix("scenario.")):
         return steps
     if isinstance(value, list):

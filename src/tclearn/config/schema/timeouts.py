@@ -1,7 +1,7 @@
-"""Timeouts that are `auto`: they have a least length, and a run may lengthen them.
+"""Timeouts that default to `auto`: they have a minimum length, and a run may lengthen them.
 
-In Python such a field holds its least length, and counts as not set. A stored file says `auto`, so
-that a written `5 s` stays distinct from the default.
+In Python such a field holds its minimum, and counts as not set. A stored file says `auto`, so that
+an explicit `5 s` stays distinct from the default.
 """
 
 from collections.abc import Mapping
@@ -71,6 +71,6 @@ def has_least_length(section: SectionWithTimeouts, name: str) -> bool:
 
 
 def list_held_defaults(section: SectionWithTimeouts, semantics: Semantics) -> list[str]:
-    """The fields of the timeouts that differ from `auto` only in that they do not grow."""
+    """Return the timeout fields that are fixed at the minimum of `auto`, and so cannot grow."""
     names = [name for name in type(section).model_fields if has_least_length(section, name)]
     return [name for name in names if not may_grow(section, name, semantics)]

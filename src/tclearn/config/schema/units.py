@@ -57,7 +57,7 @@ class _Kind:
     """A kind of quantity."""
 
     name: str
-    """Its name in messages."""
+    """The name of the quantity in messages."""
 
     units: Mapping[str, int]
     """The units by name, as multiples of the smallest, in ascending order."""

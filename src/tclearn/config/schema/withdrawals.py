@@ -50,7 +50,8 @@ class Withdrawal(Section):
     from the patients of all hospitals."""
 
     from_round: Round = 2
-    """The first round without their rows in training, L, G and T."""
+    """The first round in which the patients' rows are excluded from the training, validation and
+    test sets."""
 
     @property
     def fraction_ppm(self) -> int | None:
@@ -73,12 +74,12 @@ Withdrawals: TypeAlias = Annotated[
     tuple[Withdrawal, ...],
     Listed,
     Field(max_length=WITHDRAWALS_MAX),
-    BeforeValidator(lambda said: [said] if isinstance(said, Mapping) else said),
+    BeforeValidator(lambda value: [value] if isinstance(value, Mapping) else value),
 ]
 
 
 def without_ids(setting: str) -> str:
-    """A setting of the command line, without its value if that may list patients."""
+    """Return a command-line setting with its value redacted if it may list patient ids."""
     match = _SETTING_WITH_IDS.fullmatch(setting)
     if match is None:
         return setting

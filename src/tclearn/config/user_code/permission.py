@@ -16,7 +16,8 @@ _READ: Final[ContextVar[dict[str, bytes] | None]] = ContextVar("tclearn-code-rea
 _RECEIVED: Final[ContextVar[frozenset[str]]] = ContextVar("tclearn-code-received")
 _EXECUTED: Final[ContextVar[dict[Hashable, ModuleType]]] = ContextVar("tclearn-code-executed")
 _EXECUTED_IN_WORKER: Final[dict[Hashable, ModuleType]] = {}
-"""A worker's modules outlive its tasks, so that it does not load a checkpoint for each training."""
+"""A worker's executed modules. They outlive its tasks, so that it does not reload a checkpoint for
+each training."""
 
 
 def code_is_allowed() -> bool:
@@ -41,7 +42,7 @@ def code_executed() -> dict[Hashable, ModuleType]:
 
 
 def restart_code(read: Mapping[str, bytes]) -> None:
-    """Let files that were allowed elsewhere run as in a new command, whatever ran here before."""
+    """Allow the files in `read`, and discard the executed modules, as in a new command."""
     if read:
         allow_code(True, read)
         code_executed().clear()

@@ -22,7 +22,8 @@ from tclearn.config.user_code.plugins import load_plugin
 allow_code(True, {sources!r})
 load_plugin({reference!r}, repeatable={repeatable})
 """
-"""Executes the sources that were allowed. That puts the user's module in the place of this one."""
+"""The source of a stub module that executes the allowed files, which replaces the stub with the
+user's module."""
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""Imports for a user's file, without randomness and clocks that a replay could not repeat.
+"""Guards the imports of a user's file against randomness and clocks that a replay cannot reproduce.
 
 A run depends only on its scenario and seed, and all hospitals must compute the same results. In the
 modules below, some functions therefore raise an error that names the calling line. Code inside the
@@ -75,9 +75,11 @@ _GENERATORS: Final[Mapping[str, Set[str]]] = {
     },
     "random": {"Random"},
 }
-"""Without a seed, these would take one from the operating system."""
+"""The constructors of random generators that would take a missing seed from the operating
+system."""
 _NEED_SEED: Final = frozenset({"numpy.random.default_rng", "random.Random"})
-"""These refuse a call without arguments. The others cannot, because earlier releases ran it."""
+"""The constructors that reject a call without arguments. The others are seeded implicitly instead,
+so that existing user code keeps working."""
 
 
 class NondeterminismError(Exception):
@@ -85,7 +87,7 @@ class NondeterminismError(Exception):
 
 
 class _Repeatable(ModuleType):
-    """A module as a user's file sees it."""
+    """A proxy of a module that blocks its nondeterministic functions."""
 
     def __init__(self, module: ModuleType) -> None:
         super().__init__(module.__name__)

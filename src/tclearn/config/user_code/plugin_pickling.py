@@ -13,7 +13,7 @@ from .permission import code_executed
 
 
 def keep_picklable(objects: Iterable[object]) -> None:
-    """Let those of a user's classes put their own modules back whenever they are pickled."""
+    """Make objects of user-defined classes restore their modules in `sys.modules` when pickled."""
     # The name of a sibling begins with that of its file.
     prefixes = tuple(module.__name__ for module in code_executed().values())
     modules = {name: each for name, each in sys.modules.copy().items() if name.startswith(prefixes)}

@@ -11,7 +11,7 @@ from ..parsing.hints import explain, suggestion
 from ..schema.fields import PATH_MAX, refusal
 
 SUFFIX: Final = ".py"
-"""The suffix of such a file."""
+"""The suffix of a user's Python file."""
 
 _REFERENCE: Final = re.compile(r"(?P<file>.*\.py)(?::(?P<name>[^:/]*))?", re.DOTALL)
 

@@ -19,7 +19,7 @@ from .permission import code_read, code_received
 
 SIBLINGS_MAX: Final = 200
 PACKAGE_SUFFIX: Final = "_folder"
-"""After the name of a file's module, it names the package of its siblings."""
+"""Appended to the module name of a user's file to name the package of its siblings."""
 
 _ALWAYS_INSTALLED: Final = frozenset({*sys.stdlib_module_names, "numpy", "tclearn", "torch"})
 _PACKAGE_FILE: Final = "__init__.py"
@@ -32,12 +32,12 @@ class _Import(NamedTuple):
     """A module that an import statement may load."""
 
     name: str
-    """Its full name from the folder."""
+    """The module's full dotted name, relative to the folder of the user's file."""
     is_relative: bool
 
 
 def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, bytes | None]:
-    """Return the paths at which a file's imports look, sorted: a sibling's content, or else None.
+    """Map each path that a file's imports could load to its content, or to None if it is absent.
 
     Raises:
         ScenarioError: A sibling cannot be read, or there are too many.
@@ -73,7 +73,7 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
 
 
 def _means_installed(name: str, look_up: Callable[[str], bytes | None]) -> bool:
-    """Whether an absolute import passes over the folder.
+    """Whether an absolute import refers to an installed package, rather than to a sibling.
 
     A file that imports its own name, such as a `monai.py` with `import monai`, is only named after
     the package that it uses. What is installed is not asked: it differs on an auditor's machine.
@@ -86,7 +86,10 @@ def _means_installed(name: str, look_up: Callable[[str], bytes | None]) -> bool:
 
 
 def holds_file(folder: Path, path: str) -> bool:
-    """Whether a folder has a file. A link that leaves it does not count: a run may be anybody's."""
+    """Whether a folder contains a file.
+
+    Links that leave the folder do not count, because a run's folder may be untrusted.
+    """
     with suppress(OSError):
         file = folder / path
         if not file.is_file() or not file.resolve().is_relative_to(folder.resolve()):

@@ -38,7 +38,7 @@ from .plugin_refs import PluginReference, is_plugin, parse_reference
 from .plugin_siblings import SiblingImporter, Siblings, seek_siblings
 
 SOURCE_SIZE_MAX: Final = 2**20
-"""The most bytes of such a file."""
+"""The largest Python file of a user, in bytes."""
 
 FILES_MAX: Final = 64
 """The most compiled files that a process caches."""
@@ -59,9 +59,10 @@ otherwise recurse forever.
 """
 
 _OTHER_FLOAT: Final = re.compile(r"BFloat16|Half(Tensor)?\b|\bb?float16")
-"""What torch calls the types of frozen layers that cannot take float32 rows."""
+"""Matches torch's names for half-precision types, which frozen layers may have although the inputs
+are float32."""
 _OUTSIDE_EMBEDDING: Final = "index out of range in self"
-"""What torch says of an id that its embedding does not have."""
+"""torch's error message for an id that is outside an embedding."""
 
 _DEFINITIONS: Final = (ast.ClassDef, ast.FunctionDef)
 
@@ -92,13 +93,13 @@ class Plugin:
 
     file: str
     name: str
-    """Its name in the file."""
+    """The name of the class or function in the file."""
     made: Any
     """The class or function."""
     line: int
     """The line of its definition."""
     siblings: tuple[str, ...] = ()
-    """The files that it imports, by their paths from its folder."""
+    """The modules that the file imports from its folder, as relative paths."""
     repeatable: bool = True
     """Whether its file was executed with randomness and clocks blocked."""
 
@@ -108,7 +109,7 @@ class Plugin:
 
     @property
     def place(self) -> str:
-        """The file and the line in which it is defined."""
+        """The file name and line number of the definition."""
         return f"{Path(self.file).name}:{self.line}"
 
     def place_of(self, error: BaseException) -> str:
@@ -122,10 +123,10 @@ class Plugin:
         return places[-1] if places else self.place
 
     def __call__(self, *arguments: Any) -> Any:
-        """Call it.
+        """Call the class or function, with a time limit.
 
         Raises:
-            OwnCodeError: It raised an exception, or did not finish.
+            PluginError: It raised an exception, or did not finish.
         """
         return self.calling(lambda: self.made(*arguments), f"in {self.name}", LEARNING_SECONDS_MAX)
 
@@ -137,7 +138,7 @@ class Plugin:
             seconds: The limit of CPU time. It includes the user code that this code calls.
 
         Raises:
-            OwnCodeError: It raised an exception, or did not finish; the message names the line.
+            PluginError: It raised an exception, or did not finish; the message names the line.
         """
         sets_timer = _is_timer_free()
         try:
@@ -169,7 +170,7 @@ class Plugin:
         """Raise an error at a line of the file, by default that of the definition.
 
         Raises:
-            OwnCodeError: Always.
+            PluginError: Always.
         """
         place = self.place if line is None else f"{Path(self.file).name}:{line}"
         raise _error_at(place, sentence)
@@ -178,7 +179,7 @@ class Plugin:
         """Raise an error for an unexpected return value.
 
         Raises:
-            OwnCodeError: Always.
+            PluginError: Always.
         """
         self.fail(f"expected {expected} from {self.name}, found {actual}")
 
@@ -193,7 +194,7 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
         fresh: Whether to execute the file again, so that its variables are shared with nobody.
 
     Raises:
-        OwnCodeError: The file is not allowed, fails to run, or does not define the name.
+        PluginError: The file is not allowed, fails to run, or does not define the name.
     """
     plugin_ref = parse_reference(text)
     if plugin_ref is None:
@@ -227,7 +228,7 @@ def read_string_literals(name: str) -> frozenset[str]:
     """The string literals of a user's file, including its phases; the file is not executed.
 
     Raises:
-        OwnCodeError: The file is not valid Python.
+        PluginError: The file is not valid Python.
     """
     plugin_ref = parse_reference(name)
     if plugin_ref is None:
@@ -335,13 +336,13 @@ def _run(
         with seeded(0, restores=repeatable):
             exec(code, module.__dict__)  # noqa: S102 (a person allowed it)
 
-    ran = Plugin(file, Path(file).name, None, 1, tuple(path for path, _ in siblings))
+    plugin = Plugin(file, Path(file).name, None, 1, tuple(path for path, _ in siblings))
     running = threading.get_ident(), file
     if running in _RUNNING:
-        ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
+        plugin.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
     _RUNNING.add(running)
     try:
-        ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
+        plugin.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
     finally:
         _RUNNING.remove(running)
     return module
@@ -388,8 +389,8 @@ def _call_with_time_limit(call: Callable[[], Any], seconds: float) -> Any:
 
 @lru_cache(1)
 def _cpu_timer() -> system.CpuTimer:
-    return system.CpuTimer(_end)
+    return system.CpuTimer(_raise_time_limit)
 
 
-def _end(_: int, __: FrameType | None) -> Never:
+def _raise_time_limit(_: int, __: FrameType | None) -> Never:
     raise _TimeLimitExceeded
