@@ -2,7 +2,8 @@
 
 A feature adds a field to `Summary` and an entry to `PARTS`. Its module in `summary_parts` holds the
 rest: the type of the value, its measurement and its lines. The field's mark `DependsOn` tells an
-audit when the value must repeat.
+audit when it must reproduce the value. G is the shared validation set, L is a hospital's local
+validation set, and T is the test set.
 
 Nothing proves a summary: `tclearn audit` has a reader of its own and compares it with the ledgers.
 """
@@ -72,9 +73,9 @@ class Signatures:
     """How hospitals sign."""
 
     algorithm: str
-    """Such as ``ML-DSA-65``."""
+    """The signature algorithm, such as ``ML-DSA-65``."""
     provider: Annotated[str, DependsOn.PROCESS]
-    """The library that computes it."""
+    """The library that computes the signatures."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +84,7 @@ class ReplicaEnd:
 
     height: int
     chain_head: str
-    """Its core hash, in hexadecimal."""
+    """The core hash of the last block, in hexadecimal."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,9 +94,9 @@ class InvariantResult:
     verdict: str
     """``held``, ``violated`` or ``undecided``."""
     expected: str
-    """Which of them the scenario's author expects; or ``any``."""
+    """The verdict that the scenario's author expects, or ``any``."""
     reason: Annotated[str, DependsOn.BLOCKS | DependsOn.WORDING]
-    """One sentence; where violated, it names the event."""
+    """The reason for the verdict; for a violation, it names the event."""
     time_us: Annotated[int | None, DependsOn.BLOCKS] = None
     """Simulated time of the violation."""
 
@@ -110,7 +111,7 @@ class InvariantResult:
 
     @property
     def as_expected(self) -> bool:
-        """Whether it came out as the scenario's author expects."""
+        """Whether the verdict is the one that the scenario's author expects."""
         return self.expected in (self.verdict, Status.ANY)
 
 
@@ -119,12 +120,12 @@ class Summary:
     """One run. Unknown values are None, such as the results of a run that is in progress."""
 
     status: Annotated[str, DependsOn.INPUTS]
-    """``running``, ``failed``, or why it stopped: `simulation.engine.findings.Ending`."""
+    """``running``, ``failed``, or why the run stopped: `simulation.engine.findings.Ending`."""
     scenario: Annotated[str | None, DependsOn.INPUTS] = None
     seed: Annotated[int | None, DependsOn.INPUTS] = None
     """The master seed."""
     started: Annotated[str | None, DependsOn.PROCESS] = None
-    """When it was started, as ISO 8601 has it."""
+    """The time at which the run was started, in ISO 8601 format."""
     environment: Annotated[Mapping[str, str] | None, DependsOn.PROCESS] = None
     """Versions and kernels on which results depend, by name."""
     sources: Annotated[str | None, DependsOn.PROCESS] = None
@@ -133,35 +134,35 @@ class Summary:
     chain_id: Annotated[str | None, DependsOn.BLOCKS] = None
     """Core hash of the genesis."""
     repeat: Annotated[str | None, DependsOn.PROCESS] = None
-    """The command that gives the same run again."""
+    """The command that reproduces the run."""
     notes: Annotated[tuple[str, ...] | None, DependsOn.PROCESS] = None
-    """The settings that could not act, were unchecked or were dropped, in sentences."""
+    """Notes on the settings that had no effect, were not checked or were dropped."""
     replicas: Annotated[Mapping[str, ReplicaEnd] | None, DependsOn.BLOCKS] = None
     """Where each replica ends, by its folder."""
     reason: Annotated[str | None, DependsOn.BLOCKS | DependsOn.WORDING] = None
-    """Why it failed, or stopped before its end by itself."""
+    """Why the run failed, or why it stopped early without being interrupted."""
     as_expected: Annotated[bool | None, DependsOn.INPUTS] = None
     """Whether every invariant came out as the scenario's author expects."""
     warnings: Annotated[
         tuple[str, ...] | None, DependsOn.BLOCKS | DependsOn.BASELINES | DependsOn.WORDING
     ] = None
-    """What the invariants do not show, in sentences."""
+    """Warnings about problems that the invariants do not show."""
     outages: Annotated[tuple[str, ...] | None, DependsOn.BLOCKS | DependsOn.WORDING] = None
-    """The crashes, partitions, firewalls and dead links, in sentences."""
+    """A description of each crash, partition, firewall and dead link."""
     verdicts: Annotated[Mapping[str, InvariantResult], DependsOn.INPUTS] = field(
         default_factory=dict
     )
     """The status of each invariant; empty until the run stops."""
     disagreement: Annotated[Disagreement | None, DependsOn.BLOCKS] = None
-    """What a violation of agreement means; not in releases up to 0.11.0."""
+    """What a violation of agreement means; None without one, or if the run did not record it."""
     accepted: Annotated[int | None, DependsOn.BLOCKS] = None
     """Models accepted."""
     rejected: Annotated[int | None, DependsOn.BLOCKS] = None
     """Rounds whose candidate was rejected or never came."""
     without_candidate: Annotated[int | None, DependsOn.BLOCKS] = None
-    """Those of them in which none came; releases up to 0.2.0 did not count them."""
+    """The rounds among `rejected` that had no candidate; None if the run did not count them."""
     accounts: Annotated[Accounts | None, DependsOn.BLOCKS] = None
-    """Why rounds were lost, and what each hospital and fault did; not in releases up to 0.5.0."""
+    """Why rounds were lost, and what each hospital and fault did; None if not recorded."""
     dimensions: Annotated[Dimensions | None, DependsOn.INPUTS] = None
     """The sizes of the data and of the model."""
     proofs: Annotated[NormProofs | None, DependsOn.BLOCKS] = None
@@ -175,19 +176,19 @@ class Summary:
     shortened: Annotated[Shortening | None, DependsOn.BLOCKS] = None
     """The honest hospitals whose updates selection has shortened a lot, if there are any."""
     global_score: Annotated[Score | None, DependsOn.FINAL_MODEL] = None
-    """On G."""
+    """The scores of the first and the final model on the shared validation set G."""
     global_loss: Annotated[Loss | None, DependsOn.BLOCKS] = None
-    """On G."""
+    """The losses of the first and the final model on the shared validation set G."""
     test_score: Annotated[
         Mapping[str, Annotated[int, DependsOn.BASELINES]] | None,
         DependsOn.INPUTS,
         Entry("coalition", DependsOn.FINAL_MODEL),
     ] = None
-    """On T, in millionths: of the coalition's model, and of models trained without one."""
+    """The scores on the test set T, in millionths, of the coalition's model and the baselines."""
     test_score_name: Annotated[str | None, DependsOn.INPUTS] = None
-    """The score on T, unless it is an accuracy or the outcome of a policy: `c-index`."""
+    """The name of the test metric, such as `c-index`; None for an accuracy or a policy's return."""
     unscored: Annotated[tuple[str, ...] | None, DependsOn.INPUTS] = None
-    """The hospitals whose L has no score, and which therefore judged on G alone."""
+    """The hospitals whose local validation set L gives no score, so that they used G alone."""
     test_recalls: Annotated[Mapping[str, int] | None, DependsOn.FINAL_MODEL] = None
     """The model's recall of each class on T, in millionths."""
     performance: Annotated[Performance | None, DependsOn.INPUTS] = None
@@ -201,7 +202,7 @@ class Summary:
     trigger_success: Annotated[int | None, DependsOn.FINAL_MODEL] = None
     """The success rate of a backdoor on the patients that it targets, in millionths."""
     trigger_control: Annotated[int | None, DependsOn.BASELINES] = None
-    """The rate of the same trigger for the baseline `pooled`, which nobody attacked."""
+    """The success rate of the same trigger on the `pooled` baseline, which nobody attacked."""
     trigger_at_cut_off: Annotated[
         tuple[int, Annotated[int | None, DependsOn.BASELINES]] | None, DependsOn.FINAL_MODEL
     ] = None
@@ -241,14 +242,14 @@ class Summary:
     false_ciphertexts: Annotated[Mapping[str, tuple[int, ...]] | None, DependsOn.BLOCKS] = None
     """By author, the rounds in which a leader refused its ciphertexts."""
     rows: Annotated[RowCounts | None, DependsOn.INPUTS] = None
-    """What became of the rows, if they come from files or some never arrived. The withdrawn ones
-    are rounded up to tens, at the expense of the used ones."""
+    """What became of the data's rows, if they come from files or some never arrived. The number of
+    withdrawn rows is rounded up to tens, at the expense of the number of used rows."""
     records: Annotated[RecordsResult | None, DependsOn.BLOCKS] = None
     """The gain from arrivals and the cost of unlearning, if the scenario has either."""
     resumed_at: Annotated[tuple[int, ...] | None, DependsOn.BLOCKS] = None
-    """The heights from which it was resumed."""
+    """The heights from which the run was resumed."""
     resumed_in: Annotated[tuple[Mapping[str, str], ...] | None, DependsOn.PROCESS] = None
-    """The environments in which it was resumed, other than `environment`."""
+    """The environments in which the run was resumed, other than `environment`."""
     shared: Annotated[bool | None, DependsOn.INPUTS] = None
     """True in a copy that `tclearn share` wrote."""
 
@@ -260,7 +261,7 @@ class Summary:
 
     @property
     def has_fork(self) -> bool:
-        """Whether honest replicas differ; up to 0.11.0, a summary tells only that they may."""
+        """Whether honest replicas differ; without `disagreement`, whether they may."""
         if self.disagreement is None:
             return self.has_disagreement
         return self.disagreement.is_recorded
@@ -268,7 +269,7 @@ class Summary:
     @property
     def unexpected(self) -> Mapping[str, InvariantResult]:
         """The invariants that did not come out as the scenario's author expects."""
-        return {name: each for name, each in self.verdicts.items() if not each.as_expected}
+        return {name: result for name, result in self.verdicts.items() if not result.as_expected}
 
     @property
     def beginning(self) -> "Summary":
@@ -289,10 +290,10 @@ class Summary:
 
     def as_json(self) -> dict[str, Any]:
         """Return the content of ``run.json``; unknown values are omitted, except the replicas."""
-        stated = json.loads(json.dumps(asdict(self)))  # which has lists, and no tuples
-        stated["verdicts"] = stated["verdicts"] or None
+        document = json.loads(json.dumps(asdict(self)))  # which has lists, and no tuples
+        document["verdicts"] = document["verdicts"] or None
         return {
-            key: value for key, value in stated.items() if value is not None or key == "replicas"
+            key: value for key, value in document.items() if value is not None or key == "replicas"
         }
 
 
@@ -372,14 +373,14 @@ def read_summary_json(run: Path) -> dict[str, Any]:
         if not file.exists():
             what = "no directory" if not run.is_dir() else f"no run: it has no {SUMMARY_FILE}"
             raise ReportError(f"{run} is {what}; give the directory of a run, such as runs/NAME")
-        stated = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
+        document = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
     except OSError as error:
         raise ReportError(f"cannot read {file}: {error.strerror}") from None
     except (ValueError, RecursionError):
         raise ReportError(f"{file} is damaged: it is not JSON") from None
-    if not isinstance(stated, dict) or not isinstance(stated.get("status"), str):
+    if not isinstance(document, dict) or not isinstance(document.get("status"), str):
         raise ReportError(f"{file} is not the summary of a run: it has no status")
-    return stated
+    return document
 
 
 def parse_summary(stated: Mapping[str, Any], run: Path) -> Summary:

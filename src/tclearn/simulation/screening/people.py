@@ -33,13 +33,13 @@ class ScreeningCohort:
     volunteers: Samples
     """The people on whom a model is trained in plaintext."""
     volunteer_visits: Rows
-    """Which visit of its person each row is, from 0, int64[n]."""
+    """For each row of `volunteers`, its number among its person's visits, from 0; int64[n]."""
     screened: Samples
     """The people who are screened under encryption."""
     persons: Rows
-    """The person of each row, int64[m]; each person's visits are in order."""
+    """For each row of `screened`, its person, int64[m]; each person's visits are in order."""
     rows: Rows
-    """Which row of the data set it is, int64[m]."""
+    """For each row of `screened`, its index in the data set, int64[m]."""
 
 
 def read_cohort(name: str) -> Dataset:
@@ -79,7 +79,7 @@ def split_screening_cohort(dataset: Dataset, seed: int) -> ScreeningCohort:
 
 
 def _visits(persons: Rows) -> Rows:
-    """Which visit of its person each row is, from 0."""
+    """For each row, its number among its person's visits, from 0."""
     order = np.argsort(persons, kind="stable")
     ordered = persons[order]
     starts = np.flatnonzero(np.append(True, ordered[1:] != ordered[:-1]))

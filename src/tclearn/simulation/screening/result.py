@@ -12,29 +12,29 @@ class Costs:
     """Milliseconds of processor time and bytes of one patient, on average."""
 
     keys_ms: float = 0.0
-    """The patient makes keys, and the cloud loads them: once."""
+    """The time in which the patient generates keys and the cloud loads them; needed only once."""
     patient_ms: float = 0.0
-    """The patient encrypts a record and opens a score."""
+    """The time in which the patient encrypts a record and decrypts a score."""
     researcher_ms: float = 0.0
-    """The researcher encrypts the model."""
+    """The time in which the researcher encrypts the model."""
     cloud_ms: float = 0.0
-    """The cloud computes."""
+    """The time in which the cloud computes the encrypted score."""
     key_bytes: float = 0.0
-    """Keys that are handed out: once."""
+    """The size of the public and evaluation keys, which are handed out only once."""
     record_bytes: float = 0.0
-    """The encrypted record."""
+    """The size of the encrypted record."""
     model_bytes: float = 0.0
-    """The encrypted model."""
+    """The size of the encrypted model."""
     score_bytes: float = 0.0
-    """The encrypted score."""
+    """The size of the encrypted score."""
 
 
 @dataclass(frozen=True, slots=True)
 class Arithmetic:
-    """The cloud's operations on ciphertexts for one patient, as counted, and what they leave."""
+    """The cloud's operations on ciphertexts for one patient, and the precision that remains."""
 
     additions: int
-    """Subtractions and the addition of the mask included."""
+    """The number of additions, including subtractions and the addition of the mask."""
     multiplications: int
     rotations: int
     levels_left: int
@@ -63,13 +63,13 @@ class Diagnoses:
     ill: int
     """Screened patients who are ill."""
     missed: int
-    """Those of them who were classified as healthy."""
+    """Ill patients who were classified as healthy."""
     healthy: int
     """Screened patients who are healthy."""
     false_alarms: int
-    """Those of them who were classified as ill."""
+    """Healthy patients who were classified as ill."""
     classes: tuple[str, str] | None = None
-    """The names of the healthy and the ill class; None in runs of versions that stored none."""
+    """The names of the healthy and the ill class; None if the stored run did not record them."""
 
     def rows(self) -> tuple[tuple[str, str], ...]:
         """Sensitivity and specificity in words, each under its name."""
@@ -93,11 +93,11 @@ class Screening:
     """The result of a screening."""
 
     patients: int
-    """How many were screened."""
+    """The number of screened patients."""
     auc_learned: float | None
     """Area under the ROC curve of the model as it was learned; None if one class is missing."""
     auc_encrypted: float | None
-    """The same of the opened scores."""
+    """Area under the ROC curve of the decrypted scores; None if one class is missing."""
     same_class: float
     """The share of patients who get the same class as by the same arithmetic in plaintext."""
     same_as_learned: float
@@ -105,13 +105,13 @@ class Screening:
     worst_error: float
     """The largest difference between a score and the same arithmetic in plaintext."""
     costs: Costs
-    """Of one patient."""
+    """The mean costs of one patient."""
     sees: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The values of the first patient that each role can read, found by trial."""
+    """By role, the values of the first patient that it can read, found by trying to read them."""
     diagnoses: Diagnoses | None = None
-    """How often the result was wrong; None in runs of versions that did not count it."""
+    """How often the result was wrong; None if the stored run did not record it."""
     arithmetic: Arithmetic | None = None
-    """What the cloud computed; None likewise."""
+    """The cloud's operations on ciphertexts; None if the stored run did not record them."""
     cut_off: float | None = None
     """The model's cut-off as a probability; None if patients were classified at one half."""
 

@@ -192,11 +192,11 @@ def _grade_scores(
 
 
 def _count_arithmetic(evaluator: CkksEvaluator, score: bytes, worst_error: float) -> Arithmetic:
-    made = evaluator.operations
+    counts = evaluator.operations
     return Arithmetic(
-        additions=made["add"] + made["sub"] + made["add_plain"],
-        multiplications=made["multiply"] + made["multiply_plain"],
-        rotations=made["apply_galois"],
+        additions=counts["add"] + counts["sub"] + counts["add_plain"],
+        multiplications=counts["multiply"] + counts["multiply_plain"],
+        rotations=counts["apply_galois"],
         levels_left=evaluator.read(score).levels,
         precision_bits=max(0, -math.frexp(worst_error)[1]),
     )

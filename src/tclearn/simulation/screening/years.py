@@ -33,27 +33,27 @@ class VaultTrial:
     """The result of keeping vaults over the years."""
 
     persons: int
-    """Vaults that were kept."""
+    """The number of people whose vaults were kept."""
     models: int
-    """Models, one for each year."""
+    """The number of models, one for each year."""
     results: int
-    """Scores that were opened: for each model all visits so far."""
+    """The number of decrypted scores: each model scores all visits so far."""
     same_class: float
-    """The share of them that give the same class as the model in plaintext."""
+    """The share of the decrypted scores that give the same class as the model in plaintext."""
     worst_error: float
     """The largest difference between a score and the same arithmetic in plaintext."""
     screening_ms: float
     """Processor time to apply a model to all visits of one person."""
     visit_bytes: int
-    """One visit."""
+    """The size of one encrypted visit."""
     model_bytes: int
-    """One model."""
+    """The size of one encrypted model."""
     cloud_reads: tuple[str, ...]
     """The values of the first person that the cloud can read, found by trial."""
     backup_opens: bool
     """Whether the backup of the first person's key opens the last result."""
     opens_without_key: bool
-    """Whether another key does, after the first one was lost or destroyed."""
+    """Whether another key opens the last result, as if the owner's key were lost or destroyed."""
 
 
 def run_vault_trial(
@@ -63,21 +63,21 @@ def run_vault_trial(
 
     Args:
         people: The cohort.
-        directory: An empty one for the vaults.
+        directory: An empty directory for the vaults.
         seed: Orders the training.
         advance: Called after each person.
     """
     names, counts = np.unique(people.persons, return_counts=True)
-    chosen = names[counts > 1][:PERSONS]
-    if not len(chosen):
+    vault_owners = names[counts > 1][:PERSONS]
+    if not len(vault_owners):
         return None
     models = [_train_model(people, year, seed) for year in range(int(counts.max()))]
     histories = []
-    for person in chosen:
+    for person in vault_owners:
         visits = people.screened.features[people.persons == person]
         histories.append(_keep_vault(visits, models, directory / str(person)))
         advance()
-    years = [year for each in histories for year in each.years]
+    years = [year for history in histories for year in history.years]
     decrypted = np.concatenate([year.decrypted for year in years])
     clear = np.concatenate([year.clear for year in years])
     first = histories[0]
@@ -103,11 +103,11 @@ class _Year:
     model: ModelFile
     result: ResultFile
     decrypted: Floats
-    """The opened scores."""
+    """The decrypted scores."""
     clear: Floats
-    """The same in plaintext."""
+    """The scores as computed in plaintext."""
     spent_ms: float
-    """Of the cloud."""
+    """The processor time of the cloud."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -140,7 +140,9 @@ def _keep_vault(visits: Features, models: Sequence[Scorer], folder: Path) -> _Va
 def _terms(numbers: Floats) -> dict[Term, float]:
     """Name prepared features, or their weights, by position; the constant is the last."""
     *features, constant = numbers.tolist()
-    return {ONE: constant} | {Term("value", str(at)): each for at, each in enumerate(features)}
+    return {ONE: constant} | {
+        Term("value", str(at)): feature for at, feature in enumerate(features)
+    }
 
 
 def _cloud_reads(history: _VaultHistory, model: Scorer) -> frozenset[str]:

@@ -27,7 +27,7 @@ class BrokenRoutes:
         self._dead = {frozenset(link): link for link in self.dead_links}
         crashes = () if section.relays_when_crashed else links.disturbances.crashes
         self._detours = None
-        """None if no route can break."""
+        """Finds detours for broken routes; None if no route can break."""
         if graph is not None and (crashes or self.dead_links):
             self._detours = Detours(graph, crashes)
 

@@ -154,7 +154,11 @@ def _score_baselines(
 ) -> Iterator[tuple[str, int]]:
     """Yield the mean score of each baseline's models."""
     for name, evaluations in baselines.items():
-        scores = [score for each in evaluations if (score := each.score(metric, rows)) is not None]
+        scores = [
+            score
+            for evaluation in evaluations
+            if (score := evaluation.score(metric, rows)) is not None
+        ]
         if scores:
             yield name, sum(scores) // len(scores)
 
@@ -165,5 +169,5 @@ def _identify_rows(cohort: Cohort) -> dict[str, Sequence[object]]:
         return {}
     columns: dict[str, Sequence[object]] = {"row": (rows + 1).tolist()}
     if cohort.sites is not None:
-        columns["site"] = [cohort.site_names[each] for each in cohort.sites[rows]]
+        columns["site"] = [cohort.site_names[site] for site in cohort.sites[rows]]
     return columns

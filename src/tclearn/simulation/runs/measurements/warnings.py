@@ -126,7 +126,7 @@ def _cause(outcome: Outcome) -> str:
     losses = outcome.accounts.losses
     if losses and losses[0].cause is not Cause.REJECTED:
         return f"; {losses[0].cause.words}"
-    reasons = Counter(each.reason for each in outcome.verdicts if not each.accept)
+    reasons = Counter(verdict.reason for verdict in outcome.verdicts if not verdict.accept)
     if not reasons:
         return ""
     reason, count = reasons.most_common(1)[0]

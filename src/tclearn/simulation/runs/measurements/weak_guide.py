@@ -26,7 +26,7 @@ def warn_of_weak_guide(coalition: Coalition, outcome: Outcome) -> Iterator[str]:
             "raise data.root_fraction"
         )
     steps = [row.guided_step for row in outcome.defences if row.guided_step is not None]
-    if idle_count := sum(not each.guide_length_ppm for each in steps):
+    if idle_count := sum(not step.guide_length_ppm for step in steps):
         yield (
             f"in {plural(idle_count, 'round')}, training on the root set diverged or changed "
             "nothing, so no weight could move; check training.learning_rate and any training.loop"

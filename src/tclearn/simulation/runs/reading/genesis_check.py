@@ -112,9 +112,15 @@ def _is_listed(path: str, patterns: Iterable[str]) -> bool:
 def describe_contradictions(contradictions: Sequence[Contradiction]) -> Violation:
     """One violation for all contradictions of a genesis."""
     # The rules come first, or the entries of many hospitals would crowd them out.
-    shown = sorted(contradictions, key=lambda each: each.path.count("."))[:_SHOWN_MAX]
-    expected = "; ".join(f"{each.path} {_shorten(each.expected)}" for each in shown)
-    found = "; ".join(f"{each.path} {_shorten(each.found)}" for each in shown)
+    shown = sorted(contradictions, key=lambda contradiction: contradiction.path.count("."))[
+        :_SHOWN_MAX
+    ]
+    expected = "; ".join(
+        f"{contradiction.path} {_shorten(contradiction.expected)}" for contradiction in shown
+    )
+    found = "; ".join(
+        f"{contradiction.path} {_shorten(contradiction.found)}" for contradiction in shown
+    )
     if len(contradictions) > len(shown):
         found += f"; {len(contradictions) - len(shown)} more"
     return Violation(Code.RULES_DIFFER, f"a genesis with {expected}", f"one with {found}")

@@ -88,7 +88,7 @@ def block_row(entry: Entry) -> dict[str, Any]:
         "height": core.height,
         "type": core.type.value,
         "proposer": core.proposer or "",
-        "authors": "" if summed is None else " ".join(each.author for each in summed.updates),
+        "authors": "" if summed is None else " ".join(update.author for update in summed.updates),
         "global_score": None if model is None else model.global_score,
         "accepting": sum(verdict.accept for verdict in seal.verdicts),
         "rejecting": sum(not verdict.accept for verdict in seal.verdicts),
@@ -115,7 +115,7 @@ def find_absent(directory: Path, block: Block) -> list[NodeId] | None:
     """The members of a block's slot who have no verdict in it; None if the chain breaks earlier."""
     if isinstance(block.core.body, Genesis):
         return []
-    present = {each.node for each in block.seal.verdicts}
+    present = {verdict.node for verdict in block.seal.verdicts}
     for step in walk_sound(directory):
         if step.after.height == block.core.height - 1:
             return sorted(step.after.members.nodes.keys() - present, key=natural_sort_key)
@@ -164,7 +164,7 @@ def model_at(directory: Path, when: str) -> ModelAt:
         if position.includes(last):
             state_then = last
         if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
-            authors[core.height] = tuple(each.author for each in core.body.updates)
+            authors[core.height] = tuple(update.author for update in core.body.updates)
         if core.type is RecordType.ROLL_BACK and isinstance(core.body, RollBackNotice):
             back_to = core.body.height
             lost = {node for at, by in authors.items() if at > back_to for node in by}

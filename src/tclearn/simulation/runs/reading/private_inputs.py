@@ -31,9 +31,12 @@ class PrivateInputs:
         """The files that got a substitute, in words."""
         self._run = run
         self._lists = {
-            number: (each.hospital, private_file(run, str(each.hospital), each.file.name))
-            for number, each in enumerate(scenario.withdraw)
-            if each.file is not None
+            number: (
+                withdrawal.hospital,
+                private_file(run, str(withdrawal.hospital), withdrawal.file.name),
+            )
+            for number, withdrawal in enumerate(scenario.withdraw)
+            if withdrawal.file is not None
         }
         self._without_secrets: set[NodeId] = set()
         self.secrets = self._read_secrets() if scenario.data.random_salts else None

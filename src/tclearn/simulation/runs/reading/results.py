@@ -138,7 +138,7 @@ class RunResult(Displayable):
         from .history import block_row, entries
 
         replica = self.reference.directory
-        rows = [block_row(each) for each in entries(replica)]
+        rows = [block_row(entry) for entry in entries(replica)]
         if not rows:
             raise StoreError(f"{replica} contains no block")
         return with_units(pd.DataFrame(rows).astype({"global_score": "Int64"}))

@@ -196,7 +196,7 @@ def _read_blocks(replica: Path) -> Iterator[Block]:
 def _find_leak(run: Path, replicas: Sequence[Path]) -> str | None:
     """The warning if the notes of aggregation rules in a run's models can reveal single updates."""
     store = BlobStore(run / BLOBS_FOLDER)
-    bodies = (block.core.body for each in replicas for block in _read_blocks(each))
+    bodies = (block.core.body for replica in replicas for block in _read_blocks(replica))
     candidates = {body.model.file: body for body in bodies if isinstance(body, ModelCandidate)}
     leak = None
     for name, candidate in candidates.items():

@@ -26,7 +26,9 @@ def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
         raise VaultError(f"{directory}: a vault holds measurements, and this run learned images")
     for warning in describe_disclosure(prepared.disclosed):
         write_stderr(warning)
-    weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
+    weights, bias = (
+        (parameter[1] - parameter[0]).detach() for parameter in prepared.model.parameters()
+    )
     folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
     cut_off = recorded_cut_off(run.reference)
     return ModelFile(

@@ -56,7 +56,7 @@ def write_preprocessing(
         "categories": {str(index): names for index, names in inputs.categories.items()},
         "disclosed": dict(inputs.disclosed),
         "target_scale": [task.means, task.deviations] if isinstance(task, Regression) else None,
-        "cut_offs": {sha256(model).hex(): each for model, each in (cut_offs or {}).items()},
+        "cut_offs": {sha256(model).hex(): cut_off for model, cut_off in (cut_offs or {}).items()},
     }
     if inputs.image_profile != ImageProfile():
         content["image_profile"] = asdict(inputs.image_profile)

@@ -92,7 +92,7 @@ def rollbacks(replica: Path) -> Iterator[Rollback]:
                     height=core.height,
                     round=after.round_count,
                     time_us=core.time_us,
-                    records={each.author: each.sample_count for each in entries},
+                    records={entry.author: entry.sample_count for entry in entries},
                     rekeyed=after.rekeyed,
                 )
                 lineage.append(model)

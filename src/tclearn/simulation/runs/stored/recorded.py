@@ -121,7 +121,7 @@ def read_run_scenario(run: Path) -> Scenario:
         elif not file.resolve().is_relative_to(inputs):
             raise ScenarioError(f"{where}: expected a file in {INPUTS_FOLDER}/, found '{file}'")
     private = run.resolve() / HOSPITALS_FOLDER
-    for file in filter(None, (each.file for each in scenario.withdraw)):
+    for file in filter(None, (withdrawal.file for withdrawal in scenario.withdraw)):
         if not file.resolve().is_relative_to(private):
             raise ScenarioError(f"{name}: expected a file in {HOSPITALS_FOLDER}/, found '{file}'")
     return scenario
@@ -171,7 +171,11 @@ def _locate_file(
     """
     if data_path is None:
         return next(
-            (each for each in _candidate_paths(file, run) if _hash_source(data, each) == wanted),
+            (
+                candidate
+                for candidate in _candidate_paths(file, run)
+                if _hash_source(data, candidate) == wanted
+            ),
             None,
         )
     inside = data_path / file.name
@@ -276,8 +280,8 @@ def _free_name(name: str, content: bytes, existing_files: Mapping[str, bytes | N
     return free
 
 
-def _collides(path: str, content: bytes | None, taken: Mapping[str, bytes | None]) -> bool:
+def _collides(path: str, content: bytes | None, existing_files: Mapping[str, bytes | None]) -> bool:
     """Whether a path has other content already, or some system would confuse it with another."""
-    if path in taken:
-        return taken[path] != content
-    return fold_name(path) in map(fold_name, taken)
+    if path in existing_files:
+        return existing_files[path] != content
+    return fold_name(path) in map(fold_name, existing_files)

@@ -1,6 +1,6 @@
-"""Turns stored sentences into values. No other module may depend on how they are worded.
+"""Parses stored messages into values. No other module may depend on their wording.
 
-Results store a few facts only in a sentence. The patterns below are those of released versions, and
+Results store a few facts only in a message. The patterns below are those of released versions, and
 must stay. They are not imported from the writers, so that a rewording cannot change how an old run
 is read: it fails a test instead, until its own pattern is added here.
 """

@@ -1,4 +1,4 @@
-"""Iterates over the sound blocks of a replica, with the chain state before and after each.
+"""Iterates over the valid blocks of a replica, with the chain state before and after each.
 
 A framing or chain error ends the iteration; `ledger.audit` judges such errors.
 """
@@ -20,20 +20,20 @@ from tclearn.ledger.storage.segments import read_records
 
 @dataclass(frozen=True, slots=True)
 class ChainStep:
-    """One sound block of a replica."""
+    """One valid block of a replica, with the chain state around it and its place on disk."""
 
     block: Block
     core_hash: Digest
     before: ChainState | None
-    """The chain before it; None before the genesis."""
+    """The chain state before the block; None for the genesis."""
     after: ChainState
-    """The chain after it."""
+    """The chain state after the block."""
     file: Path
-    """The segment that contains it."""
+    """The segment file that contains the block."""
     offset: int
-    """Where in it, in bytes."""
+    """The position of the block's record in the file, in bytes."""
     size_bytes: int
-    """Size of its record."""
+    """The size of the block's record."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,7 @@ class BrokenBlock:
     """The fault that ends a walk: no later block can be placed."""
 
     height: int
-    """Height of the block that is not sound."""
+    """The height of the invalid block."""
     violation: Violation
 
 

@@ -15,11 +15,11 @@ _ROLES: Final = {
     Cause.TOO_FEW_FOR_SUM: "none from ",
     Cause.UNOPENED_SUM: "missing from ",
 }
-"""The words before the hospitals of a loss, where its cause does not say who they are."""
+"""The words that precede the hospitals of a lost round, if its cause does not give their role."""
 
 
 def describe_loss(loss: SlotLoss | LossAccount) -> str:
-    """The cause of a loss as a clause, with the hospitals that it concerns."""
+    """Describe why a round was lost, and name the hospitals concerned."""
     details = [loss.detail] if loss.detail else []
     if loss.hospitals:
         details.append(_ROLES.get(loss.cause, "") + abbreviate_names(loss.hospitals, _NAMES_MAX))
@@ -27,10 +27,10 @@ def describe_loss(loss: SlotLoss | LossAccount) -> str:
 
 
 def count_undecided(accounts: Accounts | None) -> int:
-    """Count the rounds whose candidate was judged, but neither accepted nor rejected."""
+    """Count the rounds whose candidate was validated, but neither accepted nor rejected."""
     losses = accounts.losses if accounts else ()
-    judged = (each for each in losses if each.cause.had_candidate)
-    return sum(each.rounds for each in judged if each.cause is not Cause.REJECTED)
+    with_candidate = (loss for loss in losses if loss.cause.had_candidate)
+    return sum(loss.rounds for loss in with_candidate if loss.cause is not Cause.REJECTED)
 
 
 def loss_rows(accounts: Accounts) -> Lines:

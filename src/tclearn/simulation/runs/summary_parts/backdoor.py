@@ -1,6 +1,6 @@
-"""The part of a run's summary on a backdoor: its success on T, beside that of a control.
+"""The summary part on a backdoor: its success on the test set T, compared with a control.
 
-The control is the baseline `pooled`, which never saw the trigger. All rates are in millionths.
+The control is the `pooled` baseline, which never saw the trigger. All rates are in millionths.
 """
 
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ...coalition.held_out import HeldOutModel
 
 _UNTESTED_PPM: Final = 900_000
-"""A trigger that the control obeys so often leaves an attack no room to show."""
+"""If a trigger works this often on the control, its success rate says nothing about the attack."""
 
 
 def measure_success(run: StoppedRun) -> int | None:

@@ -17,11 +17,11 @@ class SearchResult:
     """The rounds of a search, numbered from 1."""
 
     direction: tuple[int, ...]
-    """Those that required direction proofs."""
+    """The rounds that required direction proofs."""
     groups: tuple[int, ...]
-    """Those that tested a group."""
+    """The rounds that tested a group."""
     suspended: Mapping[str, tuple[int, ...]]
-    """By suspect, those for which it was suspended."""
+    """By suspect, the rounds for which it was suspended."""
     too_small: bool
     """Whether groups were needed, and no safe ones exist for so few hospitals."""
 

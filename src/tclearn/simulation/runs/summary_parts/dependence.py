@@ -1,4 +1,4 @@
-"""What each value of a run's summary depends on, which tells an audit when it must repeat.
+"""What each value of a run's summary depends on, which tells an audit when to compare it.
 
 Every field of `Summary` has a mark, as in ``seed: Annotated[int, DependsOn.INPUTS]``. The mark
 covers everything inside the field, except what has a mark of its own. A value that is added to a
@@ -18,17 +18,17 @@ class DependsOn(Flag):
     INPUTS = auto()
     """Only the scenario and the data. Rounding can change only its last digits."""
     FINAL_MODEL = auto()
-    """The model that is scored on T. Rounding can move its scores a little."""
+    """The model that is scored on the test set T. Rounding can move its scores a little."""
     BASELINES = auto()
     """The models that are trained for comparison, which no block confirms."""
     FURTHER_TRAINING = auto()
     """Trainings after the run, whose rounding an audit does not measure."""
     BLOCKS = auto()
-    """Every block and its timing, which other versions or kernels need not repeat."""
+    """Every block and its timing, which other versions or kernels need not reproduce."""
     WORDING = auto()
-    """The sources of tclearn, because any version may reword a sentence."""
+    """The source code of tclearn, because any version may reword a message."""
     PROCESS = auto()
-    """The process that made the run, which nobody can repeat."""
+    """The process that made the run, which cannot be reproduced."""
 
 
 @dataclass(frozen=True, slots=True)

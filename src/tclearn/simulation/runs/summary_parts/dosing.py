@@ -9,20 +9,23 @@ from .part import Lines, StoppedRun
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DosingBaselines:
-    """Mean returns on T, in millionths. A group is the patients with the same best fixed dose."""
+    """Mean returns on the test set, in millionths.
+
+    A group consists of the patients with the same best fixed dose.
+    """
 
     usual: int
-    """With 2 Gy in every week."""
+    """The return of the usual schedule: 2 Gy in every week."""
     best: int
-    """With the best possible schedule for each patient."""
+    """The return of the best possible schedule for each patient."""
     worst_group: str
     """The group with the lowest return under the learned policy."""
     worst_learned: int
-    """Its return under that policy."""
+    """The worst group's return under the learned policy."""
     worst_usual: int
-    """Its return with 2 Gy in every week."""
+    """The worst group's return with 2 Gy in every week."""
     worst_best: int
-    """Its best possible return."""
+    """The worst group's best possible return."""
 
 
 def measure_dosing(run: StoppedRun) -> DosingBaselines | None:
@@ -35,7 +38,9 @@ def measure_dosing(run: StoppedRun) -> DosingBaselines | None:
     cohort = run.coalition.cohort
     learned = on_test.recalls  # for a policy, these are the returns of the groups
     patients, group = cohort.test_set, min(learned, key=learned.__getitem__)
-    usual, best = (1e6 * each(patients.features) for each in (usual_returns, best_returns))
+    usual, best = (
+        1e6 * returns_of(patients.features) for returns_of in (usual_returns, best_returns)
+    )
     rows = patients.labels == cohort.class_names.index(group)
     return DosingBaselines(
         usual=int(usual.mean()),

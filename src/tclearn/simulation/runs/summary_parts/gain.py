@@ -35,11 +35,11 @@ class Lead:
     """How far the coalition's model is ahead of a rival on the same patients, in millionths."""
 
     gain: int | None
-    """None if these rows define no score."""
+    """The coalition's score minus the rival's; None if these rows define no score."""
     interval: tuple[int, int] | None
-    """Its paired 95 % interval; None if the patients are too few."""
+    """The paired 95 % confidence interval of the gain; None if the patients are too few."""
     answer: Answer
-    """What the interval allows to say; never `gains` if most honest rounds were rejected."""
+    """The conclusion from the interval; never `gains` if most honest rounds were rejected."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,13 +47,14 @@ class GainRow:
     """The coalition's model against a hospital's own on the same patients, in millionths."""
 
     site: str | None
-    """None for all sites together, or for all of T."""
+    """The name of the site; None for all sites together, or for the whole test set."""
     row_count: Annotated[int | None, DependsOn.INPUTS]
-    """None with arrivals or withdrawals, which it would reveal."""
+    """The number of test rows; None with arrivals or withdrawals, which it would reveal."""
     scores: Mapping[str, int | None]
-    """Of `own`, `own_with_global`, the `coalition` and, at sites, a `constant`."""
+    """The scores by model: `own`, `own_with_global`, `coalition` and, at sites, `constant`."""
     gain: int | None
-    """With `interval` and `answer`, the `Lead` over the better of the two own models."""
+    """The lead over the better of `own` and `own_with_global`. It forms a `Lead` together with
+    `interval` and `answer`."""
     interval: tuple[int, int] | None
     answer: Answer
     over_alone: Lead | None = None
@@ -67,7 +68,7 @@ class GainRow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Gain:
-    """What the hospitals gain by the coalition."""
+    """What the hospitals gain by joining the coalition."""
 
     metric: str
     total: GainRow

@@ -30,8 +30,8 @@ def measure_guide(run: StoppedRun) -> GuideResult | None:
     return GuideResult(
         root_rows=len(guide.root_set),
         lengths=tuple(
-            None if each is None else each.guide_length_ppm * each.factor_ppm / PPM**2
-            for each in steps
+            None if step is None else step.guide_length_ppm * step.factor_ppm / PPM**2
+            for step in steps
         ),
         poisoned_averaged=sum(row.fate == "accepted" for row in poisoned),
     )

@@ -17,7 +17,7 @@ GUIDED_BASELINE_NAMES = BASELINE_NAMES | {
     "global": "public rows alone",
     "local_with_global": "local plus public rows",
 }
-"""Their names in a run with a guide, in which they also train on the root set."""
+"""The names of the baselines in a run with a guide, where they also train on the root set."""
 
 
 def measure_scores(run: StoppedRun) -> Mapping[str, int] | None:

@@ -48,19 +48,19 @@ class NormProofs:
     updates: int
     """Updates submitted."""
     proven: int
-    """Those in a recorded candidate, whose proof was verified."""
+    """The updates in a recorded candidate, whose proofs were verified."""
     poisoned: int
     """Poisoned updates among the proven ones."""
     honest: int
     """Honest updates submitted."""
     honest_clipped: int
-    """Those that exceeded the bound and were scaled down to it."""
+    """The honest updates that exceeded the bound and were scaled down to it."""
     verified_by: tuple[str, ...]
-    """Hospitals that judged such a candidate; a hospital verifies the proofs before it judges."""
+    """The hospitals that gave a verdict on a candidate with proofs, and so verified them first."""
     statistics_share: float | None = None
     """With batch normalisation: the share of running statistics in honest squared norms."""
     rounding: str | None = None
-    """The rounding that was used; None in runs of 0.2.0, as is its error."""
+    """The rounding mode; None, like `rounding_error`, if the stored run did not record it."""
     rounding_error: float | None = None
     """The mean distance of an honest update from its integers, as a share of its norm."""
 
@@ -74,7 +74,7 @@ def measure_proofs(run: StoppedRun) -> NormProofs | None:
     proven = [row for row in updates if row.fate != "left-out"]
     honest = [row for row in updates if not row.origin.poisoned]
     slots = {row.slot for row in proven}
-    judges = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
+    verifiers = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
     return NormProofs(
         norm_bound=norm.quantizer.clip,
         updates=len(updates),
@@ -82,7 +82,7 @@ def measure_proofs(run: StoppedRun) -> NormProofs | None:
         poisoned=sum(row.origin.poisoned for row in proven),
         honest=len(honest),
         honest_clipped=sum(row.origin.over_bound for row in honest),
-        verified_by=tuple(sorted(judges, key=natural_sort_key)),
+        verified_by=tuple(sorted(verifiers, key=natural_sort_key)),
         statistics_share=_statistics_share([row.origin for row in honest]),
         rounding=norm.quantizer.rounding.value,
         rounding_error=fmean(row.origin.rounding_error for row in honest) if honest else None,
@@ -91,9 +91,9 @@ def measure_proofs(run: StoppedRun) -> NormProofs | None:
 
 def _statistics_share(origins: Sequence["Origin"]) -> float | None:
     shares = [
-        (each.statistics_norm / each.norm) ** 2
-        for each in origins
-        if each.statistics_norm is not None and 0 < each.norm < math.inf
+        (origin.statistics_norm / origin.norm) ** 2
+        for origin in origins
+        if origin.statistics_norm is not None and 0 < origin.norm < math.inf
     ]
     return sum(shares) / len(shares) if shares else None
 

@@ -18,7 +18,7 @@ _Value = TypeVar("_Value")
 
 
 class Detail(NamedTuple):
-    """A line that the command `run` prints only with ``--verbose``."""
+    """A line that `tclearn run` prints only with ``--verbose``."""
 
     label: str
     text: str
@@ -26,14 +26,14 @@ class Detail(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class WireBytes:
-    """The messages of a run as they were encrypted, in bytes; after a resumption, since then."""
+    """The bytes of a run's encrypted messages; a resumed run counts from its resumption."""
 
     sent: int
-    """All of them."""
+    """All bytes that were sent."""
     readable: int
-    """Those that an outsider can decode."""
+    """The bytes that an eavesdropper can decode."""
     readable_later: int
-    """Those that it can decrypt once X25519 is broken."""
+    """The bytes that an eavesdropper can decrypt once X25519 is broken."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,4 +1,4 @@
-"""The scores on T by site with their intervals, as a run's summary and its terminal show them."""
+"""The summary part with the scores on the test set T, by site and with confidence intervals."""
 
 import math
 from collections.abc import Mapping
@@ -48,27 +48,28 @@ class SiteScore:
     """One metric on the rows of T from one site, in millionths."""
 
     site: str | None
-    """None for all of T."""
+    """The name of the site; None for the whole test set."""
     metric: str
     row_count: int | None
-    """The rows that it counts; None with arrivals or withdrawals, which it would reveal."""
+    """The rows that the metric counts; None with arrivals or withdrawals, which it would reveal."""
     score: Annotated[int | None, DependsOn.FINAL_MODEL]
-    """Of the coalition's model; None if these rows do not define it."""
+    """The score of the coalition's model; None if these rows do not define it."""
     interval: Annotated[tuple[int, int] | None, DependsOn.FINAL_MODEL]
-    """Its 95 % interval; None if the rows are too few or too alike."""
+    """The 95 % confidence interval of the score; None if the rows are too few or too alike."""
     baselines: Annotated[Mapping[str, int], DependsOn.BASELINES]
-    """Of the baselines on the same rows, and of the site's own models if it is a hospital."""
+    """The scores on the same rows of the baselines, and of the site's own models if it is a
+    hospital."""
 
     @property
     def cells(self) -> tuple[object, ...]:
-        """Its values in the order of `SCORE_COLUMNS`."""
+        """The values of this score, in the order of `SCORE_COLUMNS`."""
         own = self.site, self.metric, self.row_count, self.score, *(self.interval or (None, None))
         return (*own, *map(self.baselines.get, BASELINES))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Performance:
-    """The final model on T."""
+    """The performance of the final model on the test set T."""
 
     positive: str | None
     """The class that the sensitivity counts, if there are two."""
@@ -92,18 +93,21 @@ class Performance:
 
 def performance_rows(performance: Performance) -> Lines:
     """The metrics on all of T, and the first one by site."""
-    pooled = [each for each in performance.scores if each.site is None]
-    names = {each.metric: name_metric(each.metric) for each in pooled}
+    pooled = [score for score in performance.scores if score.site is None]
+    names = {score.metric: name_metric(score.metric) for score in pooled}
     names["sensitivity"] = f"sensitivity for {performance.positive}"
-    usual = [each for each in pooled if not each.metric.endswith(_AT_CUT_OFF)]
+    usual = [score for score in pooled if not score.metric.endswith(_AT_CUT_OFF)]
     if usual:
         yield Detail(
-            "95 % CI", ", ".join(f"{names[each.metric]} {describe_score(each)}" for each in usual)
+            "95 % CI",
+            ", ".join(f"{names[score.metric]} {describe_score(score)}" for score in usual),
         )
     for label, text in risk_rows(performance):
         yield (label, text) if performance.is_risk_model else Detail(label, text)
-    first = [each for each in performance.scores if each.metric == performance.scores[0].metric]
-    if sites := [f"{each.site} {describe_score(each)}" for each in first if each.site is not None]:
+    first = [score for score in performance.scores if score.metric == performance.scores[0].metric]
+    if sites := [
+        f"{score.site} {describe_score(score)}" for score in first if score.site is not None
+    ]:
         hidden = len(sites) - _SHOWN_SITES_MAX
         more = f" and {hidden} more in {SCORES_FILE}" if hidden > 0 else ""
         yield Detail("by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more)
@@ -115,16 +119,16 @@ def risk_rows(performance: Performance) -> Lines:
         yield "mean risk", risk
     if performance.cut_off is not None:
         scores = ", ".join(
-            f"{each.metric.removesuffix(_AT_CUT_OFF)} {describe_score(each)}"
-            for each in performance.scores
-            if each.site is None and each.metric.endswith(_AT_CUT_OFF)
+            f"{score.metric.removesuffix(_AT_CUT_OFF)} {describe_score(score)}"
+            for score in performance.scores
+            if score.site is None and score.metric.endswith(_AT_CUT_OFF)
         )
         cut_off = describe_cut_off(performance.cut_off)
         yield "cut-off", f"{performance.positive!r} above {cut_off}: {scores}"
 
 
 def describe_risk(performance: Performance) -> str:
-    """The mean risk beside the observed rate; empty if the run states none."""
+    """Describe the mean predicted risk and the observed rate; empty if the run has none."""
     if performance.mean_risk is None or performance.observed_rate is None:
         return ""
     predicted = _format_risk(performance.mean_risk)
@@ -160,5 +164,5 @@ def describe_score(score: SiteScore) -> str:
 
 def describe_interval(interval: tuple[int, int]) -> str:
     """The ends of an interval of scores, in percent but without the sign."""
-    low, high = (percent(each).removesuffix(" %") for each in interval)
+    low, high = (percent(end).removesuffix(" %") for end in interval)
     return f"{low} to {high}"

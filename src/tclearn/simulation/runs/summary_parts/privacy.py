@@ -24,7 +24,7 @@ class PrivacySummary:
     delta: float
     """The delta that goes with every epsilon."""
     epsilon: Mapping[str, float]
-    """By hospital."""
+    """The epsilon of each hospital."""
     rows_max: int = 1
     """The most training rows of one patient."""
     patient_epsilon: float | None = None
@@ -34,11 +34,11 @@ class PrivacySummary:
     not_covered: tuple[str, ...] = ("G and L",)
     """Other outputs that depend on patients."""
     noise_multiplier: float | None = None
-    """The standard deviation of the noise, divided by the clipping norm; None up to 0.11.0."""
+    """The standard deviation of the noise, divided by the clipping norm; None if not recorded."""
     sampling_rate: float | None = None
-    """The probability that a protected unit is in a step; None up to 0.11.0."""
+    """The probability that a protected unit is in a step; None if not recorded."""
     steps: Mapping[str, int] | None = None
-    """By hospital, the noised steps from which its epsilon follows; None up to 0.11.0."""
+    """By hospital, the noised steps from which its epsilon follows; None if not recorded."""
 
 
 def measure_privacy(run: StoppedRun) -> PrivacySummary | None:
@@ -46,7 +46,7 @@ def measure_privacy(run: StoppedRun) -> PrivacySummary | None:
     loss = run.outcome.privacy_loss
     if loss is None:
         return None
-    values = {each.name: getattr(loss, each.name) for each in fields(PrivacySummary)}
+    values = {field.name: getattr(loss, field.name) for field in fields(PrivacySummary)}
     return PrivacySummary(**values)
 
 

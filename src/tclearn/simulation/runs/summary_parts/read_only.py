@@ -16,11 +16,11 @@ class ReadOnlyPeriod:
 
     hospital: str
     serves: int
-    """The height of the model that it named for use."""
+    """The height of the model that the hospital offered for use during the period."""
     since_us: int
-    """When it noticed."""
+    """When the hospital noticed that it reached no quorum."""
     until_us: int | None = None
-    """When it reached a quorum again or was restarted; None if neither happened."""
+    """When the hospital reached a quorum again or was restarted; None if neither happened."""
 
 
 def measure_read_only(run: StoppedRun) -> tuple[ReadOnlyPeriod, ...] | None:
@@ -48,9 +48,11 @@ def read_only_rows(periods: Sequence[ReadOnlyPeriod]) -> Lines:
     if not periods:
         yield "read-only", "never"
         return
-    hospitals = plural(len({each.hospital for each in periods}), "hospital")
+    hospitals = plural(len({period.hospital for period in periods}), "hospital")
     parts = [f"{hospitals}, first at {duration(periods[0].since_us)}"]
-    lengths = [each.until_us - each.since_us for each in periods if each.until_us is not None]
+    lengths = [
+        period.until_us - period.since_us for period in periods if period.until_us is not None
+    ]
     if lengths:
         parts.append(f"returned after at most {duration(max(lengths))}")
     if len(lengths) < len(periods):

@@ -1,4 +1,4 @@
-"""The results of a run's recalls; `drill_measures` measures them."""
+"""The results of a run's recalls (rollbacks of the model); `drill_measures` measures them."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -13,14 +13,14 @@ _SHOWN_MAX: Final = 3
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DrilledRecall:
-    """An accepted recall, measured by an observer who has T and knows the faults."""
+    """An accepted recall, measured by an observer who has the test set T and knows the faults."""
 
     height: int
-    """The height of its record."""
+    """The height of the block that records the recall."""
     author: str
-    """The hospital that requested it."""
+    """The hospital that requested the recall."""
     ground: str
-    """A `RecallGround`."""
+    """The ground for the recall: the value of a `RecallGround`."""
     reason: str
     """The finding in words."""
     checkable: bool
@@ -30,11 +30,11 @@ class DrilledRecall:
     withdrawn: int
     """The number of models withdrawn."""
     rounds_lost: int
-    """The rounds from the first of them on."""
+    """The number of rounds from the first withdrawn model on."""
     detect_us: int
-    """From the proposal of the first bad model to the first alarm."""
+    """The time from the proposal of the first bad model to the first alarm."""
     contain_us: int
-    """From that alarm until the first hospital recorded the recall."""
+    """The time from the first alarm until the first hospital recorded the recall."""
     poisoned_withdrawn: int
     """Withdrawn models with a poisoned update."""
     poisoned_kept: int
@@ -50,7 +50,7 @@ class Drill:
     """The recalls of a run."""
 
     recalls: tuple[DrilledRecall, ...]
-    """The accepted ones."""
+    """The accepted recalls."""
     rejected: int
     """The number of rejected requests."""
     undecided: tuple[str, ...]
@@ -65,8 +65,8 @@ def drill_rows(drill: Drill) -> Lines:
     if len(drill.recalls) > _SHOWN_MAX:
         counts.append("all are listed by tclearn ledger recalls")
     yield "rollbacks", "; ".join(counts)
-    for each in drill.recalls[:_SHOWN_MAX]:
-        yield from _recall_rows(each)
+    for recall in drill.recalls[:_SHOWN_MAX]:
+        yield from _recall_rows(recall)
 
 
 def _recall_rows(recall: DrilledRecall) -> Lines:

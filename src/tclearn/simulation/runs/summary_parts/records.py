@@ -29,15 +29,15 @@ class UnlearningCost:
 
     hospital: str
     round: int
-    """The rounds that had passed."""
+    """The number of rounds that had passed at the rollback."""
     back_to: int
-    """The round of the model that it restored; 0 for the first model."""
+    """The round of the model that the rollback restored; 0 for the first model."""
     score_before: int | None
     score_after: int | None
     recovery_rounds: int | None = None
     """Rounds until the score was within one point of the earlier one; None if it never was."""
     recovery_us: int | None = None
-    """The simulated time that they took."""
+    """The simulated time that the recovery rounds took."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,11 +45,12 @@ class RecordsResult:
     """Arrivals and withdrawals in one run."""
 
     years: Annotated[tuple[YearScore, ...], DependsOn.BLOCKS | DependsOn.FURTHER_TRAINING]
-    """Empty without arrivals, without T, or with `first_data_misfit`."""
+    """The scores by year; empty without arrivals, without a test set, or with
+    `first_data_misfit`."""
     first_data_misfit: str | None = None
     """A scenario key whose value fits all the data but not the first block, if there is one."""
     withdrawn: int
-    """Patients, rounded up to tens."""
+    """The number of withdrawn patients, rounded up to tens."""
     not_unlearned: tuple[str, ...]
     """Hospitals whose withdrawn patients have a part in the final model, by their commitments."""
     unlearning: tuple[UnlearningCost, ...]
@@ -64,8 +65,8 @@ def record_rows(result: RecordsResult) -> Lines:
         yield "arrivals", f"their gain was not measured: {key} does not fit the first block alone"
     if result.withdrawn:
         yield "withdrawn", f"up to {result.withdrawn} patients (rounded up to tens)"
-    for each in result.unlearning:
-        yield "unlearning", _describe_cost(each)
+    for cost in result.unlearning:
+        yield "unlearning", _describe_cost(cost)
     if result.not_unlearned:
         where = ", ".join(result.not_unlearned)
         yield "not unlearned", f"the model keeps what it learned before withdrawals at {where}"
@@ -87,13 +88,13 @@ def years_table(result: RecordsResult) -> Table:
     """The scores year by year."""
     rows = [
         (
-            str(each.year),
-            str(each.round),
-            str(each.rows),
-            percent(each.coalition),
-            percent(each.first_data),
+            str(score.year),
+            str(score.round),
+            str(score.rows),
+            percent(score.coalition),
+            percent(score.first_data),
         )
-        for each in result.years
+        for score in result.years
     ]
     columns = ("year", "round", "training rows", "on T", "first block only")
     return Table(columns, rows, key="years")

@@ -11,29 +11,29 @@ from .part import Detail, Lines, StoppedRun
 
 @dataclass(frozen=True, slots=True)
 class Score:
-    """Scores on G, in millionths."""
+    """The scores of a run's first and final model on the shared validation set, in millionths."""
 
     first: int | None
-    """Of the model that the run began with."""
+    """The score of the model that the run began with."""
     final: int | None
-    """Of the model accepted last."""
+    """The score of the last accepted model."""
 
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """Mean cross-entropies on G; None where it is no finite number."""
+    """Mean cross-entropies on the shared validation set G; None where they are not finite."""
 
     first: float | None
-    """Of the model that the run began with."""
+    """The loss of the model that the run began with."""
     final: float | None
-    """Of the model accepted last."""
+    """The loss of the last accepted model."""
 
 
 def count_models(
     accepted: int | None, lost: int | None, empty: int | None, accounts: Accounts | None
 ) -> str:
     """Count the accepted and rejected models, and the rounds that ended in another way."""
-    # `lost` includes the empty and undecided rounds; early releases did not count those.
+    # `lost` includes the empty and undecided rounds; some stored runs do not count those.
     undecided = count_undecided(accounts)
     rejected = (lost or 0) - (empty or 0) - undecided
     counts = f"{accepted} accepted, {rejected} rejected"
@@ -52,7 +52,7 @@ def model_rows(counts: str, score: Score | None) -> Lines:
 
 
 def measure_outages(run: StoppedRun) -> tuple[str, ...] | None:
-    """Return a sentence for each outage of a run; None if it had none."""
+    """Return a description of each outage of a run; None if it had none."""
     return run.outcome.outages or None
 
 
@@ -63,7 +63,7 @@ def outage_rows(outages: tuple[str, ...]) -> Lines:
 
 
 def unscored_rows(hospitals: tuple[str, ...]) -> Lines:
-    """Yield the line on the hospitals that judge on G alone."""
+    """Yield the line on the hospitals that validate only on the shared validation set G."""
     if hospitals:
         cause = "L has too few different outcomes for a score"
         yield "verdicts", f"only G is used at {', '.join(hospitals)}: {cause}"

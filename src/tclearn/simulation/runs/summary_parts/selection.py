@@ -20,13 +20,13 @@ class SelectionResult:
     """The counts of a run with selection."""
 
     ranked: Mapping[str, int]
-    """By hospital, its updates that were ranked."""
+    """By hospital, the number of its updates that were ranked."""
     outranked: Mapping[str, int]
-    """By hospital, those of them that were left out."""
+    """By hospital, the number of its ranked updates that were left out."""
     poisoned: int
     """The poisoned updates that were submitted."""
     poisoned_averaged: int
-    """Those of them that are part of an accepted model."""
+    """The poisoned updates that are part of an accepted model."""
 
 
 def measure_selection(run: StoppedRun) -> SelectionResult | None:
@@ -40,8 +40,8 @@ def measure_selection(run: StoppedRun) -> SelectionResult | None:
     hospitals = sorted(ranked, key=natural_sort_key)
     poisoned = [row for row in updates if row.origin.poisoned]
     return SelectionResult(
-        ranked={each: ranked[each] for each in hospitals},
-        outranked={each: outranked[each] for each in hospitals},
+        ranked={hospital: ranked[hospital] for hospital in hospitals},
+        outranked={hospital: outranked[hospital] for hospital in hospitals},
         poisoned=len(poisoned),
         poisoned_averaged=sum(row.fate == "accepted" for row in poisoned),
     )
@@ -52,8 +52,8 @@ def selection_rows(result: SelectionResult) -> Lines:
     left_out = [hospital for hospital, count in result.outranked.items() if count]
     left_out.sort(key=lambda hospital: -result.outranked[hospital])
     parts = [
-        f"{each} in {result.outranked[each]} of {plural(result.ranked.get(each, 0), 'round')}"
-        for each in left_out[:NAMES_MAX]
+        f"{name} in {result.outranked[name]} of {plural(result.ranked.get(name, 0), 'round')}"
+        for name in left_out[:NAMES_MAX]
     ]
     if len(left_out) > NAMES_MAX:
         parts.append(f"{len(left_out) - NAMES_MAX} more")

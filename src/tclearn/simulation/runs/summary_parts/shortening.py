@@ -38,13 +38,13 @@ def measure_shortening(run: StoppedRun) -> Shortening | None:
         return None
     faulty_count = rule.distrusted_count(len(scenario.hospitals))
     shares = _find_typical_shares(run.outcome.updates, faulty_count)
-    percents = {each: round(100 * share) for each, share in shares.items() if share < _SHARE_MIN}
+    percents = {name: round(100 * share) for name, share in shares.items() if share < _SHARE_MIN}
     if not percents:
         return None
     pairs = zip(scenario.hospitals, coalition.cohort.shares, strict=True)
     steps = {str(hospital): plan.steps_of(len(share.train)) for hospital, share in pairs}
     usual_steps = median_low(steps.values())
-    is_from_sizes = any(usual_steps < _SHARE_MIN * steps[each] for each in percents)
+    is_from_sizes = any(usual_steps < _SHARE_MIN * steps[name] for name in percents)
     return Shortening(percents=percents, is_from_sizes=is_from_sizes)
 
 
@@ -67,7 +67,7 @@ def _find_typical_shares(updates: Sequence["UpdateRow"], faulty_count: int) -> M
         for row, factor in zip(rows, factors, strict=True):
             if not row.origin.poisoned:
                 shares[hospital_of(row.instance)].append(factor)
-    return {hospital: median(each) for hospital, each in shares.items()}
+    return {hospital: median(kept_shares) for hospital, kept_shares in shares.items()}
 
 
 def _norm_of_weights(origin: "Origin") -> float:
@@ -82,7 +82,7 @@ def shortening_rows(shortening: Shortening) -> Lines:
     """Yield the line on shortened updates, with a remedy if there is one."""
     percents = shortening.percents
     shortest_first = sorted(percents, key=lambda hospital: (percents[hospital], hospital))
-    parts = [f"{each} to about {percents[each]} %" for each in shortest_first[:NAMES_MAX]]
+    parts = [f"{name} to about {percents[name]} %" for name in shortest_first[:NAMES_MAX]]
     if len(percents) > NAMES_MAX:
         parts.append(f"{len(percents) - NAMES_MAX} more")
     line = f"the honest updates of {', '.join(parts)}, which can slow the learning"

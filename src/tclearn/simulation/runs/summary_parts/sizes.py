@@ -16,10 +16,11 @@ class Dimensions:
     input_shape: tuple[int, ...]
     """The features of a row after preprocessing, or the channels and extents of an image."""
     output_count: int
-    """Classes, targets or labels of a mask."""
+    """The number of classes, of regression targets, or of labels in a segmentation mask."""
     parameter_count: int
     row_counts: Mapping[str, int] | None
-    """Of `training`, `L`, `G` and `T`; None with arrivals or withdrawals, which they reveal."""
+    """The rows in `training`, `L`, `G` and `T`; None with arrivals or withdrawals, which they would
+    reveal."""
 
 
 def measure_dimensions(run: StoppedRun) -> Dimensions:
@@ -28,8 +29,8 @@ def measure_dimensions(run: StoppedRun) -> Dimensions:
 
     spec, cohort = run.coalition.plan.model, run.coalition.cohort
     row_counts = {
-        "training": sum(len(each.train) for each in cohort.shares),
-        "L": sum(len(each.local) for each in cohort.shares),
+        "training": sum(len(share.train) for share in cohort.shares),
+        "L": sum(len(share.local) for share in cohort.shares),
         "G": len(cohort.global_set),
         "T": len(cohort.test_set),
     }

@@ -2,7 +2,7 @@
 
 These fits use OpenBLAS and NumPy, which choose kernels by the processor and cannot be pinned once
 they are loaded. Many steps of a fit amplify their rounding. No block depends on a baseline, so the
-kernels are stated beside the results, and not in the launch.
+kernels are recorded with the results, and not in the launch.
 """
 
 from dataclasses import replace
@@ -18,7 +18,7 @@ from ...coalition.workers import Workers
 from ..summary import Summary
 
 KERNELS_KEY: Final = "baseline kernels"
-"""Its key in the `environment` of a summary."""
+"""The key under which a summary's `environment` records the kernels."""
 _SOLVERS: Final = ("numpy", "scipy")
 _UNKNOWN: Final = "those of a cluster"
 
@@ -36,7 +36,7 @@ def with_baseline_kernels(
 def find_other_kernels(
     stated: Summary, scenario: Scenario, coalition: Coalition, workers: Workers
 ) -> list[str]:
-    """The reason why baselines may come out otherwise here than in a run; none if they cannot."""
+    """The reasons why baselines may differ here from those of a stored run, if there are any."""
     here = _describe_kernels(scenario, coalition, workers)
     stated_environment = stated.environment or {}
     there = stated_environment.get(KERNELS_KEY)

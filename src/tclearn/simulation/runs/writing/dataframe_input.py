@@ -46,8 +46,8 @@ from tclearn.osutil.directories import iter_numbered_paths
 
 _PADDED_CODE: Final = re.compile(r"0\d+")
 """A code such as a postcode; measurements have no leading zeros."""
-_RULES: Final = re.compile(r"\s*data\.(columns|missing)\b")
-_ROLES: Final = re.compile(
+_COLUMN_SETTING: Final = re.compile(r"\s*data\.(columns|missing)\b")
+_ROLE_SETTING: Final = re.compile(
     r"\s*data\.(label|targets|censoring_time|site|patient|test|global|arrivals|decimal)\b"
 )
 
@@ -63,7 +63,7 @@ def use_frame(
 
     Args:
         frame: One row per visit or patient.
-        place: The folder of the results. They do not keep their data, so the frame goes beside it.
+        place: The folder of the results. They do not keep their data, so the frame goes next to it.
         roles: The columns `label`, `site` and `patient` of `data`, as far as there are such.
         settings: The caller's settings. Those of columns and missing values apply here, because
             the frame's types add to them.
@@ -76,7 +76,7 @@ def use_frame(
     spell_out(document, grammar())
     written: Any = document.tree.get("data", {})
     named = {role: _name(name) for role, name in roles.items() if name is not None}
-    _spell_flags(find(written, ("label",)), frame)
+    _name_boolean_classes(find(written, ("label",)), frame)
     try:
         data = DataSection.model_validate(written)
     except ValidationError:
@@ -87,14 +87,16 @@ def use_frame(
     for key, _, value in (setting.partition("=") for setting in settings):
         if key == "data.partition":  # the scenario's `alpha` must not make it invalid
             repartition(section, value.strip("\"' "))
-    rules = [each for each in settings if _RULES.match(each)]
-    remaining = [each for each in settings if each not in rules]
+    rules = [assignment for assignment in settings if _COLUMN_SETTING.match(assignment)]
+    remaining = [assignment for assignment in settings if assignment not in rules]
     section = apply_settings({"data": section}, rules)["data"]
-    of_label = [each for each in remaining if each.lstrip().startswith("data.label")]
-    label = apply_settings({"data": deepcopy(section)}, of_label)["data"].get("label")
-    if _spell_flags(label, frame):
+    label_settings = [
+        assignment for assignment in remaining if assignment.lstrip().startswith("data.label")
+    ]
+    label = apply_settings({"data": deepcopy(section)}, label_settings)["data"].get("label")
+    if _name_boolean_classes(label, frame):
         remaining.append(f"data.label={json.dumps(label, ensure_ascii=False)}")
-    expected = _preview(section, remaining)
+    expected = _preview_data_section(section, remaining)
     if expected is not None:  # otherwise loading reports the caller's value
         frame = _declare_types(frame, section, expected)
     file = _write_frame(frame, place)
@@ -110,8 +112,8 @@ def use_frame(
     return ("hospitals=by-site", *remaining) if "site" in named else tuple(remaining)
 
 
-def _spell_flags(label: Any, frame: pd.DataFrame) -> bool:
-    """Name the classes of a boolean label 1 and 0, as the frame's copy does; whether it is one."""
+def _name_boolean_classes(label: Any, frame: pd.DataFrame) -> bool:
+    """Name a boolean label's classes 1 and 0, as in the stored frame; False if not boolean."""
     column = _name(find(label, ("column",)))
     if not isinstance(label, dict) or column not in frame or not is_bool_dtype(frame[column]):
         return False
@@ -125,9 +127,9 @@ def _spell_flags(label: Any, frame: pd.DataFrame) -> bool:
     return True
 
 
-def _preview(section: dict[str, Any], settings: Sequence[str]) -> DataSection | None:
-    """The section `data` with the roles that settings will give to columns; None if invalid."""
-    roles = [each for each in settings if _ROLES.match(each)]
+def _preview_data_section(section: dict[str, Any], settings: Sequence[str]) -> DataSection | None:
+    """The `data` section with the roles that settings will give to columns; None if invalid."""
+    roles = [setting for setting in settings if _ROLE_SETTING.match(setting)]
     try:
         return DataSection.model_validate(
             apply_settings({"data": deepcopy(section)}, roles)["data"]
@@ -137,12 +139,12 @@ def _preview(section: dict[str, Any], settings: Sequence[str]) -> DataSection | 
 
 
 def iter_frame_files(place: Path) -> Iterator[Path]:
-    """Yield the names that the copy of a frame may get beside `place`, in order."""
+    """Yield the names that the copy of a frame may get next to `place`, in order."""
     return (Path(f"{path}.csv") for path in iter_numbered_paths(place))
 
 
 def _write_frame(frame: pd.DataFrame, place: Path) -> Path:
-    """Return the frame's file beside `place`. An equal file is reused, and none is overwritten."""
+    """Return the frame's file next to `place`. An equal file is reused, and none is overwritten."""
     flags = {name: "Int8" for name in frame.columns if is_bool_dtype(frame[name])}
     # Before Python 3.13, the writer quotes a carriage return only if its own lines end with one.
     text = _for_spreadsheets(frame.astype(flags)).to_csv(index=False, lineterminator="\r\n")

@@ -22,7 +22,7 @@ from ...coalition.timeouts import extend_timeouts
 from ...coalition.wire.joint_key import payload_size
 
 LARGE_BYTES: Final = 10**9
-"""A run says what it will take if it writes this much."""
+"""A run announces its estimated disk space if it will write at least this much."""
 _PAIR_BYTES: Final = 2400
 """Trace and cosignatures of one round, for each pair of hospitals."""
 _FIXED_SIGNATURES: Final = 6
@@ -31,7 +31,7 @@ _FIXED_SIGNATURES: Final = 6
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Estimate:
-    """The needs of the rounds that are left."""
+    """The number of remaining rounds, and the disk space that they need."""
 
     done_count: int
     """The rounds that are recorded already."""
@@ -45,8 +45,8 @@ def estimate_run(scenario: Scenario, coalition: Coalition, done_count: int = 0) 
     """Estimate a run of which `done_count` rounds are recorded already."""
     count, plan = len(scenario.hospitals), coalition.plan
     shares = coalition.cohort.shares
-    trained = sum(plan.training.sample_count(len(each.train)) for each in shares) // count
-    validated = len(plan.global_set) + sum(len(each.local) for each in shares) // count
+    trained = sum(plan.training.sample_count(len(share.train)) for share in shares) // count
+    validated = len(plan.global_set) + sum(len(share.local) for share in shares) // count
     simulated_us = coalition.costs.train_us(trained) + coalition.costs.validate_us(validated)
     in_time = extend_timeouts(scenario, coalition).time_limit_us // simulated_us + 1
     rounds = max(0, min(scenario.rounds, in_time) - done_count)
@@ -79,12 +79,12 @@ def _files_bytes(coalition: Coalition, author_count: int) -> int:
 
 
 def check_room(estimate: Estimate, folder: Path) -> str | None:
-    """Return a sentence on the disk space that a run in this folder needs; None if that is little.
+    """Return a message on the disk space that a run in this folder needs; None if it is little.
 
     Raises:
-        StoreError: It cannot fit the disk.
+        StoreError: The run cannot fit on the disk.
     """
-    existing = next(each for each in (folder, *folder.absolute().parents) if each.exists())
+    existing = next(path for path in (folder, *folder.absolute().parents) if path.exists())
     usage = shutil.disk_usage(existing)
     free_bytes = usage.free if usage.total else estimate.size_bytes  # some mounts state no size
     rounds = plural(estimate.round_count, "round")
@@ -97,5 +97,5 @@ def check_room(estimate: Estimate, folder: Path) -> str | None:
     is_tight = estimate.size_bytes > free_bytes
     if estimate.size_bytes < LARGE_BYTES and not is_tight:
         return None
-    sentence = f"estimate for {rounds}: {disk} on disk"
-    return f"{sentence}; only {free} are free" if is_tight else sentence
+    message = f"estimate for {rounds}: {disk} on disk"
+    return f"{message}; only {free} are free" if is_tight else message

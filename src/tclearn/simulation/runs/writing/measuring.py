@@ -27,7 +27,7 @@ from .metrics import write_tables
 
 
 def begin_summary(scenario: Scenario, coalition: Coalition) -> Summary:
-    """What the inputs of a run say of it before its first round."""
+    """Return the summary of a run before its first round, which follows from its inputs."""
     plan = coalition.plan
     unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
     provider = next(key.provider for key in coalition.keys.values())

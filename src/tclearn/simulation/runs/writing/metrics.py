@@ -1,4 +1,4 @@
-"""Writes the tables of a run as CSV: one file for each kind, one row for each thing."""
+"""Writes the tables of a run, such as its rounds, verdicts and updates, as one CSV file each."""
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
@@ -68,7 +68,8 @@ _VALUES: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         "size_bytes": lambda row: row.sent.size_bytes,
     },
 }
-"""How a column comes from a row, where it is not the row's field of its name."""
+"""By table and column, the function that gets a value from a row. Other columns are read from the
+row's field of the same name."""
 
 
 def tables(outcome: Outcome) -> dict[str, list[list[object]]]:
@@ -118,7 +119,7 @@ def _cells(name: str, row: object) -> list[object]:
 
 
 def _cell(kind: Kind, value: Any) -> object:
-    """A value as the file has it; None is left empty, and so is what is no number (NaN)."""
+    """Convert a value for the CSV file; None and NaN become empty cells."""
     if kind == "number" and value is not None:
         return None if isnan(value) else float(value)
     return value

@@ -29,14 +29,15 @@ from ...engine.resume_point import BARRIER_FOLDER, Barrier
 from ..reading.inputs import RunInputs
 
 _FOLDER: Final = f"{BARRIER_FOLDER}/rehearsal"
-"""The copy is inside the run, which is as private as it must be, and where models can be linked."""
+"""The folder of the copy. It is inside the run, so it is just as private, and model files can be
+hard-linked."""
 
 
 def rehearse(run: Path, inputs: RunInputs, workers: Workers) -> int | None:
-    """Repeat the blocks after the last barrier on a copy; return the signal, if one came.
+    """Recompute the blocks after the last barrier on a copy; return a stop signal, if one came.
 
     Raises:
-        StoreError: A block comes out otherwise, or a file that resuming needs is damaged.
+        StoreError: A recomputed block differs, or a file that resuming needs is damaged.
     """
     copy = _Copy(run / _FOLDER)
 

@@ -37,7 +37,7 @@ class ResumableRun:
     directory: RunDirectory
     inputs: RunInputs
     reference: Reference
-    """Its chain, before it is cut back to the last barrier."""
+    """The run's chain, before it is cut back to the last barrier."""
 
 
 @contextmanager
@@ -47,7 +47,7 @@ def open_resumable(run: Path, data: Path | None) -> Iterator[ResumableRun]:
     Raises:
         ReportError: There is no such run.
         ScenarioError: `data` is not the data set of the run.
-        StoreError: It cannot: the run is still alive, has ended, has no barrier, or other versions
+        StoreError: The run is still running, has ended, has no barrier, or other versions
             made it.
     """
     check_changeable(run)
@@ -81,7 +81,9 @@ def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
         )
     if inputs.unopened:
         raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
-    _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
+    _check_replicas(
+        run, {replica_name(instance) for instance in expand_faults(inputs.scenario).instances}
+    )
     # The run keeps its launch, or its signatures would no longer verify.
     return replace(inputs, coalition=replace(inputs.coalition, genesis=genesis)), reference
 
@@ -100,7 +102,7 @@ def _check_resume_point(run: Path, genesis: Block) -> None:
 
 
 def _check_sources(run: Path, genesis: Block) -> None:
-    """Resuming continues a simulation, which only the sources that began it repeat."""
+    """Refuse a run of other source code: only the code that began it can reproduce it."""
     if written_by(genesis, provenance().sources):
         return
     version = chain.start(genesis, core_hash(genesis.core)).environment.get("tclearn")

@@ -63,11 +63,12 @@ class StopSource(Protocol):
     """Asks a run to stop between two events."""
 
     def signal(self) -> int | None:
-        """Return the signal that asks for it, if one came."""
+        """Return the signal that asks the run to stop, if one came."""
 
 
 Stopping = Callable[[], AbstractContextManager[StopSource]]
-"""Entered when a run begins to write, so that a signal stops it cleanly between events."""
+"""A context that is entered when a run begins to write, so that a signal stops the run cleanly
+between events."""
 
 
 def _ignore_progress(_: "RoundRow") -> None:
@@ -113,10 +114,10 @@ def run(
         scenario: The scenario.
         out: The directory; by default one below `RUNS_FOLDER`, named after the scenario.
         progress: Receives each height.
-        stopping: How it is asked to stop.
-        repeat: The command that repeats the run, which is stored in ``run.json``; by
+        stopping: Provides the signal that asks the run to stop.
+        repeat: The command that reproduces the run, which is stored in ``run.json``; by
             default the one that runs the scenario of the directory.
-        notes: The notes on its settings, which are stored there too.
+        notes: Notes on the settings, which are also stored in ``run.json``.
         warn: Receives what a user should know early, such as the estimate for a long run.
         foresee: Receives the time that is left, once the first rounds are measured.
         on_trial: Receives the finished and all rounds of the trial that sets the step limit.
@@ -150,18 +151,18 @@ def run(
     for remark in remark_on_preparation(scenario, coalition.cohort):
         warn(remark)
     plan = coalition.plan
-    if sentence := try_own_code(scenario, plan, coalition.cohort):
-        warn(sentence)
+    if warning := try_own_code(scenario, plan, coalition.cohort):
+        warn(warning)
     needs = _check_needs(scenario, coalition, out or RUNS_FOLDER, warn)
     beginning = begin_summary(scenario, coalition)
-    if sentence := check_checkpoints(scenario):
-        warn(sentence)
+    if warning := check_checkpoints(scenario):
+        warn(warning)
     for remark in foresee_short_timeouts(scenario, coalition):
         warn(remark)
-    if sentence := check_draw(scenario):
-        warn(sentence)
-    if sentence := check_smallest_quorum(coalition.genesis):
-        warn(sentence)
+    if warning := check_draw(scenario):
+        warn(warning)
+    if warning := check_smallest_quorum(coalition.genesis):
+        warn(warning)
     beginning = replace(
         beginning,
         started=datetime.now(UTC).isoformat(timespec="seconds"),
@@ -210,8 +211,8 @@ def _check_needs(
     from .estimate import check_room, estimate_run
 
     needs = estimate_run(scenario, coalition, done_count)
-    if sentence := check_room(needs, out):
-        warn(sentence)
+    if warning := check_room(needs, out):
+        warn(warning)
     return needs
 
 
@@ -225,10 +226,10 @@ def resume(
     """Resume a run that was stopped or killed, from its last barrier to its end.
 
     Args:
-        out: Its directory.
+        out: The directory of the run.
         progress: Receives each height.
-        stopping: How it is asked to stop.
-        data: The data that it learns from, if they have moved.
+        stopping: Provides the signal that asks the run to stop.
+        data: The data that the run learns from, if they have moved.
 
     Raises:
         ReportError: There is no such run.

@@ -1,7 +1,7 @@
 """The time that a run still needs, from the measured time of its first rounds.
 
-The baselines and the scoring on T follow from the speed of training in those rounds. Nothing here
-enters a trace or a chain.
+The times of the baselines and of scoring on the test set follow from the speed of training in those
+rounds. Nothing here enters a trace or a chain.
 """
 
 from collections.abc import Callable, Iterator
@@ -24,13 +24,13 @@ from ...coalition.outcome import RoundRow
 from .estimate import Estimate
 
 LONG_S: Final = 60
-"""A run says how long it will take if it needs this much more."""
+"""A run announces its estimated time if at least this many seconds remain."""
 MEASURED_MIN_S: Final = 2
 """Quicker rounds are measured together until they have taken this long."""
 _FIT_S: Final = 1e-7
 """About what a linear fit takes for each row and parameter. No round measures such work."""
 _REVISED_FROM: Final = 1.5
-"""The factor by which an estimate must have changed to be said again."""
+"""The factor by which an estimate must have changed to be announced again."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,14 +39,14 @@ class TimeLeft:
 
     round_count: int
     round_s: float
-    """Of one round."""
+    """The time of one round."""
     baselines_s: float
     scoring_s: float
-    """Of all models on T."""
+    """The time to score all models on the test set."""
 
     @property
     def total_s(self) -> float:
-        """Of all remaining work."""
+        """The time of all remaining work."""
         return self.round_count * self.round_s + self.baselines_s + self.scoring_s
 
     def describe(self) -> str:
@@ -78,19 +78,19 @@ def timing_rounds(
 
     Args:
         worker_count: How many baselines train at the same time.
-        warn: Receives the estimate as a sentence, if the run is long.
+        warn: Receives the estimate as a message, if the run is long.
         foresee: Receives every estimate.
     """
-    said_round_s: float | None = None
+    announced_round_s: float | None = None
 
     def report(left: TimeLeft) -> None:
-        nonlocal said_round_s
+        nonlocal announced_round_s
         foresee(left)
-        if said_round_s is None:
+        if announced_round_s is None:
             if left.total_s >= LONG_S:
                 warn(f"estimate: {left.describe()}, and {size(needs.size_bytes)} on disk")
-                said_round_s = left.round_s
-        elif not 1 / _REVISED_FROM < left.round_s / said_round_s < _REVISED_FROM:
+                announced_round_s = left.round_s
+        elif not 1 / _REVISED_FROM < left.round_s / announced_round_s < _REVISED_FROM:
             warn(f"revised estimate: {left.describe()}")
 
     timer = _RoundTimer(scenario, coalition, needs, worker_count)
@@ -182,5 +182,5 @@ class _RoundTimer:
             return self.training.time_s / self.training.sample_count
         # No hospital trained as the baselines will, as under DP-SGD. A whole round is the limit.
         shares = self._coalition.cohort.shares
-        counts = [self._coalition.plan.training.sample_count(len(each.train)) for each in shares]
+        counts = [self._coalition.plan.training.sample_count(len(share.train)) for share in shares]
         return round_s / max(1, count_authors(self._scenario) * sum(counts) / len(counts))

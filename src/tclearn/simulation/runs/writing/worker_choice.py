@@ -1,4 +1,4 @@
-"""Starts the workers of a run or of its audit: those that the user asks for, or those that pay."""
+"""Starts the workers of a run or audit: as many as the user asks for, or as many as save time."""
 
 import multiprocessing
 from collections.abc import Callable, Iterator
@@ -26,7 +26,7 @@ _OPERATIONS_PER_S: Final = 10**10
 _PROVEN_VALUES_PER_S: Final = 10**6
 """About the values of an update that one core proves and verifies in a second."""
 _RUN_MIN_S: Final = 30
-"""The least work for which workers pay, because each takes seconds to load torch."""
+"""The least total work for which workers save time, because each takes seconds to load torch."""
 _COMPUTATION_MIN_S: Final = 0.2
 """The least work of a single training or proof that is worth handing over."""
 
@@ -48,8 +48,8 @@ def open_workers(
     workers = NO_WORKERS
     with ExitStack() as stack:
         if uses_processes:
-            for sentence in note_unpinned((), scenario):
-                warn(sentence)
+            for warning in note_unpinned((), scenario):
+                warn(warning)
             if choice.scheduler is None:
                 choice = replace(choice, workers=process_count)
             engine = stack.enter_context(closing(choice.start()))
@@ -80,12 +80,12 @@ def _why_results_would_differ(scenario: Scenario, coalition: Coalition) -> str |
 def _await_start(workers: Workers) -> None:
     """Let the workers load the code now, or the estimate would count that time in every round."""
     calls = [workers.begin(_load_code) for _ in range(workers.count)]
-    for each in calls:
-        each.result()
+    for call in calls:
+        call.result()
 
 
 def _load_code() -> None:
-    """Nothing is left to do: to make this call, a worker imports this module, and all training."""
+    """Do nothing. To make this call, a worker imports this module and all the training code."""
 
 
 def count_workers(
@@ -113,7 +113,9 @@ def _estimate_update(coalition: Coalition) -> tuple[float, float]:
     """Roughly the seconds that the training of an average update takes, and its proof."""
     plan = coalition.plan
     shares = coalition.cohort.shares
-    sample_count = sum(plan.training.sample_count(len(each.train)) for each in shares) / len(shares)
+    sample_count = sum(plan.training.sample_count(len(share.train)) for share in shares) / len(
+        shares
+    )
     training_s = sample_count * coalition.operations.training / _OPERATIONS_PER_S
     proven_count = 0 if plan.norm is None else plan.norm.rule.length
     return training_s, proven_count / _PROVEN_VALUES_PER_S

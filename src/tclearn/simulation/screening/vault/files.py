@@ -60,7 +60,7 @@ class VisitFile:
     KIND: ClassVar = "visit"
     owner: bytes
     number: int
-    """Counted from 1."""
+    """The number of the visit, counted from 1."""
     terms: Ciphertexts
     cells: bytes
     """The exact cells, under a symmetric key of the owner: CKKS returns only approximations."""
@@ -73,10 +73,10 @@ class ModelFile:
     KIND: ClassVar = "model"
     owner: bytes
     positive: str
-    """The class whose probability it estimates."""
+    """The class whose probability the model estimates."""
     weights: Annotated[Ciphertexts, Field(min_length=1)]
     columns: tuple[ModelColumn, ...] = ()
-    """How its training data were read; empty in files of release 0.2.0."""
+    """How the model's training data were read; empty in files of release 0.2.0."""
     cut_off_ppm: int | None = None
     """The log odds above which a visit is positive, in millionths; None if its run stored none."""
 
@@ -94,7 +94,8 @@ class ResultFile:
     columns: tuple[ModelColumn, ...] = ()
     """The model's numeric columns that have codes for a missing value."""
     cells: tuple[bytes, ...] = ()
-    """If there are such, those of each `VisitFile`: only the owner can look for the codes."""
+    """The encrypted cells of each `VisitFile`, if `columns` is not empty: only the owner can search
+    them for the codes."""
     cut_off_ppm: int | None = None
     """The cut-off of the `ModelFile`."""
 

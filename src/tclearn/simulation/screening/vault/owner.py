@@ -30,9 +30,9 @@ class Visit:
     """The measurements of one visit."""
 
     cells: Mapping[str, str]
-    """By column; empty if missing."""
+    """The text of each cell, by column; a missing value is an empty string."""
     terms: Mapping[Term, float]
-    """The same as numbers for a model."""
+    """The measurements as numeric inputs of a model."""
 
 
 def own_public_key(key_path: Path) -> Path:
@@ -104,9 +104,11 @@ class VaultOwner:
         for number, sealed in enumerate(result.cells, 1):
             cells = self._open_cells(sealed, number, "this result")
             coded = (
-                each for each in result.columns if each.is_missing_code(cells.get(each.name, ""))
+                column
+                for column in result.columns
+                if column.is_missing_code(cells.get(column.name, ""))
             )
-            if names := [each.name for each in coded]:
+            if names := [column.name for column in coded]:
                 misread[number] = names
         return misread
 
@@ -120,7 +122,7 @@ class VaultOwner:
     def log_odds(self, result: ResultFile) -> list[float]:
         """Return the exact scores. They leak the key (Li and Micciancio 2021): share `percents`."""
         self._check(result.owner, "this result")
-        return [float(each) for each in self._key.decrypt(result.scores)[: len(result.absent)]]
+        return [float(score) for score in self._key.decrypt(result.scores)[: len(result.absent)]]
 
     def percents(self, result: ResultFile) -> list[int]:
         """Return the probability of the positive class at each visit, in whole percent."""

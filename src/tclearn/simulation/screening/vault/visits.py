@@ -43,9 +43,9 @@ def read_visits(
         raise VaultError(f"{path}: expected 1 to {VISITS_MAX} visits, found {len(table)} rows")
     for name in (*categories, *ignore):
         table.check(name, "column")
-    trained = {each.name: each for each in model}
+    trained = {column.name: column for column in model}
     own_categories, columns = categories, {}
-    of_model = {each.name: each.categories for each in model if each.is_categorical}
+    of_model = {column.name: column.categories for column in model if column.is_categorical}
     categories = {**of_model, **own_categories}
     for name in table.names:
         if name in (*ignore, *table.index):
@@ -72,7 +72,10 @@ def make_visit(cells: Mapping[str, str], categories: Mapping[str, Sequence[str]]
     for name, cell in cells.items():
         terms[Term("present", name)] = float(cell != "")
         if name in categories:
-            terms |= {Term("equals", name, each): float(cell == each) for each in categories[name]}
+            terms |= {
+                Term("equals", name, category): float(cell == category)
+                for category in categories[name]
+            }
         else:
             terms[Term("value", name)] = float(cell or 0)
     return Visit(cells, terms)
@@ -90,7 +93,7 @@ def _names(
     """The category of each row. Unless `strict`, others may occur: a model names only some."""
     column = table.cells(name)
     texts = [text_at(column, row) for row in range(len(table))]
-    matches = {each: each for each in allowed}
+    matches = {category: category for category in allowed}
     try:
         where, distinct = f"{table.path}, column {name!r}", dict.fromkeys(texts)
         matches |= match_categories(

@@ -50,7 +50,9 @@ def release_records(
             return text
         return text if age is None else str(min(int(age // BAND_YEARS) * BAND_YEARS, OLDEST_BAND))
 
-    return [{PATIENT: pseudonym} | {name: cell(each, name) for name in columns} for each in records]
+    return [
+        {PATIENT: pseudonym} | {name: cell(visit, name) for name in columns} for visit in records
+    ]
 
 
 def join_cohort(cohort: Path, own: Sequence[Record]) -> list[Record]:
@@ -60,7 +62,9 @@ def join_cohort(cohort: Path, own: Sequence[Record]) -> list[Record]:
         raise VaultError(
             f"{cohort} has the columns {format_names(table.names)}; release the same ones"
         )
-    cells = zip(*(as_text(each).fill_null("").to_pylist() for each in table.columns), strict=True)
+    cells = zip(
+        *(as_text(column).fill_null("").to_pylist() for column in table.columns), strict=True
+    )
     rows = (dict(zip(table.names, row, strict=True)) for row in cells)
     return [*(row for row in rows if row[PATIENT] != own[0][PATIENT]), *own]
 
