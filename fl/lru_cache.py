@@ -1,6 +1,6 @@
-"""A bounded cache for values whose key is not the arguments that compute them.
+"""A bounded cache with explicit keys.
 
-Where it is, `functools.lru_cache` suffices.
+Use `functools.lru_cache` instead if the key is simply the arguments of a function.
 """
 
 from collections.abc import Callable, Hashable
@@ -18,11 +18,11 @@ class LruCache(Generic[_Value]):
     bytes_max: int
     """The limit of all values together."""
     count_bytes: Callable[[_Value], int | None]
-    """Gives the size of a value; one of unknown size is not kept."""
+    """Returns the size of a value; a value of unknown size is not cached."""
     _entries: dict[Hashable, tuple[_Value, int]] = field(default_factory=dict, init=False)
     """Each value with its size, the least recently used first."""
     _byte_count: int = field(default=0, init=False)
-    """The sum of those sizes; at most `bytes_max` between calls."""
+    """The total size of the cached values; at most `bytes_max` between calls."""
 
     def get_or_compute(self, key: Hashable, compute: Callable[[], _Value]) -> _Value:
         """Return the value that is kept for a key, or else compute it."""

@@ -15,12 +15,14 @@ import torch
 from numpy.typing import NDArray
 
 GRID_STEP: Final = 2.0**-24
-"""The spacing of float32 just below 1. A plain cast would keep the noise of a sum that cancels, and
-with a step relative to the largest value, one huge weight would round all learning away."""
+"""The step to which values are rounded: the spacing of float32 just below 1. A plain cast would
+keep the noise of a sum that cancels. With a step relative to the largest value, one huge weight
+would round all learning away."""
 _ROUNDING_OFFSET: Final = 0.4993819660112501
-"""Nearly a half, but no simple fraction, because means of rounded values land exactly on those."""
+"""Nearly 0.5, but not a simple fraction, because means of rounded values often hit those
+exactly."""
 _NORMAL_BLOCK: Final = 16
-"""torch turns so many uniform numbers into normal ones at a time."""
+"""How many uniform random numbers torch converts to normal ones at a time."""
 
 
 def round_to_grid(values: torch.Tensor, origin: torch.Tensor | None = None) -> torch.Tensor:

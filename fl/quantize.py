@@ -32,7 +32,7 @@ BOUND_MAX: Final = 2**15
 """The largest integer norm that a norm proof supports."""
 
 ATTEMPTS_MAX: Final = 64
-"""How often a vector is rounded before it is truncated instead."""
+"""How many times rounding is tried before a vector is truncated instead."""
 
 TRUNCATED_MAX: Final = 2**17
 """The most parameters that are truncated by default.

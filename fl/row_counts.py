@@ -9,12 +9,12 @@ class RowCounts:
 
     read: int
     dropped: int = 0
-    """By `data.missing.drop_rows`."""
+    """Rows removed by `data.missing.drop_rows`."""
     never_arrived: int = 0
-    """In blocks that come after the last round."""
+    """Rows in blocks that come after the last round."""
     withdrawn: int = 0
     used: int
-    """In a training set, an L, G, T or another set of the last round."""
+    """Rows in any training, validation, test or other set of the last round."""
 
     def describe(self, *, rounded: bool = False) -> str:
         """Return the counts as a sum; `rounded` says that `withdrawn` is an upper bound."""

@@ -1,7 +1,8 @@
-"""The cut-off at which a classifier of two classes calls a patient positive.
+"""The decision threshold at which a binary classifier calls a patient positive.
 
-It maximises sensitivity plus specificity on G (Youden, "Index for rating diagnostic tests", 1950).
-It is kept as log odds, because the probabilities of a confident model all round to 0 or 1.
+It maximises sensitivity plus specificity on the shared validation set G (Youden, "Index for rating
+diagnostic tests", 1950). It is stored as log odds, because the probabilities of a confident model
+all round to 0 or 1.
 """
 
 from dataclasses import dataclass
@@ -18,14 +19,14 @@ from .scoring import predict
 
 @dataclass(frozen=True, slots=True)
 class CutOff:
-    """A patient is positive above it."""
+    """A decision threshold: patients above it are classified as positive."""
 
     log_odds: float
     """The output for the second class minus that for the first."""
 
     @property
     def probability(self) -> float:
-        """The same as the probability of the second class."""
+        """The threshold as a probability of the second class."""
         return float(np.exp(-np.logaddexp(0, -self.log_odds)))
 
     def classify(self, spec: ModelSpec, weights: Weights, samples: Samples) -> NDArray[np.bool_]:

@@ -1,8 +1,8 @@
-"""By how much one way to serve the patients of a test set beats another, with a paired interval.
+"""Estimates the difference in test score between two approaches, with a paired interval.
 
-The standard error is that of the delete-a-group jackknife over patients. It is too small if the
-models differ on only a few patients, so one imagined patient counts for each side. For an accuracy,
-that resembles the adjusted Wald interval of paired proportions.
+The standard error comes from the delete-a-group jackknife over patients. It is too small if the
+models differ on only a few patients, so one pseudo-patient is added in favour of each side. For
+accuracy, this resembles the adjusted Wald interval of paired proportions.
 """
 
 import math
@@ -20,13 +20,13 @@ from .performance import Evaluation, Metric
 from .scoring import Score
 
 PATIENTS_MIN: Final = 30
-"""Fewer patients give no interval."""
+"""The fewest patients for which an interval is computed."""
 _T_QUANTILE: Final = 2.05
 """The 97.5 % quantile of Student's t for `PATIENTS_MIN` groups, rounded up."""
 
 Estimate: TypeAlias = tuple[int | None, tuple[int, int] | None]
-"""A lead and its 95 % interval, in millionths. The lead is None if the rows define no score, and
-the interval also if they are too few."""
+"""A difference in score and its 95 % interval, in millionths. Both are None if the score is
+undefined on these rows. The interval is also None if there are too few rows."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -17,9 +17,9 @@ from .wilson import wilson_limits
 RESAMPLES_MAX: Final = 1000
 RESAMPLES_MIN: Final = 200
 _DRAWS_MAX: Final = 4_000_000
-"""Large sets, whose intervals are narrow, get fewer resamples to stay near this many rows."""
+"""The budget of resampled rows. Large sets, whose intervals are narrow, get fewer resamples."""
 _CELLS_MAX: Final = 250_000
-"""Counts that are held at once."""
+"""The most counts that are held in memory at once."""
 _UNSCORED_SHARE_MAX: Final = 0.05
 
 

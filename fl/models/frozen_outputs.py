@@ -1,7 +1,7 @@
 """A cache of the outputs of a model's large frozen parts, such as a pretrained backbone.
 
-G and L come in the same batches in every round, so their outputs are kept by batch.
-Training shuffles its rows, so theirs are kept by row, where `frozen_trials` allows that.
+Validation sets come in the same batches in every round, so their outputs are cached per batch.
+Training shuffles its rows, so their outputs are cached per row, if `frozen_trials` allows that.
 """
 
 import copy
@@ -18,13 +18,13 @@ from .batch_norm import is_frozen, tracking_layers
 from .frozen_trials import Reuse, digest_settings, digest_tensor, find_reuse, probe_rounding
 
 KEPT_BYTES_MAX: Final = 2**28
-"""Of one model in one process; further outputs are computed each time."""
+"""The cache size per model and process; further outputs are recomputed each time."""
 PARAMETERS_MIN: Final = 100_000
-"""A smaller part is computed about as fast as it is looked up."""
+"""The smallest part worth caching; a smaller one is computed as fast as it is looked up."""
 _ENTRY_BYTES: Final = 1024
 """An allowance for the key and the objects of each kept output."""
 _TRIALS_MAX: Final = 128
-"""A part whose attributes change in every call would otherwise be tried each time."""
+"""The most trials; a part whose attributes change in every call would be tried endlessly."""
 
 
 def find_frozen_parts(module: nn.Module) -> list[str]:

@@ -26,7 +26,7 @@ from torch.overrides import TorchFunctionMode
 from .generators import read_generators, seeded
 
 Reuse = Literal["never", "batches", "rows"]
-"""Whether an output holds for the same batch only, or for the same row in any batch."""
+"""Whether a cached output is valid for the same batch only, or for the same row in any batch."""
 
 _ROW_WISE: Final = re.compile(
     r"conv\dd|linear|batch_norm|(adaptive_)?(max|avg)_pool\dd|interpolate|mean|dropout"
@@ -39,10 +39,12 @@ _ROW_WISE: Final = re.compile(
 _READING_VALUES: Final = re.compile(
     r"__(bool|int|float|index|array)__|item|tolist|numpy|equal|allclose"
 )
-"""Python code may branch on their results, so a trial says nothing about other rows."""
+"""Operations that expose tensor values to Python. Code may branch on them, so a trial then says
+nothing about other rows."""
 
 _PROBE_VALUES_MIN: Final = 64
-"""Fewer different outputs could be equal by chance after another order of summation."""
+"""The fewest distinct outputs of a probe. Fewer could match by chance, even with a different order
+of summation."""
 
 _NO_SETTINGS: Final = frozenset({*vars(nn.Module()), "forward"} - {"training"})
 

@@ -22,9 +22,11 @@ INPUT: Final = "features"
 OUTPUT: Final = "scores"
 
 _BATCH_SIZE: Final = 3
-"""Of a trial: another size than the exporter has seen, but small, because rows may be volumes."""
+"""The batch size for checking an export. It differs from the size that the exporter saw, and is
+small because rows may be volumes."""
 _OUTPUT_MIN: Final = 0.1
-"""A smaller output may be a difference of larger numbers, and have their rounding errors."""
+"""The least scale for comparing outputs. A smaller output may be a difference of larger numbers,
+and carry their rounding errors."""
 
 
 def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) -> bytes:

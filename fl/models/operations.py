@@ -30,9 +30,9 @@ class Operations:
     """The operations for one sample."""
 
     forward: int = 0
-    """Of a prediction."""
+    """The operations of a prediction."""
     training: int = 0
-    """Of a forward and a backward pass; the latter stops at frozen layers."""
+    """The operations of a forward and a backward pass; the latter stops at frozen layers."""
 
 
 def count_built_in(spec: ModelSpec, *, with_series: bool = True) -> Operations:
@@ -96,7 +96,7 @@ def _keep_compiler_out(counter: object) -> None:
 
 @contextmanager
 def _without_fused_kernels() -> Iterator[None]:
-    """The counter does not know those for attention and LSTMs, and machines differ in them."""
+    """Disable fused attention and LSTM kernels, which are uncounted and vary by machine."""
     from torch.nn.attention import SDPBackend, sdpa_kernel
 
     backends = torch.backends

@@ -37,10 +37,10 @@ _ROUNDING: Final = 1e-3
 _CHANGE: Final = 0.2
 """The most by which a weight is changed, as a share of the mean size in its tensor."""
 _CHANGE_MIN: Final = 0.02
-"""Adapters start at zero, and would hide the layers before them."""
+"""The least scale of that change. Adapters start at zero, and would hide earlier layers."""
 _SEED_EFFECT_MAX: Final = 0.1
-"""Of a pretrained model's outputs, as a share of their spread over the rows. Some adapters start
-only near the identity; random weights have an effect of about 1."""
+"""The largest effect of the seed on a pretrained model's outputs, relative to their spread over the
+rows. Some adapters start only near the identity; random weights have an effect of about 1."""
 
 
 def choose_paths(net: Net, rows: torch.Tensor) -> Net:

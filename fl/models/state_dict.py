@@ -11,7 +11,7 @@ from .plain_calls import Tensors
 from .plain_trial import are_close, evaluate_module
 
 STATE_BYTES_MAX: Final = 2**30 - 2**21
-"""With its header, a larger file could not be checked against its card."""
+"""The size limit of the tensors. A larger file could not be checked against its model card."""
 
 
 def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors, str | None]:

@@ -18,7 +18,7 @@ Build = Callable[[int], nn.Module]
 
 
 class Template:
-    """What a process keeps of one model of one run."""
+    """A process's original of a module, from which copies are made, and its cached outputs."""
 
     def __init__(self, build: Build, seed: int, key: UUID | None = None, *, reuse: bool) -> None:
         """Construct the module; without `reuse`, nothing is copied and no output is kept."""
@@ -64,7 +64,7 @@ class Template:
         self.last_loaded = LastLoaded()
 
     def __reduce__(self) -> tuple[Callable[..., "Template"], tuple[Build, int, UUID, bool]]:
-        """A worker process constructs the module itself: that of a user may hold anything."""
+        """Make a worker construct the module itself, because a custom one may not pickle."""
         return _receive, (self._build, self.seed, self._key, self._is_copyable)
 
 

@@ -15,20 +15,21 @@ _CODE_PAGES: Final = (
     *("cp1252", "cp1250", "cp1251", "cp1253", "cp1254", "cp1255", "cp1256", "cp1257", "cp1258"),
     *("cp874", "cp932", "gb18030", "cp949", "big5hkscs", "mac-roman"),
 )
-"""Those in which Excel saves. If several give the same text, the first of them is named."""
+"""The encodings in which Excel saves. If several give the same text, the first is reported."""
 
 _SEPARATOR: Final = re.compile(rb'[\s,;"]')
-"""No code page has these bytes inside a character, as some have `|`."""
+"""Bytes at which text can be split safely. Unlike `|`, they never occur inside a character."""
 
 _SIGNS: Final = frozenset("°µ²±€\u2019\u201c\u201d\u2013\u2014\u00a0")
-"""What tables in English have beyond ASCII. They belong to no language that chardet could find."""
+"""Non-ASCII symbols that are common in English tables. They give chardet no hint of a language."""
 
 _LEAD_MIN: Final = 3
-"""The factor by which the confidence of a clear code page exceeds that of every other."""
+"""The factor by which the best code page's confidence must exceed that of every other."""
 _MARGIN_MIN: Final = 0.02
-"""What it needs on top of that, since a few short words have some confidence by chance."""
+"""The additional margin that it needs, because a few short words gain confidence by chance."""
 _UTF8_SHARE_MAX: Final = 0.05
-"""With more words in UTF-8, a file is damaged UTF-8, or was joined from two encodings."""
+"""The largest share of words in valid UTF-8. Above it, a file is damaged UTF-8 or mixes
+encodings."""
 _SHOWN_MAX: Final = 3
 _SHOWN_CHARACTERS_MAX: Final = 40
 

@@ -132,7 +132,7 @@ class _Body(TextRows):
     def _irregular(
         self, names: tuple[str, ...]
     ) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
-        """The same row by row: cells may be missing at the end of rows that hold no data."""
+        """Parse row by row, allowing missing cells at the end of rows that hold no data."""
         rows, lines, blocks = self.rows(), array("q"), []
         width = len(names)
         if self.data.startswith(b'"1"' + self.separator.encode(), self.start):

@@ -32,9 +32,9 @@ _READ_AS_NULL: Final = frozenset({"None", "NA", "N/A", "n/a", "NULL", "null", "#
 """Words that `pandas.read_csv` turns into NaN."""
 _DURATIONS: Final = (time, timedelta)
 _PERCENT_MIN: Final = 5
-"""Percentages that are typically so large are hardly all below 1."""
+"""If training percentages are typically this large, new values all below 1 are suspect."""
 _THOUSANDS_MIN: Final = 100
-"""Numbers that are typically smaller hardly need a separator of thousands."""
+"""The smallest typical value for which a thousands separator is plausible."""
 _TRUTH_VALUES: Final = {"false": "0", "true": "1"}
 """A boolean column is numeric, and these words are all that a text file keeps of its type."""
 
@@ -44,9 +44,9 @@ class NewRows:
     """The cells of patients for whom a model is to predict."""
 
     columns: Mapping[str, Iterable[object]]
-    """By the cleaned name of the column."""
+    """The cells of each column, by its cleaned name."""
     table: Table | None = None
-    """The table that they are from, which knows their lines; None for a data frame."""
+    """The source table, which provides line numbers; None for a data frame."""
 
     @classmethod
     def of_frame(cls, frame: Mapping[Any, Any]) -> "NewRows":

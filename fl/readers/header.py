@@ -15,7 +15,7 @@ from .text import normalise_text, unescape_cell
 from .text_rows import Row
 
 ROWS_ABOVE_MAX: Final = 50
-"""Among how many rows the names are looked for."""
+"""How many rows at the top of a file are searched for the header."""
 
 _DIGITS: Final = re.compile(r"[+\-\u2212]?[.,' ]*\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
 
@@ -51,9 +51,9 @@ class Header(NamedTuple):
     names: tuple[str, ...]
     """One per column; empty for a column without a name."""
     last: int
-    """The index of its last row."""
+    """The index of the header's last row."""
     remarks: tuple[str, ...]
-    """Remarks on skipped or joined lines."""
+    """Warnings about skipped or joined lines."""
 
 
 def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:

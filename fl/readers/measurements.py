@@ -91,7 +91,7 @@ def read_column(
 
 
 def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
-    """The same of cells that the file gives as numbers, truths or times."""
+    """Read cells that the file stores as numbers, booleans or times."""
     column = table.cells(name)
     if column.null_count == len(column):
         values = np.full(len(column), np.nan)
@@ -162,7 +162,7 @@ def _refuse_new_cell(
 def _refuse(
     table: Table, name: str, column: Column, odd: BoolArray, numbers: Numbers, rule: ColumnRule
 ) -> NoReturn:
-    """Say of the first cell that is no number what it is, and what to do."""
+    """Describe the first cell that is not a number, and how to fix it."""
     rows = np.flatnonzero(odd)
     row, text = int(rows[0]), str(column[int(rows[0])].as_py())
     where = table.at(row, name)

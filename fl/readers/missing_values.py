@@ -23,14 +23,14 @@ _LIKELY_MARKER: Final = re.compile(
     r"|unavailable|undisclosed|unrecorded|no (answer|information)|(do not|don.t) know"
     r"|keine angabe|non renseignée?|no consta|no disponible|non disponibi?le"
 )
-"""Further phrases, which a starter declares as missing. Undeclared, they are ordinary names."""
+"""Further phrases that a starter scenario declares as missing. Otherwise they are ordinary text."""
 _NEGATION: Final = re.compile(r"^(not (yet )?|non? |un)")
 
 AMBIGUOUS_MARKERS: Final = frozenset({"none", "pending"})
-"""Those that may be a class or a category: no disease, for one."""
+"""Markers that may also be a real class or category, such as `none` for no disease."""
 
 NUMBER_CHARACTERS_MAX: Final = 15
-"""Characters of a name that is a number; of more, it is a name."""
+"""The longest text that is compared as a number; a longer one is treated as a name."""
 
 _LETTERED: Final = re.compile(r"\.[A-Za-z]")
 _GRADE: Final = re.compile(r"\b(trace|slight|mild|moderate|severe)\b")

@@ -15,14 +15,14 @@ Codes = npt.NDArray[np.int64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Names:
-    """A column as numbers of its names."""
+    """A categorical column: its distinct names, and an integer code for each row."""
 
     codes: Codes
     """int64[n]: an index into `texts`; -1 where the name is missing."""
     texts: tuple[str, ...]
-    """Every name, once."""
+    """The distinct names."""
     missing: tuple[str, ...]
-    """The texts that stood for a missing one."""
+    """The texts that were read as a missing value."""
 
     def counts(self) -> Mapping[str, int]:
         """Return the frequency of each name, in its first spelling."""
@@ -64,7 +64,7 @@ def sort_names(where: str, names: Names) -> Names:
 
 
 def rename_names(names: Names, to: Mapping[str, str]) -> Names:
-    """Return names of which some have got another, or one together."""
+    """Return the column with some names replaced, which may merge them."""
     texts = [to.get(text, text) for text in names.texts]
     index = {text: position for position, text in enumerate(dict.fromkeys(texts))}
     places = np.array([*(index[text] for text in texts), -1], dtype=np.int64)

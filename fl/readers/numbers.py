@@ -33,13 +33,13 @@ class Numbers:
     """The cells of a column as numbers."""
 
     values: Floats
-    """float64[n]; NaN where a cell holds none."""
+    """float64[n]; NaN where a cell holds no number."""
     read: BoolArray
-    """bool[n]: which cells hold a number, of one meaning."""
+    """bool[n]: which cells hold an unambiguous number."""
     unclear: BoolArray
-    """bool[n]: which hold one of two meanings."""
+    """bool[n]: which cells hold a number with two possible readings, such as `1,234`."""
     separators: Separators | None = None
-    """Those that a further cell would be read by; None if the column has only whole numbers."""
+    """The separators for reading further cells; None if the column has only whole numbers."""
 
 
 def parse_numbers(
@@ -250,17 +250,17 @@ def _shows(column: Column, sign: DecimalSeparator) -> bool:
 
 
 def _decimal(sign: DecimalSeparator) -> str:
-    """A number with decimals."""
+    """Return the pattern of a number with decimals."""
     return rf"^[+-]?(\d+[{sign}]\d*|[{sign}]\d+)([eE][+-]?\d+)?$"
 
 
 def _either(sign: DecimalSeparator) -> str:
-    """A number in which the sign may separate decimals or thousands."""
+    """Return the pattern of a number whose separator may mark decimals or thousands."""
     return rf"^[+-]?[1-9]\d{{0,2}}[{sign}]\d{{3}}$"
 
 
 def _grouped(sign: DecimalSeparator) -> str:
-    """A number with the other sign between thousands, twice or before this one."""
+    """Return the pattern of a number in which the other separator clearly marks thousands."""
     other = _OTHER[sign]
     return rf"^[+-]?[1-9]\d{{0,2}}(([{other}]\d{{3}})+[{sign}]\d+|([{other}]\d{{3}}){{2,}})$"
 

@@ -19,7 +19,8 @@ from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, normalise_col
 from .text import normalise_text
 
 CELL_COUNT_MAX: Final = FILE_BYTES_MAX // 8
-"""As many as fill the largest file with float64; repeated values take no room in Parquet."""
+"""The most cells: as many float64 values as fit the largest allowed file. File size is no guard,
+because Parquet compresses repeated values."""
 
 
 def read_parquet(path: Path, rows_max: int = ROW_COUNT_MAX) -> Table:

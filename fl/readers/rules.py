@@ -46,11 +46,11 @@ class ColumnRule:
     is_strict: bool = True
     """Whether the behaviour `obeys_cell_rules` of `fl.semantics` applies."""
     separators: Separators | None = None
-    """Those with which the training data were read; None until they are."""
+    """The number separators with which the training data were read; None before that."""
     codebook: Codebook | None = None
-    """That of the training data; None without `keeps_meaning_of_cells` of `fl.semantics`."""
+    """The training data's codebook; None unless `fl.semantics` enables `keeps_meaning_of_cells`."""
     follows_declarations: bool = False
-    """Whether that behaviour of `fl.semantics` applies."""
+    """Whether the behaviour `follows_declarations` of `fl.semantics` applies."""
     missing_ranges: tuple[MissingRange, ...] = ()
     """The numbers that the training files declare as missing."""
     disputed_ranges: tuple[MissingRange, ...] = ()
@@ -62,7 +62,7 @@ class ColumnRule:
         return replace(self, codebook=self.codebook and self.codebook.restricted_to(values))
 
     def __setstate__(self, state: list[Any]) -> None:
-        """Restore a pickled rule; that of an earlier release lacks the last fields."""
+        """Restore a pickled rule, supplying the fields that older pickles lack."""
         stated: dict[str, Any] = {field.name: field.default for field in fields(self)}
         stated["is_strict"] = False
         stated.update(zip(list(stated), state, strict=False))

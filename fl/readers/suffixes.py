@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Final
 
 TEXT_SUFFIXES: Final = (".csv", ".tsv", ".tab", ".txt")
-"""Of delimited text files."""
+"""The suffixes of delimited text files."""
 
 WORKBOOK_SUFFIXES: Final = (".xlsx", ".xlsm", ".xls")
 
@@ -18,18 +18,18 @@ STATISTICAL_FORMATS: Final = {
 """By suffix, the program that writes such files, and the function of pyreadstat that reads them."""
 
 TABLE_SUFFIXES: Final = (*TEXT_SUFFIXES, *WORKBOOK_SUFFIXES, ".parquet", *STATISTICAL_FORMATS)
-"""Of tables whose columns have names."""
+"""The suffixes of tables with named columns."""
 
 HEART_SUFFIX: Final = ".data"
-"""Of the files of the UCI heart disease data, whose columns are known."""
+"""The suffix of the UCI heart disease files, whose columns are known."""
 
 ARRAYS_SUFFIX: Final = ".npz"
-"""Of arrays, which have no columns."""
+"""The suffix of array files, which have no columns."""
 
 DATA_SUFFIXES: Final = (*TABLE_SUFFIXES, ARRAYS_SUFFIX, HEART_SUFFIX)
 
 FOLDER_SUFFIX: Final = "/"
-"""Of a folder of images, once a scenario is loaded; a user may leave it out."""
+"""The suffix of an image folder in a loaded scenario; a user may omit it."""
 
 SOURCE_SUFFIXES: Final = (*DATA_SUFFIXES, FOLDER_SUFFIX)
 
@@ -41,7 +41,7 @@ UNREAD_SUFFIXES: Final = (
     *(".xlsb", ".ods", ".numbers", ".por", ".sas7bcat", ".rds", ".rda", ".rdata", ".feather"),
     *(".pkl", ".npy", ".h5", ".gz", ".zip"),
 )
-"""Of data files that must be converted first."""
+"""The suffixes of data files that must be converted first."""
 
 
 def suffix_of(path: Path) -> str:

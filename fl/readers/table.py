@@ -27,7 +27,7 @@ COLUMN_COUNT_MAX: Final = 10_000
 ROW_COUNT_MAX: Final = 10_000_000
 
 Column = Any
-"""An array of Arrow: it ships no types."""
+"""An Arrow array; pyarrow ships no type hints."""
 BoolArray = npt.NDArray[np.bool_]
 Rows = npt.NDArray[np.int64]
 
@@ -38,15 +38,15 @@ class Table:
 
     path: Path
     names: tuple[str, ...]
-    """One per column, each another."""
+    """The column names, all distinct."""
     columns: tuple[Column, ...]
-    """As many, each with one cell per row."""
+    """The columns, in the order of `names`, each with one cell per row."""
     line_of: Callable[[int], int]
-    """The line of a row, by its number in the file; in a Parquet file the row itself, from 1."""
+    """Maps a row's index in the file to its line number; for Parquet, to its row number from 1."""
     rows: Rows
-    """The numbers that the rows have in the file, from 0."""
+    """The index of each row in the file, from 0."""
     header_line: int = 1
-    """The line of the names; 0 where the file has none."""
+    """The line number of the header; 0 if the file has none."""
     decimal: DecimalSeparator | None = None
     """The scenario's decimal separator, if declared; else each column shows it."""
     separator: str = ""
@@ -56,13 +56,14 @@ class Table:
     categories: frozenset[str] = frozenset()
     """Columns that hold categories, as the file itself says."""
     remarks: tuple[str, ...] = ()
-    """Remarks on skipped content, a sentence each."""
+    """Warnings about skipped content."""
     skipped: Mapping[str, str] = field(default_factory=dict)
     """The columns of the file that cannot be read, such as lists, each with the reason."""
     labels: Mapping[str, ValueLabels] = field(default_factory=dict)
     """The value labels that the file states, by column."""
     codebooks: Mapping[str, Codebook] = field(default_factory=dict)
-    """Those of all sites' files together, once the cells have been read by them."""
+    """The merged codebooks of all sites' files, by column, once they have been applied to the
+    cells."""
     emptied: Mapping[str, ValueLabels] = field(default_factory=dict)
     """By column, the codes whose cells were emptied because their labels mark missing values."""
     missing_ranges: Mapping[str, tuple[MissingRange, ...]] = field(default_factory=dict)
@@ -70,11 +71,11 @@ class Table:
     percentages: Mapping[str, Column] = field(default_factory=dict)
     """For each column with Excel's percent format, its cells as they are shown: `40%` for 0.4."""
     parts: Mapping[str, "Table"] = field(default_factory=dict)
-    """By site, the tables whose rows it stacks; empty if it is one file."""
+    """The per-site tables that were stacked into this one; empty for a single file."""
 
     @property
     def by_site(self) -> Mapping[str, "Table"]:
-        """The table of each file; of a single one the key says nothing."""
+        """The table of each site's file; the key is meaningless if there is only one."""
         return self.parts or {"": self}
 
     @property
@@ -86,11 +87,11 @@ class Table:
         return len(self.rows)
 
     def place(self, row: int) -> str:
-        """Say where a row is: in a text its line, else its number."""
+        """Describe a row's location: its line in a text file, otherwise its number."""
         return f"{'line' if self.separator else 'row'} {self.line_of(int(self.rows[row]))}"
 
     def at(self, row: int, name: str) -> str:
-        """Say where a cell is, for a message."""
+        """Describe a cell's location, for a message."""
         for part in self.parts.values():
             if row < len(part):
                 return part.at(row, name)

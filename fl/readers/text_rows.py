@@ -16,12 +16,12 @@ _STATED: Final = re.compile(rb'"?sep=([^"\r\n])"?[;,\t|]*\r?\n')
 
 
 class Row(NamedTuple):
-    """A row of a file that is not blank."""
+    """A non-blank row of a file."""
 
     line: int
-    """The number of its (last) line."""
+    """The number of the row's last line."""
     end: int
-    """Where the next one begins, in bytes; 0 where the file is no text."""
+    """The byte offset of the next row; 0 if the file is not text."""
     cells: Sequence[str]
 
 

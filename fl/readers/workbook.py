@@ -23,7 +23,7 @@ from .text import format_float, format_names, normalise_text
 from .text_rows import Row
 
 _ROWS_MIN: Final = 10
-"""Rows of a sheet that holds a table, where nothing else tells it from notes."""
+"""The fewest rows for a sheet to count as a table, if nothing else distinguishes it from notes."""
 
 _BARE_DAYS_MAX: Final = 0.01
 """The longest duration, in days, that is recognised without a format of time: 14 minutes."""

@@ -14,7 +14,7 @@ from tclearn.crypto.homomorphic.ckks import CkksKey, CkksParameters
 from .scorer import Floats
 
 TOLERANCE = 0.01
-"""How near a decrypted number is to the true one."""
+"""The largest error of a decrypted number."""
 
 
 def find_exposed(

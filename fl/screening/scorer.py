@@ -18,9 +18,9 @@ from ..errors import SpecError
 from ..models.model import ModelSpec, Weights
 
 LIMIT: Final = 10.0
-"""Features are cut to this many deviations on either side, so that no result overflows."""
+"""Features are clipped to this many standard deviations, so that no result overflows."""
 CURVE_MIN: Final = 0.02
-"""The flattest parabola: a unit that is always on is nearly a line."""
+"""The least curvature of a fitted parabola; a unit that is always active is nearly linear."""
 
 Floats = NDArray[np.float64]
 

@@ -1,4 +1,4 @@
-"""The arithmetic of a vault: a later logistic model scores earlier encrypted visits.
+"""Scores a vault, a store of encrypted patient visits, with a logistic model trained later.
 
 A visit holds raw measurements, because the scaling of a future model is unknown. The researcher
 folds imputation and scaling into the weights instead, so a score is a weighted sum of *terms*.
@@ -59,7 +59,7 @@ class ModelColumn:
     missing: tuple[str, ...] = ()
     """The markers of a missing value."""
     categories: tuple[str, ...] = ()
-    """Those that the model names; none for a numeric column."""
+    """The categories that the model names; empty for a numeric column."""
     limits: bool = False
     unit: str | None = None
     dates: DateOrder | None = None
@@ -68,12 +68,12 @@ class ModelColumn:
 
     @property
     def is_categorical(self) -> bool:
-        """Whether its cells are categories, although the model may name none of them."""
+        """Whether the column is categorical, even if the model names none of its categories."""
         return self.pools or bool(self.categories)
 
     @property
     def rule(self) -> ColumnRule:
-        """How its cells are read; an empty one is always missing."""
+        """The rule for reading the column's cells; an empty cell is always missing."""
         return ColumnRule(MissingValues(("", *self.missing)), self.limits, self.unit, self.dates)
 
     def is_missing_code(self, cell: str) -> bool:

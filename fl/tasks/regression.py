@@ -23,7 +23,7 @@ class Regression(Task):
     """
 
     means: tuple[float, ...] = (0.0,)
-    """Of each target on G."""
+    """The mean of each target on the shared validation set G."""
     deviations: tuple[float, ...] = (1.0,)
     """The standard deviation of each target on G."""
 

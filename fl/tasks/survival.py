@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 PAIRS_MIN: Final = 30
-"""A set with fewer comparable pairs has no score."""
+"""The fewest comparable pairs of patients that a set needs to have a score."""
 _CELLS_MAX: Final = 2**21
 """Rows times groups that are counted at once; each takes some tens of bytes."""
 
@@ -58,7 +58,7 @@ class Survival(Task):
         return targets[:, 1].astype(np.int64)
 
     def loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
-        """The patients at risk are those of the batch."""
+        """Return the Cox loss, with risk sets formed within the batch."""
         from torch import searchsorted
 
         times, order = targets[:, 0].sort(descending=True, stable=True)

@@ -1,4 +1,4 @@
-"""Local training: a hospital's model has the same bits whether it trains alone or beside others.
+"""Local training. A hospital's model is bit-identical whether trained alone or in a batch.
 
 Start with `learning.learn`. It trains small classifiers side by side in `kernel`, and other models
 one by one in `by_autograd`. `baselines` trains without a coalition, for comparison. `numerics` and

@@ -1,12 +1,15 @@
-"""Training without a coalition: on G, at each hospital without and with G, and on pooled data.
+"""Baselines without a coalition: on shared data, at each hospital alone, and on pooled data.
 
-Every hospital knows G and can train on it. A coalition therefore adds value only above *local with
-G*, and a defence that ends below it is worse than leaving the coalition.
+Every hospital knows the shared validation set G and can train on it. A coalition therefore adds
+value only above the baseline *local with G*, and a defence that ends below it is worse than leaving
+the coalition.
 
-A hospital outside the coalition casts no vote, so it also trains on its L, and a site keeps the
-patients that it would have given to G. Nor is it bound to the coalition's settings. Those may give
-a noisy or overfitted model without averaging, and the coalition would then seem to gain more than
-it does. Each baseline is therefore tuned on its own rows, by one of the ways in `Method`.
+A hospital outside the coalition casts no vote, so it also trains on its local validation set L. A
+site also keeps the patients that it would have given to G.
+
+Nor is such a hospital bound to the coalition's settings. Without averaging, these may give a noisy
+or overfitted model, which would exaggerate the coalition's gain. Each baseline is therefore tuned
+on its own rows; see `Method`.
 """
 
 import itertools
@@ -63,14 +66,15 @@ class Method(Enum):
     """How the model of a baseline is trained."""
 
     LINEAR_FIT = auto()
-    """To convergence, with a cross-validated penalty."""
+    """Fit a linear model to convergence, with a cross-validated penalty."""
     HOLD_OUT = auto()
-    """With the scenario's rate and rounds, unless one fold shows lower ones to be better."""
+    """Use the scenario's learning rate and rounds, unless a held-out fold favours lower values."""
     VALIDATION_SETS = auto()
-    """Other sets choose the rate and the last round, as for the pooled model of release 0.7.0."""
+    """Choose the learning rate and last round on separate sets, as for the pooled model of old
+    runs."""
     UNTUNED = auto()
-    """With the scenario's rate, for all rounds: a policy, a hospital with nearly one class, and the
-    baselines of earlier releases."""
+    """Use the scenario's learning rate for all rounds. This applies to a dosing policy, to a
+    hospital with almost only one class, and to old runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,9 +86,9 @@ class Learner:
     parts: Sequence[Samples]
     """The sets on which the model trains."""
     method: Method
-    """How it is trained."""
+    """How the model is trained."""
     validation: Sequence[Samples] = ()
-    """The sets that choose its learning rate and its last round, if any do."""
+    """The sets on which the learning rate and the last round are chosen; may be empty."""
     served_counts: NDArray[np.intp] | None = None
     """The rows of each class in the population on which a linear fit is scored, to correct its
     intercepts; None for no correction."""

@@ -26,11 +26,11 @@ LOW_RATE_FACTOR: Final = 0.1
 """The multiple of the scenario's learning rate in a second trial, and in a cool-down."""
 _RATE_FACTORS: Final = (1.0, LOW_RATE_FACTOR)
 TRIAL_ROWS_MIN: Final = 8
-"""A model with fewer rows beside its validation rows keeps the scenario's rate and rounds."""
+"""The fewest training rows for tuning; with fewer, the scenario's rate and rounds are used."""
 PATIENCE_ROUNDS: Final = 5
 """A trial goes on for at least this many rounds after its lowest validation loss."""
 _PATIENCE_STEPS: Final = 50
-"""If an epoch has few batches, a trial waits for so many steps, or for half of its rounds."""
+"""If an epoch has few batches, a trial waits for this many steps, or for half of its rounds."""
 _LATE_ROUNDS: Final = 3
 """The number of final rounds by which a trial is judged; a single one may be a bad step."""
 
@@ -40,15 +40,15 @@ class Trainee:
     """A model in training."""
 
     weights: torch.Tensor
-    """Its latest weights, float32[n_params]."""
+    """The latest weights, float32[n_params]."""
     samples: Samples
-    """Its training set."""
+    """The training set."""
     key: int
-    """Its random key, to which each round adds its number."""
+    """The random key, to which each round adds its number."""
     learning_rate: float
     """The rate that replaces that of the scenario."""
     round_count: int
-    """The most rounds for which it trains."""
+    """The maximum number of rounds."""
     memory: LoopMemory = field(default_factory=LoopMemory, init=False)
     """What a user's loop keeps between its rounds."""
 

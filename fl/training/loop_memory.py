@@ -1,4 +1,4 @@
-"""What a user's training loop knows of its hospital: the name, and the state of earlier rounds."""
+"""The context of a custom training loop: its hospital's name, and state from earlier rounds."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -17,7 +17,7 @@ Loss: TypeAlias = Callable[[Array], tuple[float, Array]]
 """From outputs [models, outputs, rows] to the summed loss of all models, and its gradient."""
 
 _ITERATIONS_MAX: Final = 500
-"""Of L-BFGS, and of the conjugate gradients within one Newton step."""
+"""The iteration limit of L-BFGS, and of conjugate gradients within one Newton step."""
 _CURVATURE: Final = 0.1
 """A typical second derivative of one row's loss. It affects only the speed of convergence."""
 _NEWTON_STEPS_MAX: Final = 100
@@ -39,11 +39,11 @@ class Point:
     value: float
     """The penalised loss."""
     gradient: Array
-    """Its gradient by the coefficients."""
+    """The gradient of `value` with respect to the coefficients."""
     outputs: Array
     """[models, outputs, rows]."""
     errors: Array
-    """The gradient of the loss by the outputs."""
+    """The gradient of the loss with respect to the outputs."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -84,14 +84,14 @@ class Objective:
 
 @dataclass(frozen=True, slots=True)
 class Solver:
-    """A method, with its tolerances: the share of the objective that is not worth another step."""
+    """An optimiser and its tolerances, which are relative to the objective's value."""
 
     minimise: Callable[[Objective, Array, float], Array]
     """From an objective, a start and a tolerance to the best coefficients."""
     search_tolerance: float
-    """While penalties are compared, where rough fits suffice."""
+    """The tolerance while penalties are compared, where rough fits suffice."""
     final_tolerance: float
-    """For the model that is kept."""
+    """The tolerance for the final model."""
 
 
 def _minimise_by_lbfgs(objective: Objective, start: Array, tolerance: float) -> Array:
@@ -167,6 +167,6 @@ def _descend(objective: Objective, point: Point, step: Array) -> Point | None:
 
 LBFGS: Final = Solver(_minimise_by_lbfgs, search_tolerance=1e-5, final_tolerance=1e-8)
 NEWTON: Final = Solver(_minimise_by_newton, search_tolerance=1e-8, final_tolerance=1e-22)
-"""Its final error must be far below the grid, because processors may take different paths: equally
-frequent categories have no unique principal axes. At 1e-24, rounding keeps some fits from ending.
-"""
+"""Newton's method. Its final error must be far below the rounding grid, because processors may take
+different paths: equally frequent categories have no unique principal axes. At a tolerance of 1e-24,
+rounding keeps some fits from ending."""

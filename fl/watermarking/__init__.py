@@ -1,1 +1,1 @@
-"""Watermarks in models and in data that leave a hospital."""
+"""Watermarks and signatures for the models and data that leave a hospital."""
