@@ -40,7 +40,7 @@ class RuleTolerance(NamedTuple):
     """The fewest updates that must arrive for the rule to keep this f."""
 
     def describe(self, declared: int) -> str:
-        """Say how the rule falls short of the declared f."""
+        """Explain how the rule falls short of the declared f."""
         return (
             f"{self.rule} gets {self.row_count} of the {count_rows_min(self.rule, declared)} rows "
             f"that declared_faulty {declared} needs, and tolerates {self.faulty}"

@@ -107,13 +107,13 @@ def read_npz(
     """Read an `.npz` file, or one of each site.
 
     Args:
-        files: By site; of a single file the key says nothing.
+        files: By site; the key is ignored if there is only one.
         name: The name of the data set.
         merge: Sites that are one, by the name that they get.
         time_series: Whether three axes are [n, steps, channels], and not grey images.
 
     Raises:
-        DataError: One sentence with the file, the member and the remedy.
+        DataError: Names the file, the member and the remedy.
     """
     parts: list[_Part] = []
     site_arrays: list[_Array] = []

@@ -2,7 +2,7 @@
 
 WDBC: Street, Wolberg and Mangasarian, "Nuclear feature extraction for breast tumor diagnosis",
 1993. Heart disease: Janosi, Steinbrunn, Pfisterer and Detrano, UCI Machine Learning Repository,
-1988; its `processed.*.data` are read as they are, and are no part of this program.
+1988; its `processed.*.data` are read as they are, and are not part of this program.
 """
 
 from functools import cache

@@ -40,11 +40,11 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
 
     Args:
         name: The name of the data set.
-        tables: By site; of a single one the key says nothing.
+        tables: By site; the key is ignored if there is only one.
         spec: The roles of their columns.
 
     Raises:
-        DataError: One sentence with the file, the line and the column of the first problem.
+        DataError: Names the file, the line and the column of the first problem.
     """
     first = next(iter(tables.values()))
     check_named(tables, spec)

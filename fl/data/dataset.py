@@ -154,7 +154,7 @@ class Dataset:
     pixel_max: int = 1
     """The divisor of the measurements: 255 for bytes of images."""
     remarks: tuple[str, ...] = ()
-    """Remarks on input that was skipped in the files, one sentence each."""
+    """Warnings about input that was skipped in the files."""
     marker_remarks: tuple[str, ...] = field(default=(), kw_only=True)
     """The remarks on missing values. They quote no patient's cell, so results can store them."""
     rules: Mapping[int, ColumnRule] = field(default_factory=dict)

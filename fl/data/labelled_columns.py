@@ -146,7 +146,7 @@ def _keep_second_class(codings: list[_Coding], spec: TableSpec) -> list[_Coding]
 
 
 def _explain_numbers(codings: Sequence[_Coding], name: str, spec: TableSpec) -> str:
-    """Say why value labels cannot stand for a column, as in a measurement; empty if they can."""
+    """Explain why value labels cannot replace a column's values; empty if they can."""
     for coding in codings:
         if coding.numbers:
             return f"{coding.numbers[0]} has no value label in {coding.file}"
@@ -194,7 +194,7 @@ def _needs_labels(codings: Sequence[_Coding], name: str, spec: TableSpec) -> boo
 
 
 def _find_other_code(codings: Sequence[_Coding]) -> str:
-    """Say which label has different codes in two files; empty if none has."""
+    """Explain which label has different codes in two files; empty if none has."""
     known: dict[str, tuple[set[str], str]] = {}
     for coding in codings:
         own: dict[str, set[str]] = {}
@@ -209,7 +209,7 @@ def _find_other_code(codings: Sequence[_Coding]) -> str:
 
 
 def _find_other_label(codings: Sequence[_Coding]) -> str:
-    """Say which code has different labels in two files, be it a translation; empty if none has."""
+    """Describe a code whose labels differ between two files, even by language; empty if none."""
     known: dict[str, tuple[str, str]] = {}
     for coding in codings:
         for code, label in coding.meanings.items():

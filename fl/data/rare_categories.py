@@ -41,7 +41,7 @@ def _are_phrases(texts: Sequence[str]) -> bool:
 
 
 def describe_pooling(columns: Sequence[str], *, in_g: bool) -> str:
-    """Say which columns have pooled categories; `in_g` if only the patients of G were counted."""
+    """List the columns with pooled categories; `in_g` if only the patients of G were counted."""
     rare = f"{_RARE} in G" if in_g else _RARE
     return f'{", ".join(columns)}: {rare} are pooled as "other", so that no export names them'
 

@@ -180,7 +180,7 @@ def _other_columns(tables: Sequence[Table], spec: TableSpec) -> Iterator[Measure
 
 
 def _warn_of_placeholder(tables: Sequence[Table], name: str, patients: Labels) -> Iterator[str]:
-    """Remark on an id with far more rows than any other, such as 0 or 99999."""
+    """Warn about an id with far more rows than any other, such as 0 or 99999."""
     counts = np.bincount(patients, minlength=2)
     second, most = np.partition(counts, -2)[-2:]
     if most >= _PLACEHOLDER_FACTOR * second:
@@ -192,7 +192,7 @@ def _warn_of_placeholder(tables: Sequence[Table], name: str, patients: Labels) -
 
 
 def _warn_of_shared_ids(tables: Sequence[Table], name: str, gaps: MissingValues) -> Iterator[str]:
-    """Remark on ids that several files have: a patient of two hospitals, or a coincidence."""
+    """Warn about ids that several files have: a patient of two hospitals, or a coincidence."""
     if len(tables) > 1 and (count := count_shared_codes([t.cells(name) for t in tables], gaps)):
         yield (
             f"{name}: {count} ids occur in several files, and count as different patients; if they "

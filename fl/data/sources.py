@@ -43,14 +43,14 @@ def read_described(
     """Read a data set with the tables that it is made of, and what is known of their columns.
 
     Args:
-        files: Files or folders by site; of a single one the key says nothing.
+        files: Files or folders by site; the key is ignored if there is only one.
         spec: The roles of the columns; None for arrays and known data sets.
         image_size: The size that image files are brought to; by default it follows from them.
         semantics: The rules by which images and masks are read.
         time_series: Whether arrays are [n, steps, channels].
 
     Raises:
-        DataError: One sentence with the file, the line and the column of the first problem.
+        DataError: Names the file, the line and the column of the first problem.
     """
     public = {} if spec is None else spec.public
     dataset, tables, spec = _read_by_suffix(files, spec, image_size, semantics, time_series)

@@ -65,7 +65,7 @@ class FrozenOutputs:
         self._roundings: dict[Hashable, bytes | None] = {}
         """The result of `probe_rounding`, by kind of call and size of batch."""
         self._outputs: dict[Hashable, torch.Tensor] = {}
-        """Of batches and of single rows. Callers get copies, and only `clear` removes any."""
+        """Cached outputs of batches and rows. Callers get copies, and only `clear` removes any."""
         self._kept_bytes = 0
         """The size of `_outputs`, at most `KEPT_BYTES_MAX`."""
         self._is_inside_part = False

@@ -55,7 +55,7 @@ def digest_tensor(tensor: torch.Tensor) -> bytes:
 
 
 def digest_settings(part: nn.Module) -> bytes | None:
-    """Return a digest of all layers' modes, attributes and hooks; None if one is no plain value."""
+    """Hash all layers' modes, attributes and hooks; None unless all are plain values."""
     settings = [dict(_list_settings(layer)) for layer in part.modules()]
     file = io.BytesIO()
     try:
@@ -136,7 +136,7 @@ class _Recorder(TorchFunctionMode):
         self.is_row_wise = True
         """Whether all calls were of the functions in `_ROW_WISE`."""
         self._inputs = {id(tensor): tensor for tensor in inputs}
-        """By id. Holding them keeps their ids from being reused."""
+        """The tracked tensors by id. Holding them keeps their ids from being reused."""
         self._results = weakref.WeakValueDictionary[int, torch.Tensor]()
         """The returned tensors that something still refers to, by id."""
 

@@ -18,7 +18,7 @@ class LogitsSequential(nn.Sequential):
     """A sequence of modules that takes features of any type, and passes on logits alone."""
 
     takes_integers = False
-    """Whether its modules need int64, as for token ids."""
+    """Whether the modules need int64 inputs, as for token ids."""
 
     def forward(self, features: torch.Tensor) -> torch.Tensor:
         """Return the logits of the last module."""

@@ -90,7 +90,7 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
 
 
 def find_fault(net: Net, rows: torch.Tensor) -> str | None:
-    """Say why hospitals could not agree on the outputs of a net, on whichever path it takes."""
+    """Explain why hospitals could not agree on the outputs of a net, on whichever path it takes."""
     weights = change_weights(net.start(net.template.seed), 0)
     with torch.no_grad():
         together = net.scores(weights, rows)

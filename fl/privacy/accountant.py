@@ -57,13 +57,15 @@ def group_epsilon(
     if rows > GROUP_ROWS_MAX:
         return None
     library, counts = _import_library(), list(range(rows + 1))
-    chances = [math.comb(rows, k) * sampling**k * (1 - sampling) ** (rows - k) for k in counts]
+    probabilities = [
+        math.comb(rows, k) * sampling**k * (1 - sampling) ** (rows - k) for k in counts
+    ]
     # The grid grows with the losses, or it would take minutes; a coarse grid only overstates them.
     interval = min(5 * _INTERVAL * (rows / noise) * max(rows / noise, 1), 100.0)
     accountant = library.pld.PLDAccountant(value_discretization_interval=interval)
     with np.errstate(all="ignore"):
         accountant.compose(
-            library.dp_event.MixtureOfGaussiansDpEvent(noise, counts, chances), steps
+            library.dp_event.MixtureOfGaussiansDpEvent(noise, counts, probabilities), steps
         )
         epsilon = float(accountant.get_epsilon(delta))
     return math.ceil(epsilon * 10) / 10 if math.isfinite(epsilon) else None

@@ -12,7 +12,7 @@ import pyarrow as arrow
 
 
 def text_array(texts: Iterable[str]) -> Any:
-    """As ``arrow.array(texts, arrow.string())``."""
+    """Like ``arrow.array(texts, arrow.string())``."""
     encoded = [text.encode() for text in texts]
     offsets = np.cumsum([0, *map(len, encoded)], dtype=np.int64)
     buffers = [None, arrow.py_buffer(offsets), arrow.py_buffer(b"".join(encoded))]
@@ -20,7 +20,7 @@ def text_array(texts: Iterable[str]) -> Any:
 
 
 def mask_array(rows: npt.NDArray[np.bool_]) -> Any:
-    """As ``arrow.array(rows)``."""
+    """Like ``arrow.array(rows)``."""
     bits = arrow.py_buffer(np.packbits(rows, bitorder="little"))
     return arrow.Array.from_buffers(arrow.bool_(), len(rows), [None, bits])
 

@@ -109,7 +109,7 @@ def match_loosely(name: str, texts: Iterable[str]) -> list[str]:
 
 
 def remark_on_merges(name: str, texts: Collection[str]) -> Iterator[str]:
-    """Say that a column has both `N` and `N.0`."""
+    """Explain that a column has both `N` and `N.0`."""
     suffixed = [text for text in texts if text.endswith(".0") and _WHOLE.fullmatch(text)]
     present = set(texts) if suffixed else set()
     if merged := [text for text in suffixed if text[:-2] in present]:
@@ -128,7 +128,7 @@ def match_categories(
 ) -> dict[str, str]:
     """Return the category of a trained model that each text means; unknown texts are left out.
 
-    A text that is no category matches one that differs in case, in the spelling of a truth, or
+    A text that is not a category matches one that differs in case, in the spelling of a truth, or
     by zeros that the text has lost.
 
     Args:

@@ -65,7 +65,7 @@ def parse_dates(column: Column, order: DateOrder) -> Floats:
 
 
 def parse_date(text: str, order: DateOrder) -> float:
-    """Return days since 1970, or NaN if the text is no date; the order decides ambiguous ones."""
+    """Return days since 1970, or NaN if the text is not a date; the order resolves ambiguity."""
     if _ISO.match(text):
         with suppress(ValueError):
             time = datetime.fromisoformat(text)

@@ -48,7 +48,7 @@ def read_delimited(
     is that of `drop_non_data`.
 
     Raises:
-        DataError: One sentence with the file and the line of the first problem.
+        DataError: Names the file and the line of the first problem.
     """
     data = as_utf8(path, read_bytes(path), encoding)
     body = _best_split(_Body.candidates(path, data, _SEPARATORS), label)
@@ -107,7 +107,7 @@ class _Body(TextRows):
             raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; use fewer")
 
     def _regular(self, width: int) -> Sequence[Column] | None:
-        """Return the columns as Arrow reads them; None where a row is no plain one."""
+        """Return the columns as Arrow reads them; None if a row is irregular."""
         quotes = self.data.find(b'"', self.start) >= 0
         if quotes and self.data.count(b'"', self.start) % 2:
             return None  # Arrow would read the rest of the file as one cell

@@ -74,7 +74,7 @@ def _decode(path: Path, data: bytes, encoding: str) -> bytes:
 
 
 def _advise(path: Path, data: bytes, start: int) -> str:
-    """Say which byte is no UTF-8, and how a word of the file reads in each likely code page."""
+    """Explain which byte is not UTF-8, and how a word reads in each likely code page."""
     line = data.count(b"\n", 0, start) + 1
     where = f"{path}, line {line}: byte 0x{data[start]:02x} is not UTF-8"
     readings = show_likely_readings(data).items()

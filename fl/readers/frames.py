@@ -97,7 +97,7 @@ def _as_cells(value: Any) -> Iterable[object]:
 
 
 def _iter_cells(column: Column) -> Iterator[object]:
-    """Yield the cells of a file's column; unlike a frame's NaN, an empty one is no category."""
+    """Yield the cells of a file's column; unlike a frame's NaN, an empty one is not a category."""
     yield from ("" if cell is None else cell for cell in column.to_pylist())
 
 

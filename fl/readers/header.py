@@ -96,7 +96,7 @@ def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:
 
 
 def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
-    """Return the names that the first two rows give together; none if they are no header."""
+    """Return the names that the first two rows give together; none if they are not a header."""
     has_numbers = [any(map(looks_like_number, _filled(row))) for row in rows[:3]]
     if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:
         return ()

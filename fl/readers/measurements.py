@@ -143,7 +143,7 @@ def list_marked_days(gaps: MissingValues, order: DateOrder) -> list[float]:
 def _refuse_new_cell(
     table: Table, name: str, row: int, numbers: Numbers, rule: ColumnRule
 ) -> NoReturn:
-    """Say what a trained model expects of a cell; no key of a scenario can change that any more."""
+    """Explain what a trained model expects of a cell, which no scenario key can change."""
     where, text = table.at(row, name), str(table.cells(name)[row].as_py())
     if numbers.unclear[row]:
         raise DataError(
@@ -219,7 +219,7 @@ def _refuse(
 
 
 def _advise_on_separator(table: Table, column: Column) -> str:
-    """Say why nothing settles an ambiguous number, and what would."""
+    """Explain why nothing settles an ambiguous number, and what would."""
     if table.decimal is None:
         return '; set the decimal separator: data.decimal: "." or ","'
     row = find_contradiction(column, table.decimal)  # None if such cells have a unit or a limit
@@ -231,7 +231,7 @@ def _advise_on_separator(table: Table, column: Column) -> str:
 
 
 def _advise(column: Column, is_word: BoolArray) -> str:
-    """Say what to do with a column of words: categories repeat, and notes or names hardly do."""
+    """Suggest how to treat a column of words: categories repeat, notes and names rarely do."""
     counts = to_numpy(column.filter(mask_array(is_word)).value_counts().field("counts"), np.int64)
     rare = counts[counts < CATEGORY_SIZE_MIN]
     if len(rare) > CODES_MAX and 4 * rare.sum() > counts.sum():
@@ -260,13 +260,13 @@ def typed_numbers(column: Column) -> Floats:
 
 
 def describe_ambiguity(text: str) -> str:
-    """Say which two numbers a text may be."""
+    """Explain which two numbers a text may be."""
     one, other = text.replace(",", "."), text.replace(",", "").replace(".", "")
     return f"{quote_cell(text)} may be {one} or {other}"
 
 
 def parse_unit(text: str) -> str:
-    """Return the unit after a number; empty if it is no number with a unit."""
+    """Return the unit after a number; empty if it is not a number with a unit."""
     match = _WITH_UNIT.fullmatch(text)
     return match.group(2).strip() if match else ""
 
@@ -281,7 +281,7 @@ def _of_date(text: str, name: str, orders: list[str]) -> str:
 
 
 def refuse_missing(where: str, text: str) -> NoReturn:
-    """Say that a value is missing, and how it is declared."""
+    """Explain that a value is missing, and how it is declared."""
     problem = f"the value is missing ({quote_cell(text)})" if text else "the cell is empty"
     raise DataError(f'{where}: {problem}; add "{text}" to data.missing.values to have it imputed')
 

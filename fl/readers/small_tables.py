@@ -32,7 +32,7 @@ def read_rows(
     """Return the rows of a file that hold something; the header chooses separator or sheet.
 
     Raises:
-        DataError: The file is no table, or has more than `rows_max` rows. No message quotes a cell.
+        DataError: The file is not a table, or has over `rows_max` rows. No message quotes a cell.
     """
     if suffix_of(path) in WORKBOOK_SUFFIXES:
         return _read_sheet(path, rate_header, rows_max)

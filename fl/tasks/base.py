@@ -71,7 +71,7 @@ class Task(ABC):
         """Return the mean loss of a batch; equal arguments give equal results."""
 
     def unseeded_loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
-        """As `loss`, but a random one draws anew, so the caller must seed the global generators."""
+        """Like `loss`, but a random loss is redrawn; the caller must seed the global generators."""
         return self.loss(outputs, targets)
 
     def fit(self, targets: Targets) -> "Task":

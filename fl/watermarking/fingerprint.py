@@ -29,10 +29,10 @@ def add_fingerprint(weights: Weights, key: bytes, member: NodeId) -> Weights:
     """Return a member's copy of the recorded model; `key` is the distributor's secret."""
     names = sorted(weights)
     sizes = [weights[name].numel() for name in names]
-    chosen = torch.from_numpy(signs(key, _PURPOSE, member, sum(sizes))).float()
+    member_signs = torch.from_numpy(signs(key, _PURPOSE, member, sum(sizes))).float()
     return {
         name: weights[name] + STRENGTH * _scale(weights[name]) * part.view_as(weights[name])
-        for name, part in zip(names, torch.split(chosen, sizes), strict=True)
+        for name, part in zip(names, torch.split(member_signs, sizes), strict=True)
     }
 
 

@@ -31,7 +31,7 @@ class Leaf:
     """One row of a file."""
 
     name: str
-    """Its location, for messages."""
+    """The location, for messages."""
     value: Digest
     """The Merkle leaf hash of the row's bytes."""
 

@@ -47,13 +47,13 @@ def mark_table(values: Floats, digits: NDArray[np.int64], key: bytes, destinatio
     Raises:
         DataError: No column contains measurements.
     """
-    chosen = measured_columns(values)
-    chosen_signs = signs(key, _PURPOSE, destination, values.size).reshape(values.shape)
-    moved = chosen_signs * STRENGTH * _scale(values)
+    is_marked = measured_columns(values)
+    secret_signs = signs(key, _PURPOSE, destination, values.size).reshape(values.shape)
+    moved = secret_signs * STRENGTH * _scale(values)
     unit = 10.0**-digits
     dither = np.random.default_rng(list(key + destination.encode())).random(values.shape)
     rounded = np.floor((values + moved) / unit + dither) * unit
-    return np.where(chosen, np.round(rounded, 12), values)
+    return np.where(is_marked, np.round(rounded, 12), values)
 
 
 def trace_table(
@@ -70,17 +70,17 @@ def trace_table(
     Raises:
         DataError: No column contains measurements, or the suspect has none of them.
     """
-    chosen = measured_columns(original) & np.isfinite(suspect).any(0)
-    if not chosen.any() or not len(suspect):
+    is_marked = measured_columns(original) & np.isfinite(suspect).any(0)
+    if not is_marked.any() or not len(suspect):
         raise DataError("the suspect table has none of the measurements of the original")
     scale = _scale(original)
     original_scaled, suspect_scaled = (
-        np.nan_to_num((each / scale)[:, chosen]) for each in (original, suspect)
+        np.nan_to_num((each / scale)[:, is_marked]) for each in (original, suspect)
     )
     _, rows = cKDTree(original_scaled).query(suspect_scaled)
     off = np.zeros(original.shape)
-    off[np.ix_(rows, chosen)] = 0
-    np.add.at(off, rows, np.nan_to_num((suspect - original[rows]) / scale) * chosen)
+    off[np.ix_(rows, is_marked)] = 0
+    np.add.at(off, rows, np.nan_to_num((suspect - original[rows]) / scale) * is_marked)
     values = np.clip(off, -STRENGTH, STRENGTH).ravel()
     return tuple(match(name, values, key, _PURPOSE, len(destinations)) for name in destinations)
 

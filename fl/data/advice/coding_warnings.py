@@ -95,7 +95,7 @@ def warn_of_codings(classes: Counts) -> Iterator[str]:
 
 
 def warn_of_sites(names: Counts) -> Iterator[str]:
-    """Say which sites use none of the categories of the others, in any spelling."""
+    """Explain which sites use none of the categories of the others, in any spelling."""
     keys = {site: set(map(fold_text, own)) for site, own in names.items() if own}
     site_counts = Counter(key for own in keys.values() for key in own)
     odd_sites = [site for site, own in keys.items() if all(site_counts[key] == 1 for key in own)]

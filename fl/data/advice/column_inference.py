@@ -238,13 +238,13 @@ def infer_image_roles(table: Table, declared: TableSpec, task: str | None = None
 
 
 def _remark_on_possible_fold(table: Table, name: str, spec: TableSpec) -> Iterator[str]:
-    """Remark on a feature such as `train`. It stays, since it may be the treatment."""
+    """Warn about a feature such as `train`. It stays, since it may be the treatment."""
     if may_be_fold(name, read_names(table.cells(name)[:SAMPLE_ROWS], spec.gaps(name)).texts):
         yield f"{name!r} is a feature: if it marks the test rows, name them under data.test"
 
 
 def _remark_on_unused_folds(table: Table, spec: TableSpec) -> Iterator[str]:
-    """Say which part of a table's own split is not followed."""
+    """Explain which part of a table's own split is not followed."""
     for name in table.names:
         if not has_few_values(table, name, spec):
             continue
@@ -286,7 +286,7 @@ def _with_markers(table: Table, declared: TableSpec, remarks: list[str]) -> Tabl
 
 
 def _words(column: Column) -> list[str]:
-    """Return the texts of a column that are no numbers; the empty one for a missing value."""
+    """Return the texts of a column that are not numbers; a missing value is empty."""
     if not is_text(column):
         return [""] if to_mask(column.is_null(nan_is_null=True)).any() else []
     others = column.filter(compute.invert(compute.match_substring_regex(column, r"^[+-]?[.,]?\d")))
@@ -363,7 +363,7 @@ def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
 
 
 def _remark_on_positive(table: Table, spec: TableSpec, declared: TableSpec) -> Iterator[str]:
-    """Say that neither the labels nor the codes of an outcome have shown its positive class."""
+    """Explain that neither the labels nor the codes of an outcome have shown its positive class."""
     codebook = table.files[0].codebooks.get(spec.label)
     if codebook is None or spec.positive_class == declared.positive_class:
         return

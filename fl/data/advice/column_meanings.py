@@ -123,7 +123,7 @@ def _is_fold(name: str, texts: Collection[str]) -> bool:
 
 
 def non_feature_reason(name: str, texts: Collection[str], row_count: int) -> str:
-    """Say why a column is no measurement of a patient; empty if it may be one.
+    """Explain why a column is not a measurement of a patient; empty if it may be one.
 
     Args:
         name: The column.

@@ -42,7 +42,7 @@ SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 888
 def warn_of_numbers(
     name: str, column: Measurements, by_site: Mapping[str, Rows]
 ) -> Iterator[Remark]:
-    """Say what looks odd in numbers.
+    """Explain what looks odd in numbers.
 
     Args:
         name: The column.
@@ -67,7 +67,7 @@ def warn_of_numbers(
 
 
 def _warn_of_id(name: str, numbers: Measurements, distinct_count: int) -> str:
-    """Say why whole numbers may identify rows or patients; empty if nothing suggests it."""
+    """Explain why whole numbers may identify rows or patients; empty if nothing suggests it."""
     if distinct_count == len(numbers):
         if _counts_rows(numbers):
             return _ROW_COUNTER
@@ -101,7 +101,7 @@ def find_row_counters(dataset: Dataset) -> Iterator[str]:
 def warn_of_target(
     name: str, column: Measurements, by_site: Mapping[str, Rows]
 ) -> Iterator[Remark]:
-    """Say what looks odd in a target, given the rows of each site."""
+    """Explain what looks odd in a target, given the rows of each site."""
     values, counts = np.unique(column, return_counts=True)
     if len(values) == 1:
         yield Remark("has one value in all rows")
@@ -117,7 +117,7 @@ def _warn_of_values(
     by_site: Mapping[str, Rows],
     advice: str = "",
 ) -> Iterator[Remark]:
-    """Remark on placeholders, with further `advice`, and on the units of the other values."""
+    """Warn about placeholders, with further `advice`, and on the units of the other values."""
     doubt = "far from all others: if that marks a missing value"
     for value, count in placeholders.items():
         setting = f"data.missing.where: {{{name}: {value:g}}}"
@@ -173,7 +173,7 @@ def _compare_numbers(
 def compare_categories(
     column: Measurements, names: Sequence[str], by_site: Mapping[str, Rows]
 ) -> Iterator[Remark]:
-    """Remark on sites with other categories, given the number of each row's category."""
+    """Warn about sites with other categories, given the number of each row's category."""
     codes = {site: column[rows] for site, rows in by_site.items()}
     if remark := remark_on_categories(_count_values(codes, names.__getitem__)):
         yield remark
@@ -199,7 +199,7 @@ def group_rows_by_site(dataset: Dataset) -> Mapping[str, Rows]:
 
 
 def warn_of_categories(names: Sequence[str]) -> Iterator[str]:
-    """Say what looks odd in the names of categories."""
+    """Explain what looks odd in the names of categories."""
     yield from _spellings(names, "categories")
     numbers = [name for name in names if as_number(name) is not None]
     if len(numbers) > CODES_MAX and len(numbers) > len(names) / 2:
@@ -213,7 +213,7 @@ def warn_of_categories(names: Sequence[str]) -> Iterator[str]:
 
 
 def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:
-    """Remark on classes that may be a code for an unknown outcome, or a typing error."""
+    """Warn about classes that may be a code for an unknown outcome, or a typing error."""
     words = set(map(fold_text, counts))
     has_yes_and_no = bool(words & YES and words & NO)
     for name, count in counts.items():
@@ -237,7 +237,7 @@ def warn_of_positive(classes: Sequence[str]) -> Iterator[str]:
 
 
 def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
-    """Remark on sites that may be one."""
+    """Warn about site names that may denote the same site."""
     return _spellings(names, "sites")
 
 

@@ -101,7 +101,7 @@ class ColumnDictionary:
     entries: tuple[ColumnSummary, ...]
     """The columns in the order of the file; for images, only the outcome."""
     remarks: tuple[str, ...]
-    """Remarks on input that was skipped in the files, one sentence each."""
+    """Warnings about input that was skipped in the files."""
     events: "EventCounts | None" = None
     """How the event column of a survival table was read."""
 

@@ -28,7 +28,7 @@ TRAITS_MIN: Final = 2
 def warn_of_patient_column(
     columns: Mapping[str, Measurements], candidates: Iterable[str], sites: Labels
 ) -> Iterator[str]:
-    """Remark on the candidate that looks most like the ids of patients with several rows."""
+    """Warn about the candidate that looks most like the ids of patients with several rows."""
     traits = {name: _find_traits(name, columns, sites) for name in candidates}
     name = max(traits, key=lambda each: len(traits[each]), default="")
     if len(traits.get(name, ())) >= TRAITS_MIN:

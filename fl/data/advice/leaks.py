@@ -23,7 +23,7 @@ _IMPLYING_ROWS_MIN: Final = 20
 
 
 def warn_of_leak(dataset: Dataset, index: int) -> Iterator[str]:
-    """Remark on a feature that predicts a class alone, or else has a value that implies one."""
+    """Warn about a feature that predicts a class alone, or else has a value that implies one."""
     column = np.asarray(dataset.measurements[:, index], np.float64)
     categories = dataset.categories.get(index, ())
     rows = np.unique(np.linspace(0, len(column) - 1, min(len(column), _ROWS_MAX)).astype(np.int64))

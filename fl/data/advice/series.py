@@ -26,7 +26,7 @@ def read_channels(dataset: Dataset) -> Iterator[tuple[str, Measurements]]:
 
 
 def warn_of_series(dataset: Dataset) -> Iterator[str]:
-    """Remark on exchanged axes, or else on the values of each channel."""
+    """Warn about exchanged axes, or else on the values of each channel."""
     channels, steps = dataset.image_shape
     if _has_exchanged_axes(dataset):
         yield (

@@ -1,6 +1,6 @@
 """Tells by its values which column may name the sites, whatever the column is called.
 
-Sex and diagnosis form large groups too, so that alone is no sign. They also need one of these:
+Sex and diagnosis form large groups too, so that alone proves nothing. They also need one of these:
 
 - values such as `Hospital A`;
 - blocks of rows, some of which lack columns that others have;
@@ -30,7 +30,7 @@ _RECORDED_MIN: Final = 0.9
 """The smallest share of rows with a value for a column to count as recorded at a site."""
 _UNRECORDED_MAX: Final = 0.1
 _STRAY_SHARE_MAX: Final = 0.02
-"""Of the rows in which a column varies, the share that may differ from their site by mistake."""
+"""The share of a column's varying rows that may differ from their site by mistake."""
 
 
 def find_site_traits(dataset: Dataset) -> Iterator[str]:
@@ -59,7 +59,7 @@ def warn_of_site_column(
     candidates: Mapping[str, Sequence[str]],
     patients: Labels | None,
 ) -> Iterator[str]:
-    """Remark on the first candidate that looks like the sites; each comes with its texts."""
+    """Warn about the first candidate that looks like the sites; each comes with its texts."""
     for name, texts in candidates.items():
         if reason := _find_sign(columns[name], texts, columns, patients):
             yield f"{name!r} may name the sites, because {reason}: if so, name it under data.site"
@@ -72,7 +72,7 @@ def _find_sign(
     columns: Mapping[str, Measurements],
     patients: Labels | None,
 ) -> str:
-    """Say why some values look like sites; empty if they do not."""
+    """Explain why some values look like sites; empty if they do not."""
     rows = np.flatnonzero(~np.isnan(values))
     distinct, sites = np.unique(values[rows], return_inverse=True)
     patient_count = len(rows if patients is None else np.unique(patients[rows]))

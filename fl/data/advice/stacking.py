@@ -89,7 +89,7 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
 
 
 def warn_of_files(stacked: Table) -> Iterator[str]:
-    """Remark on files that seem to be no sites: copies, and sets for training and testing."""
+    """Warn about files that are probably not sites: copies, and sets for training and testing."""
     for one, other in combinations(stacked.files, 2):
         pairs = ([one.cells(name), other.cells(name)] for name in stacked.names)
         joined = map(_stack_columns, pairs)

@@ -287,7 +287,7 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
 
 
 def _explain_lack(table: Table, names: list[str], spec: TableSpec) -> str:
-    """Say what a table with signs of survival lacks; empty if it has no such signs."""
+    """Explain what a table with signs of survival lacks; empty if it has no such signs."""
     if times := list(filter(_names_censored_time, names)):
         return (
             f"{times[0]!r} is named like a time of follow-up, but no column like its event; for "
@@ -327,7 +327,7 @@ def _complete_survival(table: Table, spec: TableSpec, remarks: list[str]) -> Tab
     """Declare the values of the event, the time of censored rows, and times that are unknown.
 
     Raises:
-        DataError: The event is ambiguous, or the times are no numbers or leave out the censored.
+        DataError: The event is ambiguous, or the times are not numbers or leave out the censored.
     """
     if not spec.event:
         spec = _guess_event(table, spec, remarks)

@@ -42,7 +42,7 @@ def warn_of_events(
 
 
 def _warn_of_name(counts: EventCounts) -> Iterator[str]:
-    """Remark on a column such as `censored`, in which 1 or `yes` was taken for the event."""
+    """Warn about a column such as `censored`, in which 1 or `yes` was taken for the event."""
     meaning = meaning_of_one(counts.column)
     if meaning == "event" or any(map(describes_event, counts.events)):
         return
@@ -54,7 +54,7 @@ def _warn_of_name(counts: EventCounts) -> Iterator[str]:
 
 
 def _warn_of_values(counts: EventCounts, spec: TableSpec) -> Iterator[str]:
-    """Remark on values whose words say the opposite, and on codes for an unknown outcome."""
+    """Warn about values whose words say the opposite, and on codes for an unknown outcome."""
     for text in counts.events:
         if describes_event(text) is False:
             yield f"{text!r} counts as the event, but reads like censoring: check data.event"
@@ -66,7 +66,7 @@ def _warn_of_values(counts: EventCounts, spec: TableSpec) -> Iterator[str]:
 
 
 def _warn_of_sites(cells: Names, places: Labels, site_names: Sequence[str]) -> Iterator[str]:
-    """Remark on the site that most clearly lacks a value which is common at the others."""
+    """Warn about the site that most clearly lacks a value which is common at the others."""
     counts = np.zeros((len(site_names), len(cells.texts) + 1))
     np.add.at(counts, (places, cells.codes), 1)  # empty cells have the code -1, the last column
     rows = counts.sum(axis=1, keepdims=True)

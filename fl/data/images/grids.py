@@ -100,7 +100,7 @@ def centre(values: npt.NDArray[Any], size: Size, padding: float) -> npt.NDArray[
 
 
 def resize_nearest(mask: npt.NDArray[Any], size: Size) -> npt.NDArray[Any]:
-    """Resize by the nearest pixel, because a mean of labels is no label."""
+    """Resize by the nearest pixel, because a mean of labels is not a label."""
     if mask.shape == size:
         return mask
     sides = zip(mask.shape, size, strict=True)

@@ -47,13 +47,13 @@ def read_folders(
     """Read a folder of images, or one folder of each site.
 
     Args:
-        folders: By site; of a single folder the key says nothing.
+        folders: By site; the key is ignored if there is only one.
         name: The name of the data set.
         merge: Sites that are one, by the name that they get.
         size: The size that all images get; see `with_images`.
 
     Raises:
-        DataError: One sentence with the file and the remedy.
+        DataError: Names the file and the remedy.
     """
     images: list[ImageFile] = []
     remarks: list[str] = []

@@ -27,7 +27,7 @@ def describe_unlike(
     *,
     predicts_masks: bool,
 ) -> Iterator[str]:
-    """Yield one sentence for each kind of difference, about the first image that has it.
+    """Yield a note for each kind of difference, about the first image that has it.
 
     Args:
         shape: The channels and sides of the training images.

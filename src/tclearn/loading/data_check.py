@@ -274,7 +274,7 @@ def _with_starter(
 
 
 def _find_conflicts(starter: str, dataset: Dataset) -> list[str]:
-    """Say where the user's settings do not fit the proposed ones, or the data."""
+    """Explain where the user's settings do not fit the proposed ones, or the data."""
     document = read_document(starter, "starter", "scenario")
     try:
         with document.locating():

@@ -56,7 +56,7 @@ def pin_checkpoints(code: Collection[str], scenario: Scenario | None = None) -> 
 
 
 def note_unpinned(code: Collection[str], scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence on the checkpoints that `pin_checkpoints` leaves out."""
+    """Yield a note on the checkpoints that `pin_checkpoints` leaves out."""
     names = sorted({path.name for path in _list_checkpoints(code, scenario)})
     if names and (writer := _find_writer(code, scenario)):
         yield (

@@ -95,7 +95,7 @@ def propose_scenario(
 def find_split_obstacle(
     dataset: Dataset, fractions: Fractions, label: str | Mapping[str, Any] | None
 ) -> str:
-    """Say why the data cannot be split even for one hospital; empty if they can.
+    """Explain why the data cannot be split even for one hospital; empty if they can.
 
     Args:
         label: The value of `data.label`, if the data are a table of classes.
@@ -114,7 +114,7 @@ def find_split_obstacle(
 
 
 def _describe_absent_class(dataset: Dataset, column: str | None) -> str:
-    """Say why G or T would lack a class."""
+    """Explain why G or T would lack a class."""
     for kept_for, name in () if dataset.reserved is None else ((FOR_G, "G"), (FOR_T, "T")):
         given = dataset.labels[dataset.reserved == kept_for]
         absent = np.setdiff1d(dataset.labels, given)
@@ -135,7 +135,7 @@ def _describe_absent_class(dataset: Dataset, column: str | None) -> str:
 
 
 def find_unscorable_set(dataset: Dataset, fractions: Fractions) -> str:
-    """Say why a run of the starter would refuse its G or T; empty if it would not."""
+    """Explain why a run of the starter would refuse its G or T; empty if it would not."""
     task, targets = dataset.task, dataset.targets
     if targets is None or dataset.has_masks:
         return ""

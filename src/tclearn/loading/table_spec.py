@@ -1,4 +1,4 @@
-"""Turns the section `data` of a scenario into the column rules by which a table is read."""
+"""Turns the `data` section of a scenario into the column rules by which a table is read."""
 
 from tclearn.config.schema.data_section import DataSection, LabelSection
 from tclearn.fl.data.spec import TableSpec

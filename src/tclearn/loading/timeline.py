@@ -104,7 +104,7 @@ def build_timeline(
 def remark_on_late_rows(
     scenario: Scenario, dataset: Dataset, timeline: Timeline, rows: RowCounts
 ) -> Iterator[str]:
-    """Say how many rows would arrive after the last round, and how many rounds they need."""
+    """Explain how many rows would arrive after the last round, and how many rounds they need."""
     if not rows.never_arrived or not timeline.used or timeline.calendar is None:
         return
     sets = (*timeline.train, *timeline.local, timeline.global_set, timeline.test_set)

@@ -26,7 +26,7 @@ def opponents_of(need: Need) -> list[str]:
 
 
 def explain_unmet(need: Need, used: Collection[str], advice: str) -> str | None:
-    """Say why a need is unmet among some features, starting with "needs"; None if it is met."""
+    """Explain why a need is unmet among some features, starting with "needs"; None if it is met."""
     wording, providers = NEEDS[need], providers_of(need)
     opponent = next((name for name in opponents_of(need) if name in used), None)
     message = f"needs {wording.phrase}"

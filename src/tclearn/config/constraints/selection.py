@@ -1,4 +1,4 @@
-"""What the section `selection` needs of a scenario, and the default that it changes."""
+"""What the `selection` section needs of a scenario, and the default that it changes."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""Checks that the keys of the section `data` fit its source: a table, images or arrays."""
+"""Checks that the keys of the `data` section fit its source: a table, images or arrays."""
 
 from collections.abc import Iterator
 from pathlib import Path

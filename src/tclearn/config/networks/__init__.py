@@ -1,1 +1,1 @@
-"""The section `network`: its keys and checks, and the readers of graphs, latencies and delays."""
+"""The `network` section: its keys and checks, and the readers of graphs, latencies and delays."""

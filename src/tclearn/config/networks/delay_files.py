@@ -67,7 +67,7 @@ def _take_head(lines: Iterable[Line]) -> list[Line]:
 
 
 def _has_columns(lines: Iterable[Line]) -> bool:
-    """Whether the last heading names several columns, and is no title above a single one."""
+    """Whether the last heading names several columns, rather than being the title of one."""
     beginning = [*islice((line for line in lines if line.cells), _BEGINNING_LINES_MAX)]
     head = _take_head(beginning)
     # A row of units may be shorter than the names above it.

@@ -45,7 +45,7 @@ def read_lines(
     """Read a table with the separator or sheet whose header has the highest rating.
 
     Raises:
-        ScenarioError: The file cannot be read, is no table, or has more than `rows_max` rows.
+        ScenarioError: The file cannot be read, is not a table, or has more than `rows_max` rows.
     """
     with file_input(path).unchanged():
         content = read_bytes(path, str(path), DELAYS_SIZE_MAX)

@@ -85,7 +85,7 @@ def _list_host_limits(graph: "nx.Graph[Any]") -> set[str]:
 def _describe_shadow(
     graph: "nx.Graph[Any]", links: Sequence[LinkSection], path: Path
 ) -> Iterator[str]:
-    """Yield a sentence for each attribute that means something else to Shadow."""
+    """Yield a note for each attribute that means something else to Shadow."""
     if all(_SHADOW_ATTRIBUTES.isdisjoint(node) for node in graph.nodes.values()):
         return
     if limits := sorted(_list_host_limits(graph)):
@@ -142,7 +142,7 @@ def _describe_node_order(
 
 
 def _describe_unstated_trips(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
-    """Yield a sentence on the files that do not say whether their times are round trips."""
+    """Yield a note on the files that do not say whether their times are round trips."""
     trip_counts = {path: read_times(path)[1] for path in dict.fromkeys(list_delay_files(network))}
     if network.latencies is not None:
         path = Path(network.latencies)

@@ -56,7 +56,7 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
     among the hospitals are skipped.
 
     Raises:
-        ScenarioError: The file is no such table, lacks a pair, or is ambiguous.
+        ScenarioError: The file is not such a table, lacks a pair, or is ambiguous.
     """
     titles, names, rows = _split_table(path, hospitals)
     ends = _find_ends(names)

@@ -1,6 +1,6 @@
 """Reads the links of a network from GraphML or GML, and checks the files that a network names.
 
-An error is one sentence with the file, the line or link, and the expected and the found value.
+An error is a message with the file, the line or link, and the expected and the found value.
 Irrelevant attributes, such as the colours of a drawing, are ignored.
 """
 

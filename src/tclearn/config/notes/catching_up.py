@@ -29,7 +29,7 @@ def may_leave_behind(protocol: str, quorum_sets: QuorumSets) -> bool:
 
 
 def note_catching_up(scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence if the founding or a planned quorum set can leave a hospital behind."""
+    """Yield a note if the founding or a planned quorum set can leave a hospital behind."""
     protocol = scenario.protocol.name
     if not scenario.protocol.quorum_sets:
         return

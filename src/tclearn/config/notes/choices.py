@@ -171,7 +171,7 @@ def _list_omitted(
 
 
 def _advise(change: Assignment) -> str:
-    """Say how to keep the other keys of a section."""
+    """Explain how to keep the other keys of a section."""
     example, _ = next(list_leaves(change.new, change.path))
     if change.remedy or example == change.path:
         return change.remedy or "an empty section has only defaults"

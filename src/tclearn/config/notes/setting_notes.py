@@ -27,7 +27,7 @@ def note_settings(document: Document, scenario: Scenario, grammar: JsonSchema) -
 
 
 def note_mixed_sites(document: Document, scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence if only the default split keeps the named sites from being hospitals."""
+    """Yield a note if only the default split keeps the named sites from being hospitals."""
     is_stated = find(document.tree, ("data", "partition")) is not None
     if scenario.data.site and scenario.data.partition == "iid" and not is_stated:
         yield (
@@ -37,7 +37,7 @@ def note_mixed_sites(document: Document, scenario: Scenario) -> Iterator[str]:
 
 
 def note_few_buckets(scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence if `bucketing` leaves a rule too few rows for the declared attackers."""
+    """Yield a note if `bucketing` leaves a rule too few rows for the declared attackers."""
     section = scenario.combination
     if section is None:
         return
@@ -94,7 +94,7 @@ def _list_demands(scenario: Scenario, chosen: Collection[str]) -> set[str]:
 
 
 def describe_idle(idle: Mapping[str, Condition]) -> Iterator[str]:
-    """Yield one sentence for each cause, with its keys and the line to write."""
+    """Yield a note for each cause, with its keys and the line to write."""
     for condition in dict.fromkeys(idle.values()):
         keys = [key for key, cause in idle.items() if cause == condition]
         verdict = "have no effect" if keys[1:] else "has no effect"

@@ -11,7 +11,7 @@ from ..schema.quorum_sets import build_quorum_sets
 
 
 def note_trust_requests(scenario: Scenario) -> Iterator[str]:
-    """Yield a sentence for each `trust` request that would change another member's quorum set."""
+    """Yield a note for each `trust` request that would change another member's quorum set."""
     changes = [notice for notice in scenario.notices if isinstance(notice, MembershipChange)]
     not_permanent = {change.hospital for change in changes if not isinstance(change, Trust)}
     permanent = set(scenario.hospitals) - not_permanent

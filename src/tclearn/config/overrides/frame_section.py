@@ -63,7 +63,7 @@ def fit_to_frame(
 
 
 def note_absent_columns(data: DataSection, columns: Collection[str]) -> Iterator[str]:
-    """Yield a sentence for each rule that names columns which a frame lacks."""
+    """Yield a note for each rule that names columns which a frame lacks."""
     for key, rule in _BY_COLUMN:
         if absent := [name for name in getattr(getattr(data, key), rule) if name not in columns]:
             names = join_names([f"'{sanitise_input(name)}'" for name in absent])

@@ -23,7 +23,7 @@ def has_optional_proofs(document: Document) -> bool:
 
 
 def drop_proofs(document: Document) -> None:
-    """Remove the section `proof` if it is optional and conflicts with another setting."""
+    """Remove the `proof` section if it is optional and conflicts with another setting."""
     edits = {path[1:] for path in document.overrides if path[0] == "proof"}
     if not has_optional_proofs(document):
         return

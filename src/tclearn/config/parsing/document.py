@@ -1,6 +1,6 @@
 """The YAML documents of scenarios and studies: their values, places and errors.
 
-An error is one sentence with the file (or override), line and YAML path, the expected and the found
+An error is a message with the file (or override), line and YAML path, the expected and the found
 value, and a suggestion if a name is close.
 """
 

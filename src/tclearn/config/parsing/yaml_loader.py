@@ -88,7 +88,7 @@ Tree: TypeAlias = "str | int | float | bool | list[Tree] | dict[str, Tree]"
 
 
 def advise_on_null(key: str, otherwise: str) -> str:
-    """Say what to write instead of `null`, by which people mean to turn a feature off."""
+    """Explain what to write instead of `null`, by which people mean to turn a feature off."""
     return "write 'none' to turn it off, or give a value" if is_removable(key) else otherwise
 
 

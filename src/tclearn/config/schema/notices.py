@@ -49,7 +49,7 @@ class MembershipChange(NoticeSection):
     """A notice that changes the members or their quorum sets."""
 
     quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
-    """With the rule `quorum-sets`, new quorum sets by member or under `default`; other members keep
+    """With the `quorum-sets` rule, new quorum sets by member or under `default`; other members keep
     theirs."""
 
 
@@ -86,7 +86,7 @@ class Trust(MembershipChange):
     """A member changes its quorum set."""
 
     kind: Literal["trust"]
-    """The hospital changes its quorum set; with the rule `quorum-sets` only."""
+    """The hospital changes its quorum set; with the `quorum-sets` rule only."""
 
 
 class Return(NoticeSection):

@@ -1,4 +1,4 @@
-"""The section `recall` of a scenario: how hospitals watch the models that they have accepted."""
+"""The `recall` section of a scenario: how hospitals watch the models that they have accepted."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Annotated, Literal

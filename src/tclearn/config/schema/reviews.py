@@ -1,4 +1,4 @@
-"""The section `review` of a scenario file: how hospitals review each other's data."""
+"""The `review` section of a scenario file: how hospitals review each other's data."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Literal

@@ -1,4 +1,4 @@
-"""The section `withdraw` of a scenario file. No message here quotes a patient's id."""
+"""The `withdraw` section of a scenario file. No message here quotes a patient's id."""
 
 import re
 from collections.abc import Mapping

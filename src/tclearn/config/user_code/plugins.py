@@ -268,7 +268,7 @@ def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
 
 
 def read_siblings(file: Path) -> Siblings:
-    """The files of its folder that a user's file imports; none if it is no Python file.
+    """The files of its folder that a user's file imports; none if it is not a Python file.
 
     Raises:
         ScenarioError: One cannot be read, or there are too many.
