@@ -47,7 +47,7 @@ def _predict_log_odds(spec: ModelSpec, weights: Weights, samples: Samples) -> ND
 
 
 def youden_cut_off(log_odds: NDArray[np.float64], is_positive: NDArray[np.bool_]) -> CutOff | None:
-    """Return the best cut-off halfway between two rows; of equals, the nearest to one half.
+    """Return the best cut-off halfway between two rows; ties go to the one nearest 0.5.
 
     It is None if a class is absent, or if the log odds are all equal or not all finite.
     """

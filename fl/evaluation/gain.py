@@ -116,7 +116,7 @@ class SquaredErrors(Assignment):
 
 
 def estimate_leads(joint: Assignment, rivals: Sequence[Assignment], score: Score) -> list[Estimate]:
-    """Return the lead of `joint` over each rival."""
+    """Return the lead, or difference in score, of `joint` over each rival."""
     leads = _measure_leads(joint, rivals, score)
     if leads is None:
         return [(None, None)] * len(rivals)

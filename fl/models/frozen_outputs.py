@@ -28,7 +28,7 @@ _TRIALS_MAX: Final = 128
 
 
 def find_frozen_parts(module: nn.Module) -> list[str]:
-    """Return the paths of the large submodules of which no update carries anything."""
+    """Return the paths of the large submodules that no update changes."""
     return [
         path
         for path, part in module.named_modules()
@@ -119,7 +119,7 @@ class FrozenOutputs:
     def _look_up(
         self, path: str, part: nn.Module, rows: torch.Tensor, by_row: bool
     ) -> torch.Tensor | None:
-        """Return the output of a part, kept or computed; None if it cannot be reused."""
+        """Return a part's output, cached or computed; None if it cannot be reused."""
         settings = digest_settings(part)
         if settings is None:
             return None
@@ -168,7 +168,7 @@ def _list_addresses(part: nn.Module) -> list[int]:
 
 
 def _copy_with_layout(output: torch.Tensor) -> torch.Tensor:
-    """The next layer may work in place, and its rounding may depend on the strides."""
+    """Copy a tensor with its strides: the next layer may work in place, or round by them."""
     storage = output.untyped_storage().clone()  # type: ignore[no-untyped-call]  # torch
     return output.new_empty(0).set_(storage, output.storage_offset(), output.shape, output.stride())
 

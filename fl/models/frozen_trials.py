@@ -74,7 +74,7 @@ def _list_settings(layer: nn.Module) -> Iterator[tuple[str, object]]:
 
 
 def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
-    """Call a part, and see whether it does anything but compute its output. It may be changed."""
+    """Call a part to see whether it has side effects. The call may modify the part."""
     # Whatever mixes the rows of a batch spreads NaN to the one in the middle.
     rows = torch.stack((row * torch.nan, row, row * torch.nan))
 

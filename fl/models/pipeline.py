@@ -58,7 +58,7 @@ def _check_series(shape: list[int], channels: int, steps: int) -> None:
 
 
 def _order_axes(images: torch.Tensor, shape: list[int]) -> torch.Tensor:
-    """Return images with their channels first, or raise `DataError` if they have other sides."""
+    """Return images with their channels first, or raise `DataError` for a wrong size."""
     channels, *sides = shape
     found = list(images.shape[1:])
     if found == shape or (channels == 1 and found == sides):

@@ -44,7 +44,7 @@ rows. Some adapters start only near the identity; random weights have an effect 
 
 
 def choose_paths(net: Net, rows: torch.Tensor) -> Net:
-    """Return the net with the shortcuts that pass the trial on some rows, float32[n, d].
+    """Return the net with the optimisations that pass a self-test on rows float32[n, d].
 
     Raises:
         Error: The module fails on the plain path, as its guard reports it.
@@ -90,7 +90,7 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
 
 
 def find_fault(net: Net, rows: torch.Tensor) -> str | None:
-    """Explain why hospitals could not agree on the outputs of a net, on whichever path it takes."""
+    """Explain why hospitals could not agree on a net's outputs, optimised or not."""
     weights = change_weights(net.start(net.template.seed), 0)
     with torch.no_grad():
         together = net.scores(weights, rows)
@@ -164,7 +164,7 @@ def _largest(tensor: torch.Tensor) -> float:
 
 
 def _gives(compute: Callable[[], Tensors], expected: Tensors) -> bool:
-    """Whether a path has the expected results; one that fails does not."""
+    """Whether a code path gives the expected results, without raising."""
     try:
         actual = compute()
     except Error:

@@ -7,7 +7,7 @@ from .plain_trial import ROW_COUNT
 
 
 def make_up_features(inputs: ModelInputs) -> torch.Tensor:
-    """Return varied features such as this preprocessing gives, float32[n, d]."""
+    """Return synthetic features like those that this preprocessing gives, float32[n, d]."""
     if inputs.description["clip"] is not None or "normalise" in inputs.description:
         return draw_features(inputs.feature_count)
     # Unscaled features may be ids. Ones fit every vocabulary, and zeros pad them to one length.

@@ -19,7 +19,7 @@ def patient_losses(spec: ModelSpec, weights: Weights, samples: Samples) -> Measu
 
 
 def attack_auc(members: Measurements, others: Measurements) -> float:
-    """How often a member has a lower loss than another patient; ties count half, 0.5 is chance."""
+    """How often a member has a lower loss than a non-member; ties count half, 0.5 is chance."""
     losses = np.concatenate([members, others])
     is_other = np.arange(len(losses)) >= len(members)
     return float(auroc(losses, is_other))

@@ -37,7 +37,7 @@ def count_texts(column: Column, rows: BoolArray) -> Mapping[str, int]:
 
 
 def whole_numbers(column: Column) -> Codes | None:
-    """Return a column in which each cell is a whole number of few digits; None if it is none."""
+    """Return a column as integers; None unless every cell is a short whole number."""
     integers = _as_integers(column)
     if integers is None or integers.null_count or not len(integers):
         return None
@@ -53,7 +53,7 @@ def _as_integers(column: Column) -> Column | None:
 
 
 def has_other_spellings(column: Column, number_count: int) -> bool:
-    """Whether a column of so many distinct whole numbers writes one in two ways: `7` and `007`."""
+    """Whether a column spells one whole number in two ways, such as `7` and `007`."""
     if not is_text(column):
         return False
     lengths = compute.min_max(compute.binary_length(column)).as_py()
@@ -83,7 +83,7 @@ def text_at(column: Column, row: int) -> str:
 
 
 def as_text(column: Column) -> Column:
-    """Return cells as a person writes them: a truth is 1 or 0, and 3.0 is 3."""
+    """Return cells as a person writes them: a boolean is 1 or 0, and 3.0 is 3."""
     if is_text(column):
         return column
     if arrow.types.is_boolean(column.type):

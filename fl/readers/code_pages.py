@@ -35,7 +35,7 @@ _SHOWN_CHARACTERS_MAX: Final = 40
 
 
 class Reading(NamedTuple):
-    """The words of a file that are not ASCII, in one code page."""
+    """A file's non-ASCII words, decoded with one code page."""
 
     code_page: str
     text: str
@@ -44,7 +44,7 @@ class Reading(NamedTuple):
 
 
 def find_clear_reading(data: bytes, names: Collection[str]) -> Reading | None:
-    """Return the reading of a file that leaves no doubt, if there is one.
+    """Return the one decoding of a file that is clearly right, if there is one.
 
     Args:
         data: The whole file.

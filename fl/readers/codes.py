@@ -41,7 +41,7 @@ def code_as_number(text: str) -> str:
 
 
 def without_leading_zeros(code: str) -> str:
-    """Return what a spreadsheet leaves of a code of digits."""
+    """Strip the leading zeros from a code of digits, as a spreadsheet does."""
     return code.lstrip("0") if _DIGITS.fullmatch(code) else code
 
 
@@ -109,7 +109,7 @@ def match_loosely(name: str, texts: Iterable[str]) -> list[str]:
 
 
 def remark_on_merges(name: str, texts: Collection[str]) -> Iterator[str]:
-    """Explain that a column has both `N` and `N.0`."""
+    """Warn that a column has both `N` and `N.0`."""
     suffixed = [text for text in texts if text.endswith(".0") and _WHOLE.fullmatch(text)]
     present = set(texts) if suffixed else set()
     if merged := [text for text in suffixed if text[:-2] in present]:

@@ -36,7 +36,7 @@ _PARTS: Final[dict[DateOrder, tuple[int, int, int]]] = {
 
 
 def is_time(column: Column) -> bool:
-    """Whether a file says itself that a column holds dates."""
+    """Whether a column has a date or time type in its file."""
     return bool(arrow.types.is_timestamp(column.type) or arrow.types.is_date(column.type))
 
 

@@ -80,7 +80,7 @@ def read_delimited(
 
 
 class _Body(TextRows):
-    """The rows of a file from some place on, to be read as columns."""
+    """The rows of a file from a given offset, to be read as columns."""
 
     def head(self) -> list[Row]:
         """Return the first rows, as far as they can be read."""
@@ -151,7 +151,7 @@ class _Body(TextRows):
         return names, columns, lines.__getitem__
 
     def _fit_row(self, row: Row, width: int) -> Sequence[str]:
-        """Return as many cells as there are columns, if no more and no fewer hold something."""
+        """Pad or trim a row to the number of columns, if that affects only empty cells."""
         cells = row.cells
         filled = sum(map(bool, map(str.strip, cells)))
         if len(cells) < width and filled <= 1 < width - 1:

@@ -12,7 +12,7 @@ FILE_BYTES_MAX: Final = 2**30
 
 
 def read_bytes(path: Path, size_max: int = FILE_BYTES_MAX) -> bytes:
-    """Return what is in a file of data.
+    """Return the contents of a data file.
 
     Raises:
         DataError: It cannot be read, or is too large.

@@ -89,7 +89,7 @@ class NewRows:
 
 
 def _as_cells(value: Any) -> Iterable[object]:
-    """Return a column as it is, and the value of one patient as a column."""
+    """Return a column unchanged, and wrap a single patient's value as a column."""
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
         return [value]
     is_scalar_array = getattr(value, "ndim", 1) == 0

@@ -89,7 +89,7 @@ def _number_repeated_labels(rows: Sequence[Row]) -> Iterator[Row]:
 
 
 def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:
-    """Whether each column with data has its own name; the first may be an unnamed index."""
+    """Whether a row names every column that has data; the first may be an unnamed index."""
     used = {index for row in below for index, cell in enumerate(row.cells) if cell.strip()}
     needed = [name for index, name in enumerate(names) if index and index in used]
     return all(needed) and len(set(needed)) == len(needed)
@@ -127,7 +127,7 @@ def _check_names(where: str, names: Sequence[str], label: str) -> None:
 
 
 def clean_column_name(cell: str) -> str:
-    """Return the name of a column that a cell holds, on one line."""
+    """Return a header cell as a column name, on one line."""
     return normalise_text(" ".join(filter(None, map(str.strip, unescape_cell(cell).splitlines()))))
 
 

@@ -54,7 +54,7 @@ def read_measurements(
 def read_column(
     table: Table, name: str, rule: ColumnRule, elsewhere: Callable[[], DecimalSeparator | None]
 ) -> tuple[Floats, Separators | None]:
-    """Like `read_measurements`, and also return the separators that the cells have shown."""
+    """Like `read_measurements`, but also return the separators inferred from the cells."""
     column = table.cells(name)
     if not is_text(column):
         return _read_typed(table, name, rule), None
@@ -127,7 +127,7 @@ def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
 
 
 def _mask_missing(values: Floats, rule: ColumnRule) -> Floats:
-    """Return the values without the numbers, or the days, that stand for a missing one."""
+    """Return the values without the numbers or dates that mark a missing value."""
     markers = list(rule.gaps.numbers)
     if rule.dates is not None and rule.is_strict:
         markers = list_marked_days(rule.gaps, rule.dates)
@@ -219,7 +219,7 @@ def _refuse(
 
 
 def _advise_on_separator(table: Table, column: Column) -> str:
-    """Explain why nothing settles an ambiguous number, and what would."""
+    """Explain why a number's separator is ambiguous, and how to resolve it."""
     if table.decimal is None:
         return '; set the decimal separator: data.decimal: "." or ","'
     row = find_contradiction(column, table.decimal)  # None if such cells have a unit or a limit
@@ -281,7 +281,7 @@ def _of_date(text: str, name: str, orders: list[str]) -> str:
 
 
 def refuse_missing(where: str, text: str) -> NoReturn:
-    """Explain that a value is missing, and how it is declared."""
+    """Raise an error for an undeclared missing value, and explain how to declare it."""
     problem = f"the value is missing ({quote_cell(text)})" if text else "the cell is empty"
     raise DataError(f'{where}: {problem}; add "{text}" to data.missing.values to have it imputed')
 

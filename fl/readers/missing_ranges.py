@@ -22,5 +22,5 @@ class MissingRange(NamedTuple):
 
 
 def is_in_ranges(number: float | None, ranges: Iterable[MissingRange]) -> bool:
-    """Whether there is a number, and one of some ranges contains it."""
+    """Whether a number is given and lies in one of the ranges."""
     return number is not None and any(low <= number <= high for low, high in ranges)

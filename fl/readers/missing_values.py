@@ -41,7 +41,7 @@ _NUMBER: Final = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", re.ASCII
 
 
 def is_missing_marker(text: str, *, lettered: bool = True) -> bool:
-    """Whether a text is one that people write for a missing value.
+    """Whether a text is a common marker of a missing value.
 
     Args:
         lettered: Whether Stata's `.a` to `.z` and SAS's `.A` to `.Z` count.
@@ -72,7 +72,7 @@ def may_be_name(text: str, column: Collection[str]) -> bool:
 
 
 def as_number(text: str) -> int | float | None:
-    """Return the number that a name is, if it is one: `1.0` is 1."""
+    """Parse a name as a number, if it is one: `1.0` is 1."""
     if len(text) > NUMBER_CHARACTERS_MAX or not _NUMBER.fullmatch(text):
         return None
     value = float(text)

@@ -72,7 +72,7 @@ def rename_names(names: Names, to: Mapping[str, str]) -> Names:
 
 
 def _refuse_equal(where: str, numbers: Mapping[str, float]) -> None:
-    """Refuse classes that are one number, beside others that are text."""
+    """Reject classes that spell the same number differently, if other classes are text."""
     seen: dict[float, str] = {}
     for text, value in numbers.items():
         if value in seen:

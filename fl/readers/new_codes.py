@@ -54,7 +54,7 @@ class CodeReader:
     def read(
         self, cells: Sequence[object], labels: ValueLabels, *, prefers_labels: bool
     ) -> list[object]:
-        """Return the cells as training has read them; one that the codebook lacks stays.
+        """Translate the cells as in training; a cell that the codebook lacks is unchanged.
 
         Args:
             cells: Codes or labels.
@@ -83,7 +83,7 @@ class CodeReader:
         return [changed.get(text, cell) for text, cell in zip(texts, cells, strict=True)]
 
     def _check_same_codes(self, labels: ValueLabels) -> None:
-        """If a file has other codes than training, nothing says what its unlabelled ones mean."""
+        """Reject unlabelled codes if the file's codes differ from those of training."""
         for code, label in labels.items():
             entries = self._find_label(label)
             if entries and code not in (entry.code for entry in entries):

@@ -196,5 +196,5 @@ def _is_empty(column: Column) -> BoolArray:
 
 
 def _is_blank(cell: str) -> bool:
-    """Stata and SAS write no rows of units or totals, so their `.a` is a sign of data."""
+    """Whether a cell is blank. Missing codes of Stata and SAS, such as `.a`, count as data."""
     return is_missing_marker(cell, lettered=False)

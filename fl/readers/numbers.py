@@ -73,7 +73,7 @@ def parse_numbers(
 def settle_separators(
     shown: Sequence[Separators | None], values: Floats, declared: DecimalSeparator | None
 ) -> Separators:
-    """Return the separators for new cells of a column, given what each of its files has shown."""
+    """Choose the separators for new cells of a column, from those inferred in each file."""
     found = [each for each in shown if each is not None]
     if found:
         decimals = {each.decimal for each in found} - {None}
@@ -89,7 +89,7 @@ def settle_separators(
 def _only(
     signs: set[DecimalSeparator | None], in_other_role: set[DecimalSeparator | None]
 ) -> DecimalSeparator | None:
-    """The one sign that has a role in some files, and the other role in none."""
+    """Return the only separator that has one role in some files, and never the other role."""
     return next(iter(signs)) if len(signs) == 1 and not signs & in_other_role else None
 
 
@@ -144,7 +144,7 @@ def has_separators(column: Column) -> bool:
 
 
 def has_ambiguous_numbers(column: Column) -> bool:
-    """Whether a column of text has a number like `1.234`, be it with a limit or a unit."""
+    """Whether a text column has a number like `1.234`, even with a limit or a unit."""
     return bool(_matches(column, r"^\W*[1-9]\d{0,2}[.,]\d{3}($|[^\d.,])").any())
 
 
@@ -182,7 +182,7 @@ def _as_plain_digits(column: Column) -> Column:
 
 
 def parse_by_separators(column: Column, separators: Separators) -> Numbers:
-    """Read each cell of a column by itself, whatever signs it has."""
+    """Parse each cell of a column separately, whichever separators it has."""
     return _parse_cells(_as_plain_digits(column), separators)
 
 
@@ -215,7 +215,7 @@ def _parse_cells(texts: Column, separators: Separators) -> Numbers:
 def _infer_separators(
     texts: Column, elsewhere: Callable[[], DecimalSeparator | None], *, is_strict: bool
 ) -> Separators:
-    """Return the roles of the signs, as far as anything shows them."""
+    """Infer the roles of the point and the comma, as far as the evidence allows."""
     shown = [sign for sign in _OTHER if _shows(texts, sign)]
     if not shown:
         return Separators(None if _matches(texts, _LARGE).any() else elsewhere())
@@ -234,13 +234,13 @@ def find_contradiction(column: Column, declared: DecimalSeparator) -> int | None
 
 
 def _find_evident(column: Column, sign: DecimalSeparator) -> BoolArray:
-    """Return the cells that can only be numbers with this sign before their decimals."""
+    """Return the cells in which `sign` can only be the decimal separator."""
     plain = _matches(column, _decimal(sign)) & ~_matches(column, _either(sign))
     return plain | _matches(column, _grouped(sign))
 
 
 def _shows(column: Column, sign: DecimalSeparator) -> bool:
-    """Whether some number of a column can only be one with this sign before its decimals."""
+    """Whether some cell of a column proves that `sign` is the decimal separator."""
     for cells in (column[:_SAMPLE], column):
         if _find_evident(cells, sign).any():
             return True

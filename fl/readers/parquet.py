@@ -104,7 +104,7 @@ def _read_pandas_metadata(schema: Any) -> tuple[list[str], list[str]]:
 
 
 def _simplify_column(column: Column) -> Column | None:
-    """Return a column as text, numbers, truths or times; None if it is none of these."""
+    """Return a column as text, numbers, booleans or times; None for any other type."""
     kind = column.type
     if arrow.types.is_dictionary(kind):
         column = column.dictionary_decode()

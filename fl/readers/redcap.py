@@ -72,7 +72,7 @@ def number_form_labels(cells: Sequence[str]) -> list[str]:
 
 
 def remark_on_repeats(table: Table) -> tuple[str, ...]:
-    """Return a remark for each repeating form."""
+    """Return a warning for each repeating form."""
     return tuple(
         f"{count} rows are instances of the repeating REDCap form {quote_cell(form)}, and hold "
         "only its fields: merge them into their patients' rows, or leave them out"

@@ -21,7 +21,7 @@ CATEGORY_SIZE_MIN: Final = 5
 
 
 class Separators(NamedTuple):
-    """How a column reads `1.234` and `1,234`; a sign that has neither role is ambiguous."""
+    """How a column reads `1.234` and `1,234`; a separator with no role is ambiguous."""
 
     decimal: DecimalSeparator | None = None
     thousands: DecimalSeparator | None = None

@@ -29,7 +29,7 @@ RateHeader = Callable[[Iterator[Row]], int]
 def read_rows(
     path: Path, content: bytes, rate_header: RateHeader, rows_max: int = ROWS_MAX
 ) -> list[Row]:
-    """Return the rows of a file that hold something; the header chooses separator or sheet.
+    """Return a file's non-empty rows; the header determines the separator or the sheet.
 
     Raises:
         DataError: The file is not a table, or has over `rows_max` rows. No message quotes a cell.

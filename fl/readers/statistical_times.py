@@ -27,7 +27,7 @@ _CALENDAR: Final = np.array(["0001-01-01", "10000-01-01"], "datetime64[s]")
 
 
 def convert_times(column: Column, shown: str, program: str, *, wraps: bool) -> Column:
-    """Return numbers as the format `shown` means them; a date beyond the calendar is null.
+    """Convert numbers according to the display format `shown`; an invalid date is null.
 
     Times that do not fit into a day become seconds, unless it `wraps` them.
     """

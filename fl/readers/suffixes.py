@@ -45,7 +45,7 @@ UNREAD_SUFFIXES: Final = (
 
 
 def suffix_of(path: Path) -> str:
-    """Return how a file's name ends; `.CSV` is `.csv`."""
+    """Return a file's suffix in lower case."""
     return path.suffix.lower()
 
 

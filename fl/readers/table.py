@@ -110,11 +110,11 @@ class Table:
         return replace(self, columns=(*self.columns[:at], cells, *self.columns[at + 1 :]))
 
     def with_remark(self, remark: str) -> "Table":
-        """Return the table with one more remark."""
+        """Return the table with one more warning."""
         return replace(self, remarks=(*self.remarks, remark))
 
     def check(self, name: str, what: str) -> None:
-        """Check that there is a column.
+        """Check that a column exists.
 
         Args:
             name: Its name.

@@ -77,7 +77,7 @@ def unescape_cell(text: str) -> str:
 
 
 def format_names(names: Sequence[str]) -> str:
-    """Return names for a message, the first of them if they are many."""
+    """Format names for a message, abbreviating a long list."""
     return ", ".join(repr(name) for name in names[:12]) + (", …" if len(names) > 12 else "")
 
 

@@ -27,7 +27,7 @@ class Row(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class TextRows:
-    """The rows of a file from some place on."""
+    """The rows of a text file from a given offset."""
 
     path: Path
     data: bytes

@@ -18,7 +18,7 @@ def find_used_labels(table: Table, name: str) -> ValueLabels:
 
 
 def read_labels(table: Table, name: str, gaps: MissingValues) -> Column:
-    """Return the label of each cell. A value without one stays, and so does a marker of a gap."""
+    """Return each cell's label; unlabelled values and missing markers are unchanged."""
     codes, labels = fill_nulls(as_text(table.cells(name))), table.labels[name]
     return map_texts(codes, lambda code: code if code in gaps else labels.get(code, code))
 

@@ -126,7 +126,7 @@ def _eligible(path: Path, book: Sequence[Sheet], name: str | None) -> list[Sheet
 
 
 def _rows(sheet: Sheet, read_cell: Callable[[Cell], Any]) -> Iterable[tuple[int, Cells]]:
-    """Yield the rows of a sheet that hold something, each with its number."""
+    """Yield the non-empty rows of a sheet, each with its number."""
     for line, row in enumerate(sheet.iter_rows(), 1):
         cells = [*map(read_cell, row)]
         end = len(cells)
@@ -258,7 +258,7 @@ def _column(cells: Cells) -> Column:
 
 
 def _format_cell(cell: Any) -> str:
-    """Return a cell as text in which a number can mean one thing only."""
+    """Return a cell as text in which a number is unambiguous."""
     if cell is None:
         return ""
     if isinstance(cell, _Percentage):

@@ -146,7 +146,7 @@ def screen(
 
 
 def decrypt_score(form: ScorerShape, key: CkksKey, result: bytes) -> float:
-    """Open a score: the patient's part.
+    """Decrypt a score: the patient's part.
 
     Raises:
         HomomorphicError: It is malformed or of other parameters.

@@ -20,7 +20,7 @@ TOLERANCE = 0.01
 def find_exposed(
     parameters: CkksParameters, held: Sequence[bytes], truths: Mapping[str, Floats]
 ) -> frozenset[str]:
-    """Return the names of the truths that these pieces show.
+    """Return the names of the secret values that these pieces of data reveal.
 
     Args:
         parameters: Of the encryption.

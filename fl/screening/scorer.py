@@ -79,7 +79,7 @@ def scores(scorer: Scorer, features: Features) -> Floats:
 
 
 def clip_and_add_bias(features: Features) -> Floats:
-    """Return features as they are screened: cut to `LIMIT`, with a last column of ones."""
+    """Prepare features for screening: clip them to `LIMIT`, and append a column of ones."""
     cut = np.clip(features.astype(np.float64), -LIMIT, LIMIT)
     return np.column_stack([cut, np.ones(len(cut))])
 

@@ -87,7 +87,7 @@ class Task(ABC):
         return outputs
 
     def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
-        """Return the output that suits these targets if no feature is known; here zeros."""
+        """Return the best output for these targets without any feature; by default zeros."""
         return np.zeros(output_shape)
 
     def tally_model(self, name: str, model: Forward, batches: Iterable[Batch]) -> Tallies:
@@ -97,7 +97,7 @@ class Task(ABC):
         )
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
-        """Return what the score `name` needs of each row; here its loss."""
+        """Return the per-row values that the score `name` needs; by default the loss."""
         rows = zip(outputs[:, None], targets[:, None], strict=True)
         return np.array([[float(self.unseeded_loss(*row))] for row in rows])
 
@@ -134,7 +134,7 @@ class Task(ABC):
         output_shape: tuple[int, ...],
         rng: np.random.Generator,
     ) -> Targets:
-        """Return wrong targets for some rows, as `label-flip` needs; here those of other rows."""
+        """Return wrong targets for `label-flip`; by default those of other rows."""
         return targets[rng.integers(len(targets), size=len(rows))]
 
 

@@ -118,7 +118,7 @@ class Learner:
 def sample_lone_hospitals(
     spec: ModelSpec, hospital_count: int, semantics: Semantics, *, by_site: bool
 ) -> range:
-    """The positions of the hospitals that train alone: all, or evenly spaced ones among many."""
+    """Pick the hospitals that train alone: all, or evenly spaced ones if there are many."""
     if by_site and spec.is_linear and semantics.tunes_baselines:
         return range(hospital_count)
     return space_evenly(hospital_count, ALONE_MAX if spec.net is None else ALONE_NETWORKS_MAX)
@@ -150,7 +150,7 @@ def list_learners(
     by_site: bool = False,
     given_rows: Sequence[Sequence[Samples]] = (),
 ) -> list[Learner]:
-    """List the models of all baselines. All but a hospital alone also get the cohort's root set.
+    """List the models of all baselines. All but the purely local ones get the root set.
 
     Args:
         by_site: Whether the hospitals are sites, so that each needs its own model with G.

@@ -130,7 +130,7 @@ def count_validated_work(
 
 
 def divide_steps(training: TrainingSpec, round_count: int) -> tuple[TrainingSpec, int]:
-    """Return the round of a tuned baseline and their number, which follow from the total steps."""
+    """Divide a tuned baseline's total steps into rounds; return the settings and count."""
     if not _has_own_rounds(training):
         return training, round_count
     # Long rounds rise above the noise of batches, and many rounds show where overfitting begins.

@@ -29,7 +29,7 @@ def copy_state(state: LoopState, device: torch.device | str) -> dict[str, torch.
 
 
 def find_state_fault(state: object) -> str | None:
-    """Describe what keeps a loop's `round.state` from being saved; None if nothing does."""
+    """Explain why a loop's `round.state` cannot be saved; None if it can."""
     if not isinstance(state, Mapping):
         return type(state).__name__
     for name, value in state.items():

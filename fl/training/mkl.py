@@ -47,7 +47,7 @@ def choose(kernels: str) -> None:
 
 
 def is_pinned() -> bool | None:
-    """Whether torch's MKL uses pinned kernels; None if it exports no function that tells.
+    """Whether torch's MKL uses pinned kernels; None if MKL cannot be queried.
 
     The query makes MKL read `MKL_CBWR`, so later changes to the variable have no effect.
     """

@@ -43,7 +43,7 @@ _LOCK: Final = threading.RLock()
 
 @contextmanager
 def borrowed_settings() -> Iterator[None]:
-    """Compute with the settings of the command, and restore the caller's afterwards."""
+    """Apply the command line's numerical settings, and restore the caller's afterwards."""
     with _LOCK:
         _SAVED_SETTINGS.call_count += 1
         is_first = _SAVED_SETTINGS.call_count == 1

@@ -63,7 +63,7 @@ class Objective:
         return outputs.reshape(*coefficients.shape[:2], -1)
 
     def backpropagate(self, errors: Array) -> Array:
-        """Turn a gradient by the outputs into one by the coefficients."""
+        """Propagate a gradient from the outputs back to the coefficients."""
         gradient = errors.reshape(-1, self.columns.shape[1]) @ self.columns.T
         return gradient.reshape(*errors.shape[:2], -1)
 
@@ -117,7 +117,10 @@ def _minimise_by_lbfgs(objective: Objective, start: Array, tolerance: float) -> 
 
 
 def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) -> Array:
-    """SciPy's Newton methods take no preconditioner, and stop where values no longer differ."""
+    """Minimise by a preconditioned Newton method.
+
+    SciPy's versions take no preconditioner, and stop as soon as values no longer differ.
+    """
     squares = np.square(objective.columns)
     # A start that is confidently wrong on some rows has no curvature there to guide the steps.
     starts = map(objective.evaluate, (start, np.zeros_like(start)))

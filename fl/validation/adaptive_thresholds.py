@@ -29,7 +29,7 @@ class MeasuredChange:
 
 @dataclass(frozen=True, slots=True)
 class ConformalCheck:
-    """Rejects a loss that exceeds all recent ones."""
+    """Rejects a drop in score that exceeds all recent ones."""
 
     history: int
     """m: the number of losses compared; nothing is rejected until there are that many."""
@@ -43,7 +43,7 @@ class ConformalCheck:
             raise SpecError(f"least_ppm is 0 to {_MILLION}, not {self.least_ppm}")
 
     def tolerated(self, losses: Sequence[int]) -> int | None:
-        """Return the largest loss that is accepted; None if too few were seen."""
+        """Return the largest accepted drop in score; None if the history is too short."""
         if len(losses) < self.history:
             return None
         return max(self.least_ppm, *losses[-self.history :])

@@ -92,7 +92,7 @@ def check_signed(path: Path, signer: str) -> None:
 
 
 def format_rows(changed: tuple[str, ...]) -> str:
-    """Name rows for a message, the first of them if they are many."""
+    """Format rows for a message, abbreviating a long list."""
     more = len(changed) - NAMED_ROWS_MAX
     return ", ".join(changed[:NAMED_ROWS_MAX]) + (f" and {more} more" if more > 0 else "")
 
