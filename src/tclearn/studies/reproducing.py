@@ -1,4 +1,4 @@
-"""From a replication of a study to a run: the scenario that repeats it, with all its faults."""
+"""Reproduces one replication of a stored study as a scenario, with all its faults."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -21,7 +21,7 @@ from .storage.store import STUDY_FILE
 
 
 def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
-    """Return the scenario of one replication, and the command that repeats it exactly.
+    """Return the scenario of one replication, and the command that reproduces it exactly.
 
     Raises:
         StudyError: The directory holds no study, or the study has no such cell or replication.
@@ -30,13 +30,13 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
     cell = read_cell(directory, cell_id)
     if index < 0:
         raise StudyError(f"--show {cell_id}: expected a replication from 0, found {index}")
-    scenario, repeat = _repeated(cell, index)
+    scenario, repeat = _scenario_and_instruction(cell, index)
     axes = f" ({name_cell(cell.axes)})" if cell.axes else ""
     return f"# Cell {cell.id}{axes}, replication {index}.\n# {repeat}\n{resolved_yaml(scenario)}"
 
 
 def record_replication(cell: Cell, index: int) -> tuple[History | None, dict[str, str]]:
-    """Run a replication of agreement alone again: its history, and why each property failed."""
+    """Rerun a consensus-only replication; return its history, and why each property failed."""
     task = cell.task
     if task.adversaries:
         from .portfolio.attacks import Portfolio
@@ -64,8 +64,8 @@ def read_cell(directory: Path, cell_id: str) -> Cell:
     return replace(cell, task=restore_task(cell.task, directory))
 
 
-def _repeated(cell: Cell, index: int) -> tuple[Scenario, str]:
-    """The scenario of a replication, and how it is repeated."""
+def _scenario_and_instruction(cell: Cell, index: int) -> tuple[Scenario, str]:
+    """Return the scenario of a replication, and a line that says how to reproduce it."""
     task = cell.task
     seed = replication_seed(task.seed, index)
     if task.adversaries:

@@ -111,11 +111,12 @@ class Curve(TypedDict):
 
 
 Origin: TypeAlias = Literal["split", "given", "generated"]
-"""Whether each seed draws a set from one data set, finds it named there, or generates new data."""
+"""Where a patient set comes from: `split` from one data set by each seed, `given` by the data, or
+`generated` anew for each seed."""
 
 
 class PatientSet(TypedDict):
-    """The patients on whom a run is scored: those of T, or of G."""
+    """The patients on whom a run is scored: the test set T or the shared validation set G."""
 
     origin: Origin
     patients: int
@@ -130,13 +131,14 @@ class AssumedVerdicts(TypedDict):
 
     asked: bool
     good: _Number
-    """The probability that one accepts a clean candidate."""
+    """The probability that an honest hospital accepts a clean candidate."""
     poisoned: _Number | None
-    """The probability that one accepts a poisoned candidate; None if nobody poisons."""
+    """The probability that an honest hospital accepts a poisoned candidate; None if nobody
+    poisons."""
 
 
 class QuestionAsked(_Shape):
-    """The question of a cell or a study; there, a field is None or empty if its cells differ."""
+    """The question of a cell or a study; for a study, a field is empty or None if cells differ."""
 
     kind: str
     of: str | None
@@ -182,34 +184,42 @@ class CellResult(_Shape):
     difference: Estimate | None = None
     """The mean minus that of the cell named by the question's `against`, paired by seed."""
     metric: str | None = None
-    """What `test_score` measures, such as the accuracy; up to release 0.10.0 only for a mean."""
+    """The metric of `test_score`, such as accuracy; None if the stored results did not record
+    it."""
     validation_metric: str | None = None
-    """What the scores on G measure; None without training, and up to release 0.10.0."""
+    """The metric of the scores on the shared validation set G; None without training, or if it was
+    not recorded."""
     curve: Curve | None = None
     """The learning curve; only for a mean with training."""
     sets: dict[str, PatientSet] = {}
-    """G and T, whose origin decides what the intervals of scores cover; only with training."""
+    """The patient sets G and T, whose origin determines what the intervals of scores cover; only
+    with training."""
     guided: bool = False
-    """Whether the runs have a guide, so that their baselines also train on the root set."""
+    """Whether the runs use a reference update, so that their baselines also train on the root
+    set."""
     by: str | None = None
     """The tag whose groups the axis `faulty` counts; None if it counts hospitals."""
     hospitals: int | None = None
-    """The size of the coalition, beside an axis `faulty`; None up to release 0.6.0."""
+    """The size of the coalition; None without a `faulty` axis, or if it was not recorded."""
     question: QuestionAsked | None = None
     """The cell's own question; None if the study's question and the cell's measure state it."""
     placement: str | list[str] | None = None
-    """How the faulty hospitals were chosen; None without any, or if the attack or chance chose."""
+    """How the faulty hospitals were chosen; None without any, if the attack chose them, or with
+    `faulty.chance`."""
     placement_matters: bool = True
     """False if theory gives the measured rate for every choice of as many hospitals."""
     own_faults: dict[str, list[str]] = {}
-    """By kind, the scenario's own faults beside the study's, with the hospitals that they add."""
+    """The scenario's own faults by kind, each with the hospitals that it adds to the study's faulty
+    ones."""
     needs_ledger: bool = False
-    """Whether trials have halted that had to record each decision, and the end of the ledger."""
+    """Whether consensus-only runs halted in which hospitals also had to record each decision and
+    close the ledger."""
     partition: Literal["missing", "lasting"] | None = None
     """`missing` if only a partition was missing for a fork; `lasting` if runs halted under
     the partition of a split."""
     verdicts: AssumedVerdicts | None = None
-    """The verdicts of honest hospitals; None with training, and up to release 0.10.0."""
+    """The assumed verdicts of honest hospitals; None with training, or if they were not
+    recorded."""
 
     @property
     def setting(self) -> dict[str, _Point]:
@@ -224,7 +234,7 @@ class CellResult(_Shape):
 
     @property
     def unit(self) -> str:
-        """What the cell's value on the axis `faulty` counts."""
+        """The unit that the `faulty` axis counts: `hospital` or `group`."""
         return "group" if self.by else "hospital"
 
     @property
@@ -331,17 +341,19 @@ class ThresholdResult(_Shape):
     probes: list[ProbeResult] = []
     tried: dict[str, AttackCounts] = {}
     placement: str | list[str] | None = None
-    """How the faulty hospitals were chosen; None if the attack chose, and in earlier releases."""
+    """How the faulty hospitals were chosen; None if the attack chose them, or if it was not
+    recorded."""
     by: str | None = None
     """The tag whose groups all numbers count, also `hospitals`; None if they count hospitals."""
     stranding: list[str] = []
-    """A tolerated set whose silence leaves a hospital no quorum, which termination excuses."""
+    """A tolerated set of hospitals whose silence leaves another without a quorum. That does not
+    count as a violation of termination."""
     leaders_matter: bool = False
     """Whether the time limit is so short that leaders may do more harm than targeted hospitals."""
 
     @property
     def unit(self) -> str:
-        """What the numbers of the threshold count."""
+        """The unit that the threshold counts: `hospital` or `group`."""
         return "group" if self.by else "hospital"
 
     @property
@@ -385,9 +397,11 @@ class ExpectationResult(_Shape):
     skipped: bool = False
     """Whether the expectation is unmet only because the study lacks the cells that it names."""
     despite: str = ""
-    """The runs that failed or have no value, if the expectation is met all the same."""
+    """A description of the runs that failed or have no value, if the expectation is met
+    nevertheless."""
     partly: bool = False
-    """Whether it is met, but some of its cells were not checked; unknown up to release 0.11.0."""
+    """Whether the expectation is met, but some of its cells were not checked; False if that was not
+    recorded."""
 
 
 class StudyFacts(_Shape):
@@ -407,21 +421,23 @@ class StudyFacts(_Shape):
     provisional: str | None = None
     """A note on how few runs an early pass has made; None after the last pass."""
     notes: list[str] = []
-    """Remarks that refute nothing, such as those on users' protocols or on the fidelity."""
+    """Warnings that do not contradict any expectation, such as those about custom protocols or the
+    fidelity."""
     left_out: list[str] = []
     """The keys of the base scenario that the fidelity does not simulate."""
     same_as: dict[str, str] = {}
-    """By id, the first cell that gave the same results as a later one, in every run."""
+    """Maps a cell's id to that of the first cell that gave the same results in every run."""
     fault_axes: list[str] | None = None
-    """The axes that set nothing but faults; None in the results of earlier releases."""
+    """The axes that set nothing but faults; None if the stored results did not record them."""
     condition_axes: list[str] | None = None
-    """The axes that change the data or the metric; only for means, and not in earlier releases."""
+    """The axes that change the data or the metric; None unless the study asks for means and
+    recorded them."""
     outranked: list[str] | None = None
     """The id of the worst cell of each method that the best one beats under the same condition,
     by the intervals for other patients."""
     beaten_by: dict[str, str] | None = None
-    """The methods that are beaten on these patients, each with one that beats it. Both go by the
-    ids of their worst cells. None up to release 0.9.0."""
+    """Maps each method that is beaten on these patients to one that beats it. A method is
+    identified by the id of its worst cell. None if no such comparison was recorded."""
 
     @property
     def questions(self) -> list[QuestionAsked]:
@@ -467,7 +483,7 @@ class StudyFacts(_Shape):
 
     @property
     def unit(self) -> str:
-        """What the axis `faulty` counts; beside groups, a hospital is a group of one."""
+        """The unit of the `faulty` axis: `group` if any cell counts groups, else `hospital`."""
         tags = [cell.by for cell in self.cells] + [threshold.by for threshold in self.thresholds]
         return "group" if any(tags) else "hospital"
 

@@ -77,7 +77,7 @@ class StudyRecord:
     tasks: list[str] = field(default_factory=list)
     """A digest for each family of cells, by which a corrected study finds those it can keep."""
     semantics: int = CURRENT_SEMANTICS.number
-    """The default of `data.semantics` when the study ran; releases up to 0.6.0 stored none."""
+    """The default of `data.semantics` when the study ran."""
 
     def write(self, directory: StudyDirectory, status: str, **more: str) -> None:
         """Replace ``study.json``."""
@@ -148,7 +148,7 @@ def run_study(
         if isinstance(engine, str):
             engine = stack.enter_context(open_engine(engine, workers, scheduler))
         # The directory is found first and changed last, so that a refused study leaves no trace.
-        stored = stack.enter_context(_resumed(out, planned, record)) if resume else None
+        stored = stack.enter_context(_find_resumable(out, planned, record)) if resume else None
         if stored is None and out is not None:
             StudyDirectory(out).check_free()
 
@@ -226,7 +226,7 @@ def _status_recorded(directory: StudyDirectory, record: StudyRecord, end: str) -
     record.write(directory, end)
 
 
-def _restart(out: Path | None, repeat: str) -> str:
+def _advise_restart(out: Path | None, repeat: str) -> str:
     """How to start the study in a free directory."""
     if out is None:
         return repeat
@@ -237,7 +237,7 @@ def _restart(out: Path | None, repeat: str) -> str:
     return f"{repeat} --out {quote_word(str(free))}"
 
 
-def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
+def _find_resumable(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
     """Find and lock the directory that holds this study, or else the newest that shares cells."""
     refusal = None
     revisable = None
@@ -253,7 +253,7 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
         refusal = refusal or (
             f"{directory.path} contains results of "
             f"{_difference(directory.path, stored, planned)}; they are kept; to start again: "
-            f"{_restart(out, record.repeat)}"
+            f"{_advise_restart(out, record.repeat)}"
         )
 
     if revisable is not None:
@@ -270,9 +270,11 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
 
 def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     """Describe the first difference between a stored study and this one."""
-    there = stored.get("environment")
-    here = software_versions(planned.study.fidelity)
-    for name, before, now in differences(there if isinstance(there, dict) else {}, here):
+    stored_versions = stored.get("environment")
+    current_versions = software_versions(planned.study.fidelity)
+    for name, before, now in differences(
+        stored_versions if isinstance(stored_versions, dict) else {}, current_versions
+    ):
         if now is not None:  # the others are kernels
             return f"another version: made with {name} {before}, and this is {now}"
     # A new value on an axis alone would keep the other cells, so it must not take all the blame.
@@ -281,8 +283,8 @@ def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     with suppress(Exception):  # however that file is damaged, it is another study
         tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))
         # Both are read in that folder, so that a file and its copy have one path.
-        ours = resolved(parse(as_yaml(collect_inputs(planned)[0]), STUDY_FILE, path))
-        for name, before, now in differences(tree, ours):
+        current_tree = resolved(parse(as_yaml(collect_inputs(planned)[0]), STUDY_FILE, path))
+        for name, before, now in differences(tree, current_tree):
             return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here{also}"
     return "another study: one of its input files differs, or the weights that its model loads"
 

@@ -123,12 +123,12 @@ def paired_rates_interval(
         return Interval(-1.0, 1.0)
     one = (both + first) / count
     other = (both + second) / count
-    here = _wilson(one, count, confidence)
-    there = _wilson(other, count, confidence)
-    alike = _correlation(both, first, second, neither)
-    below = (one - here.low, there.high - other)
-    above = (here.high - one, other - there.low)
-    low, high = (sqrt(max(0.0, a * a - 2 * alike * a * b + b * b)) for a, b in (below, above))
+    first_interval = _wilson(one, count, confidence)
+    second_interval = _wilson(other, count, confidence)
+    correlation = _correlation(both, first, second, neither)
+    below = (one - first_interval.low, second_interval.high - other)
+    above = (first_interval.high - one, other - second_interval.low)
+    low, high = (sqrt(max(0.0, a * a - 2 * correlation * a * b + b * b)) for a, b in (below, above))
     return Interval(max(-1.0, one - other - low), min(1.0, one - other + high))
 
 
@@ -201,9 +201,9 @@ def mean_interval(
         return None if most is None else bounded_mean_interval(values, confidence, most)
     import numpy as np
 
-    taken = np.asarray(values, dtype=np.float64)
-    middle = float(taken.mean())
-    error = float(taken.std(ddof=1)) * sqrt(1 / len(values) + reuse)
+    samples = np.asarray(values, dtype=np.float64)
+    middle = float(samples.mean())
+    error = float(samples.std(ddof=1)) * sqrt(1 / len(values) + reuse)
     spread = t_quantile(len(values) - 1, confidence) * error
     if most is None:
         return Interval(middle - spread, middle + spread)
@@ -290,15 +290,15 @@ def quantile_interval(
     import numpy as np
     from scipy.stats import quantile_test
 
-    taken = np.sort(np.asarray(values, dtype=np.float64))
-    estimate = float(taken[ceil(round(quantile * len(values), 9)) - 1])
+    sorted_values = np.sort(np.asarray(values, dtype=np.float64))
+    estimate = float(sorted_values[ceil(round(quantile * len(values), 9)) - 1])
     # By ranks, so that infinite values are as good as others.
     ranks = np.arange(len(values), dtype=np.float64)
     interval_at = quantile_test(ranks, p=quantile).confidence_interval
     low, high = cast("Callable[[float], tuple[float, float]]", interval_at)(confidence)
     if isnan(low) or isnan(high):
         return estimate, None
-    return estimate, Interval(float(taken[int(low)]), float(taken[int(high)]))
+    return estimate, Interval(float(sorted_values[int(low)]), float(sorted_values[int(high)]))
 
 
 def rate_sequence(held: int, count: int, confidence: float) -> Interval:

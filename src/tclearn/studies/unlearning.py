@@ -1,4 +1,4 @@
-"""What a final model still holds of withdrawn patients, against a model retrained without them.
+"""Measures what a final model reveals about withdrawn patients, against one trained without them.
 
 For each seed the scenario runs without unlearning, with it, and as if the same patients had
 withdrawn before round 1. One attack is tried on each final model. Differences are paired by seed.
@@ -51,7 +51,7 @@ class AttackExcess:
 
 @dataclass(frozen=True, slots=True)
 class AttackedModel:
-    """Means over the seeds, for one way to arrive at the final model."""
+    """The mean results of one variant of the final model: not unlearned, unlearned or retrained."""
 
     test_score: int
     """The mean score of the final model on T, in millionths."""
@@ -98,18 +98,18 @@ def measure_unlearning(
             results.setdefault(name, []).append(attacked)
 
     # Each seed is compared with its own retrained model, which never saw those patients.
-    yardstick = results[RETRAINED]
+    retrained_runs = results[RETRAINED]
     models = {
         name: AttackedModel(
             round(fmean(run.test_score for run in runs)),
             fmean(run.auc for run in runs),
             estimate_excess(
-                [one.auc - other.auc for one, other in zip(runs, yardstick, strict=True)]
+                [one.auc - other.auc for one, other in zip(runs, retrained_runs, strict=True)]
             ),
         )
         for name, runs in results.items()
     }
-    return UnlearningResult(seeds, sum(each.patients for each in yardstick), models)
+    return UnlearningResult(seeds, sum(each.patients for each in retrained_runs), models)
 
 
 def estimate_excess(differences: Sequence[float]) -> AttackExcess | None:
@@ -142,7 +142,7 @@ def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
 
 
 def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
-    """The rows that could be trained on before their withdrawal, and T of the same blocks."""
+    """Return the rows that were trainable before withdrawal, and test rows of the same blocks."""
     withdrawn = []
     blocks = set()
     for each in timeline.train:

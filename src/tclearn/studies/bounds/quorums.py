@@ -20,7 +20,7 @@ from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_c
 from .search import SUBSETS_MAX, Subsets, least_overlap
 
 Power: TypeAlias = Literal["halt", "cut", "outvote", "split"]
-"""What faulty hospitals can do to a coalition.
+"""An attack that faulty hospitals may be able to carry out against a coalition.
 
 They `halt` it if the others contain no quorum, `outvote` it if they contain one themselves, and
 `split` it if two quorums share no honest hospital. Crashed relays `cut` it if they halt it, or
@@ -33,16 +33,17 @@ Links: TypeAlias = tuple[tuple[str, str], ...]
 _SHARES: Final = {"majority": "1/2", "two-thirds": "2/3"}
 
 _TRIED_MAX: Final = 50_000
-"""The most sets of faulty hospitals that are tried one by one."""
+"""The maximum number of sets of faulty hospitals to enumerate."""
 
 
 class Quorums:
     """The quorums of a coalition."""
 
     def __init__(self, trust: Mapping[str, AtLeast], *, deletion: bool, links: Links = ()) -> None:
-        """Take each hospital's quorum set, and whether liars may claim another one, as in SCP.
+        """Store each hospital's quorum set.
 
-        Only the power `cut` needs the `links`.
+        With `deletion`, a Byzantine node may claim any other quorum set, as in SCP. The `links` are
+        only needed for the `cut` power.
         """
         self._links = links
         self._trust = trust
@@ -104,7 +105,7 @@ class Quorums:
 
     @cached_property
     def fewest_splitting(self) -> int | None:
-        """The fewest liars that can split the others; n + 1 if no set can, and None if unknown."""
+        """The size of the smallest splitting set; n + 1 if there is none, and None if unknown."""
         never = len(self._trust) + 1
         if self.common is not None:
             needed = fewest(overlap(self.common))

@@ -1,7 +1,8 @@
-"""Splitting sets where hospitals declare different quorum sets, which have no closed form.
+"""Finds splitting sets for heterogeneous quorum sets, where there is no closed form.
 
-Liars split a coalition if two quorums, each with an honest member, share liars only. Under
-*deletion* (SCP) a liar may claim any quorum set, so its declared one need not be satisfied.
+Byzantine nodes ("liars") split a coalition if two quorums, each with an honest member, intersect
+only in liars. Under *deletion* (SCP) a liar may claim any quorum set, so its declared one need not
+be satisfied.
 """
 
 from collections.abc import Mapping, Set
@@ -18,7 +19,7 @@ SUBSETS_MAX: Final = 2**12
 """The most subsets of hospitals that are tried by brute force."""
 
 _BRANCHES_MAX: Final = 2000
-"""The most branches of the integer program; unlike seconds, they are the same on every machine."""
+"""The solver's node limit. Unlike a time limit, it gives the same result on every machine."""
 
 _OPTIMAL, _INFEASIBLE = 0, 2
 

@@ -78,13 +78,13 @@ def calibrate(
     seeds = tuple(stream_seed(scenario.seed, "calibration", number) for number in range(runs))
     replications = [scenario.model_copy(update={"seed": seed}) for seed in seeds]
     counted = []
-    for counts in _counted(replications, min(workers, runs), stopped):
+    for counts in _count_runs(replications, min(workers, runs), stopped):
         counted.append(counts)
         progress(len(counted))
     return None if len(counted) < runs or stopped() else _summarise(scenario, seeds, counted)
 
 
-def _counted(
+def _count_runs(
     scenarios: Sequence[Scenario], workers: int, stopped: Callable[[], bool]
 ) -> Iterator[Counts]:
     """Yield the counts of each scenario in order, until stopped."""
@@ -160,36 +160,36 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     """
     scenario = expand_faults(scenario)
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
-    apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
+    attackers = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
     ended_counts = {row.height: row.round_count for row in outcome.rounds}
     candidates = {
-        row.height: _named(poisons, row.authors, ended_counts.get(row.height - 1, 0) + 1)
+        row.height: _name_candidate(poisons, row.authors, ended_counts.get(row.height - 1, 0) + 1)
         for row in outcome.rounds
         if row.global_score is not None  # a collection of masked updates has no model to judge
     }
     counts: dict[str, tuple[int, int]] = {}
     for verdict in outcome.verdicts:
-        what = candidates.get(verdict.slot)
-        if what is None or hospital_of(verdict.instance) in apart:
+        attack_name = candidates.get(verdict.slot)
+        if attack_name is None or hospital_of(verdict.instance) in attackers:
             continue
         if verdict.reason == REASON_DEADLINE:
             continue  # it saw no candidate
-        accepted, count = counts.get(what, (0, 0))
-        counts[what] = (accepted + verdict.accept, count + 1)
+        accepted, count = counts.get(attack_name, (0, 0))
+        counts[attack_name] = (accepted + verdict.accept, count + 1)
     return dict(sorted(counts.items()))
 
 
-def _named(poisons: Iterable[Poison], authors: Iterable[str], round_number: int) -> str:
+def _name_candidate(poisons: Iterable[Poison], authors: Iterable[str], round_number: int) -> str:
     """Name a candidate after the attacks on its updates; `GOOD` if there are none."""
     attacks = {
-        _attack(fault)
+        _name_attack(fault)
         for fault in poisons
         if fault.hospital in authors and fault.active(round_number)
     }
     return " and ".join(sorted(attacks)) or GOOD
 
 
-def _attack(fault: Poison) -> str:
+def _name_attack(fault: Poison) -> str:
     match fault:
         case LabelFlip(fraction_ppm=fraction):
             return f"label-flip {format_fraction(fraction)}"

@@ -63,7 +63,7 @@ class Calibration:
 
     @property
     def verdicts(self) -> Verdicts:
-        """The rates for a trial; an unmeasured kind of candidate counts as rejected."""
+        """The rates for a consensus-only run; unmeasured poisoned candidates count as rejected."""
         poisoned_ppm = 0 if self.poisoned is None else self.poisoned.rate_ppm
         return Verdicts(self.good.rate_ppm, poisoned_ppm)
 
@@ -89,13 +89,13 @@ def estimate_acceptance(
 ) -> AcceptanceRate:
     """Estimate an acceptance rate from the accepting and total verdicts of each run."""
     total = sum(counts)
-    held = sum(accepted)
+    accepted_total = sum(accepted)
     interval = clustered_interval(accepted, counts, confidence)
     return AcceptanceRate(
-        accepted=held,
+        accepted=accepted_total,
         count=total,
         runs=sum(count > 0 for count in counts),
-        rate_ppm=(2 * held * PPM + total) // (2 * total),
+        rate_ppm=(2 * accepted_total * PPM + total) // (2 * total),
         low_ppm=round(interval.low * PPM),
         high_ppm=round(interval.high * PPM),
     )

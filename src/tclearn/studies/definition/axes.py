@@ -147,7 +147,7 @@ def format_label(value: object) -> str:
 
 
 def shorten_axis(axis: str, among: Iterable[str] = ()) -> str:
-    """The last key of an axis, for a heading, unless another axis `among` some ends alike.
+    """Shorten an axis to its last key for a heading, unless that is ambiguous `among` the axes.
 
     `protocol.name` is headed `protocol`.
     """
@@ -171,7 +171,7 @@ def _is_same(value: object, wanted: object) -> bool:
 
 
 def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Problem]:
-    """Yield what is wrong with the axes of a study file."""
+    """Yield the validation errors in the axes of a study file."""
     if len(sweep) > AXES_MAX:
         yield ("sweep",), f"expected at most {AXES_MAX} axes, found {len(sweep)}"
     for axis, points in sweep.items():
@@ -179,16 +179,16 @@ def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Problem]:
         if axis == FAULTY_AXIS:
             yield path, "'faulty' is the axis of faulty hospitals; write it as 'faulty.count'"
         elif isinstance(points, Mapping):
-            yield from _breaks_in_variants(path, points)
+            yield from _validate_variants(path, points)
         elif isinstance(points, (list, tuple)):
-            yield from _breaks_in_values(path, points)
+            yield from _validate_values(path, points)
         else:
             wanted = "expected a list of values, or labels with what each of them sets"
             yield path, f"{wanted}, found {describe_value(points)}"
 
 
-def _breaks_in_values(path: YamlPath, points: Sequence[object]) -> Iterator[Problem]:
-    yield from _breaks_in_number(path, len(points), "value")
+def _validate_values(path: YamlPath, points: Sequence[object]) -> Iterator[Problem]:
+    yield from _validate_count(path, len(points), "value")
     for index, value in enumerate(points):
         if not isinstance(value, (str, int, float)):
             wanted = "expected a number, text, true or false"
@@ -198,8 +198,8 @@ def _breaks_in_values(path: YamlPath, points: Sequence[object]) -> Iterator[Prob
             yield (*path, index), f"{describe_value(value)} is listed twice"
 
 
-def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterator[Problem]:
-    yield from _breaks_in_number(path, len(points), "label")
+def _validate_variants(path: YamlPath, points: Mapping[str, object]) -> Iterator[Problem]:
+    yield from _validate_count(path, len(points), "label")
     for label, settings in points.items():
         if not isinstance(settings, Mapping):
             wanted = "expected a list of values, or labels such as 'federated: {protocol: scp}'"
@@ -208,7 +208,7 @@ def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterato
             yield (*path, label), f"expected a label of 1 to {LINE_MAX} printable characters"
 
 
-def _breaks_in_number(path: YamlPath, count: int, what: str) -> Iterator[Problem]:
+def _validate_count(path: YamlPath, count: int, what: str) -> Iterator[Problem]:
     if not count:
         yield path, f"the axis is empty; give at least one {what}, or remove it"
     elif count > POINTS_MAX:

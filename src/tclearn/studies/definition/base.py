@@ -1,4 +1,7 @@
-"""Opens the base of a study, and sets the study's keys in it as an axis or `--set` would."""
+"""Loads a study's base scenario, and applies the study's `scenario` section to it.
+
+Keys are set by the same rules as for an axis or `--set`.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
@@ -25,7 +28,7 @@ OWNED: Final[Mapping[str, str]] = {
     "seed": "the replications of a study have seeds of their own, derived from the study's; write "
     "'seed' beside 'scenario', not in it",
 }
-"""Keys of a scenario that a study does not set."""
+"""The scenario keys that a study file may not set, each with its error message."""
 
 _SITE_KEYS: Final = frozenset({"global", "merge", "wards"})
 """The keys under `data` that decide which hospitals the sites of one data set become."""
@@ -71,8 +74,8 @@ def merge_into_base(study: Document, base: Document, path: YamlPath = ()) -> Non
     Raises:
         ScenarioError: A key cannot be set.
     """
-    home = ("scenario", *path)
-    old, new = find(base.tree, path), at(study.tree, home)
+    study_path = ("scenario", *path)
+    old, new = find(base.tree, path), at(study.tree, study_path)
     if not isinstance(old, dict | list) or not isinstance(new, dict):
         return
     is_in_list = any(isinstance(step, int) for step in path)
@@ -91,7 +94,7 @@ def merge_into_base(study: Document, base: Document, path: YamlPath = ()) -> Non
         study.copy_places(written[key], ("scenario", *key), value)
     spell_out(merged, grammar())
 
-    at(study.tree, home[:-1])[home[-1]] = at(merged.tree, path)
+    at(study.tree, study_path[:-1])[study_path[-1]] = at(merged.tree, path)
     study.sites.update(base.sites)
     study.assignments.extend(
         replace(change, path=("scenario", *change.path), remedy=_REPEAT_KEYS)
@@ -120,8 +123,8 @@ def _edits_parts(old: object, new: dict[str, Tree], path: YamlPath) -> bool:
         return True
     stands_alone = is_complete(expand_section(dotted(path), new), path, grammar())
     if isinstance(old, dict):
-        long = expand_for_changes(dotted(path), old, new)
-        is_other_kind = any(key in new and new[key] != long.get(key) for key in KIND_KEYS)
+        expanded = expand_for_changes(dotted(path), old, new)
+        is_other_kind = any(key in new and new[key] != expanded.get(key) for key in KIND_KEYS)
         return not (is_other_kind and stands_alone)
     if not new:
         return False  # an empty section turns its feature on

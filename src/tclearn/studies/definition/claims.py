@@ -71,7 +71,8 @@ Bound: TypeAlias = Annotated[
     BeforeValidator(_check_bound),
     WithJsonSchema({"anyOf": [{"type": "number"}, {"type": "string"}]}),
 ]
-"""A bound as it is written. It keeps its unit until planning compares that with a measure's."""
+"""A bound as written in the file. Its unit is kept so that planning can check it against the
+measure's."""
 
 Relation: TypeAlias = Literal["at_least", "at_most", "less_than", "more_than"]
 """How an expectation compares a cell: with a bound, or with another cell."""

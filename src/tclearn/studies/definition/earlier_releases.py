@@ -13,7 +13,7 @@ _RECORD_SIZE_MAX: Final = 2**30
 
 
 def is_early_study(folder: Path) -> bool:
-    """Whether a release up to 0.6.0 wrote a study's folder: its record has no `semantics`.
+    """Whether release 0.6.0 or earlier wrote a study's folder: its record has no `semantics`.
 
     Raises:
         StoreError: The folder has a record that cannot be read.
@@ -33,7 +33,7 @@ def is_early_study(folder: Path) -> bool:
 
 
 def spell_early_axes(document: Document) -> None:
-    """Write their former defaults into the axes that replace the section `faulty` or `data`.
+    """Restore the old defaults in axes that replace the `faulty` or `data` section.
 
     The document gets a note if some cells therefore have other data than the scenario.
     """

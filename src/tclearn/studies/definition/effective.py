@@ -1,4 +1,4 @@
-"""Writes a planned study so that it runs without the command line and the folder that it had."""
+"""Writes a planned study as a file that needs neither its overrides nor its original folder."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -40,7 +40,7 @@ def _replace_paths(value: Any, copies: Mapping[str, str]) -> Any:
 
 
 def _keep_labels(axis: str, labels: Sequence[Label], values: Any) -> Any:
-    """Label the files on an axis as their author did, now that their paths have changed."""
+    """Keep the original labels of an axis whose values are file paths that have been rewritten."""
     if not isinstance(values, list) or values == list(labels):
         return values
     pairs = zip(labels, values, strict=True)

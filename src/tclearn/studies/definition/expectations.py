@@ -26,16 +26,18 @@ _UNITS: Final = {"%": "a share, such as 95 %", "ms": "a duration, such as 250 ms
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reading:
-    """One number of a cell's results."""
+    """A reference to one number in a cell's results."""
 
     cell: str
     """The id of the cell."""
     of: str
     """The name of the measure."""
     is_asked: bool
-    """Whether it is the estimate of the cell's question, instead of a mean or a rate of `held`."""
+    """Whether the number is the estimate for the cell's question, rather than another measure's
+    mean or rate of `held`."""
     counts_failures: bool
-    """Whether a failure was named, whose rate replaces that of `held`."""
+    """Whether the expectation names a failure, such as `fork`, so that the failure rate is read
+    instead of the rate of `held`."""
     quantity: Quantity
 
 
@@ -46,7 +48,7 @@ class CellCheck:
     relation: Relation
     reading: Reading
     reference: Reading | None
-    """The number to compare with; None if the bound is."""
+    """The other cell's number to compare with; None when comparing with `bound`."""
     bound: float
     """The bound, or the least gap to the reference, in the stored unit of the measure."""
     mistake: str
@@ -74,13 +76,13 @@ def resolve_expectations(file: StudyFile, grid: Grid, axes: Axes) -> tuple[Claim
         StudyError: An axis, a value or a measure does not exist.
     """
     for index, expectation in enumerate(file.study.expect):
-        for path, sentence in _find_problems(("expect", index), expectation, axes, file):
-            raise StudyError(f"{file.document.place(path)}: {dotted(path)}: {sentence}")
+        for path, message in _find_problems(("expect", index), expectation, axes, file):
+            raise StudyError(f"{file.document.place(path)}: {dotted(path)}: {message}")
     return tuple(_resolve(expectation, grid) for expectation in file.study.expect)
 
 
 def list_mistakes(claims: Sequence[Claim]) -> Iterator[Problem]:
-    """Yield the first mistake of each claim. None of them keeps the study from running."""
+    """Yield the first mistake of each claim, as a warning that does not stop the study."""
     for index, claim in enumerate(claims):
         expectation = claim.expectation
         if check := next((check for check in claim.checks if check.mistake), None):

@@ -39,7 +39,7 @@ class Question:
     quantile: float
     """The probability of the quantile, such as 0.95."""
     level: float
-    """The rate below which the measure is broken, for thresholds."""
+    """For a threshold: the success rate below which the property counts as broken."""
     confidence: float
     """The confidence level of each interval, and of a threshold as a whole."""
     method: str
@@ -53,20 +53,25 @@ class Question:
     against: Mapping[str, Label] = field(default_factory=dict)
     """The axis values in which the reference cell of a difference differs from each cell."""
     worst_over: str | None = None
-    """The axis over which the worst value counts, if there is one."""
+    """The axis, such as the attack, over which the worst case is reported; None for no such
+    axis."""
     margin_ppm: int | None = None
     """For the threshold of a score: the tolerated drop of its mean."""
     turns: int | None = None
-    """The most attacks of each adversary; None if only the budget limits them."""
+    """The maximum number of attacks per adversary; None if only the budget limits them."""
 
     @property
     def breaks_once(self) -> bool:
-        """Whether one failed run breaks the property: safety, and termination by default."""
+        """Whether one failed run breaks the property, as for safety and by default termination."""
         return self.kind == "threshold" and (self.of in SAFETY or self.level == 1)
 
     @property
     def has_rates(self) -> bool:
-        """Whether runs estimate a failure rate. An attacker on safety chooses its schedule."""
+        """Whether the runs estimate a failure rate.
+
+        A safety threshold has none, because the attacker chooses the schedule instead of sampling
+        it.
+        """
         return not (self.kind == "threshold" and self.of in SAFETY)
 
     @property
@@ -91,7 +96,7 @@ class Cell:
 
     @property
     def is_control(self) -> bool:
-        """Whether the cell lacks the section `faulty`."""
+        """Whether the cell is a control, to which the study adds no fault and no adversary."""
         return self.task.fault is None and not self.task.adversaries
 
 
@@ -111,14 +116,16 @@ class Family:
     replications: Replications = 100
     """The number of replications of a cell, or the precision at which they stop."""
     names_placement: bool = False
-    """Whether the study writes a placement, which it may compare with an equal default."""
+    """Whether the study sets `faulty.placement` explicitly, which distinguishes the family from one
+    with the same placement by default."""
     has_random_poisoners: bool = False
-    """Whether the cells are tested against poisoners whose sizes each seed draws anew.
+    """Whether the poisoning hospitals' data sizes vary at random from seed to seed.
 
-    They do most harm in the few seeds that make them large, which an interval may not have met.
+    Such attackers do most harm in the few seeds that make them large, which a small sample may
+    miss.
     """
     replications_by_count: Mapping[int, Replications] = field(default_factory=dict)
-    """The cells that differ from `replications`, by their number of faulty hospitals."""
+    """Exceptions to `replications`, by number of faulty hospitals."""
 
     def cell(self, faulty: int | None) -> Cell:
         """Return the cell with a number of faulty hospitals."""
@@ -147,19 +154,19 @@ class Family:
 
     @property
     def error(self) -> float:
-        """The error allowed to each probe, so that the threshold has the stated confidence."""
+        """The error probability per probed cell that gives the threshold its confidence."""
         if self.bisects:
             return self.bisection_error
         return (1 - self.question.confidence) / len(self.counts or (0,))
 
     @property
     def bisection_error(self) -> float:
-        """The error that a bisection would allow to each of its few probes."""
+        """The error probability per probed cell if the threshold were found by bisection."""
         return error_each(self.question.confidence, 0, len(self.counts or (0,)) - 1)
 
     @property
     def searches(self) -> bool:
-        """Whether a search chooses the numbers to try, with probes that stop once decided."""
+        """Whether a search picks the numbers of faulty hospitals, and stops cells once decided."""
         is_status = self.question.kind == "threshold" and self.question.margin_ppm is None
         return is_status and self.question.search != "every"
 

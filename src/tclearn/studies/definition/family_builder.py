@@ -65,7 +65,7 @@ class OwnKeys(Section):
 
 @dataclass(frozen=True, slots=True)
 class FamilyBuilder:
-    """Builds the family at one point of the grid. Its refusals name their place in the file."""
+    """Builds the family at one point of the grid; errors point to their place in the file."""
 
     file: StudyFile
     labels: Mapping[str, Label]
@@ -73,10 +73,10 @@ class FamilyBuilder:
     scenario_document: Document
     """The written values of the scenario at that point."""
     own_document: Document
-    """Likewise those of `OwnKeys`."""
+    """The written values of the study's own keys (`OwnKeys`) at that point."""
 
     def build(self, number: int, scenario: Scenario, own: OwnKeys, question: Question) -> Family:
-        """Check that valid parts fit together."""
+        """Build the family, checking that its individually valid parts are compatible."""
         faulty = own.faulty or (FaultySection() if question.adversaries else None)
         asked = self.file.study.question
         if faulty is None and asked.kind == "threshold" and not asked.adversaries:
@@ -88,8 +88,8 @@ class FamilyBuilder:
             raise self.refuse(("faulty",), f"{problem}, such as 'faulty.fault: {{kind: {fault}}}'")
 
         task = self._build_task(scenario, own, question)
-        for path, sentence in _list_problems_of_faulty(task, question):
-            raise self.refuse(path, sentence)
+        for path, message in _list_problems_of_faulty(task, question):
+            raise self.refuse(path, message)
         family = Family(
             number=number,
             axes=self.labels,
@@ -122,7 +122,7 @@ class FamilyBuilder:
 
         is_of_status = question.kind == "threshold" and question.margin_ppm is None
         if is_of_status and not question.breaks_once:
-            self._check_decides(family)
+            self._check_enough_replications(family)
         return family
 
     def _build_task(self, scenario: Scenario, own: OwnKeys, question: Question) -> CellTask:
@@ -132,18 +132,18 @@ class FamilyBuilder:
         poisoned_ppm = section.poisoned_ppm
         if study.calibration is not None:
             good_ppm, poisoned_ppm = _load_acceptance_rates(self.file, study.calibration)
-        stated = own.verdicts is not None or study.calibration is not None
+        has_verdict_rates = own.verdicts is not None or study.calibration is not None
         if own.question.of in VOTE_FAILURES:
             good_ppm = self._assume_unanimity(own)
             poisoned_ppm = good_ppm
 
         faulty = own.faulty
-        chance = None
+        random_faults = None
         if faulty is not None and faulty.chance_ppm is not None:
-            chance = RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by)
+            random_faults = RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by)
 
         count = _replications(study, self.labels)
-        most = count if isinstance(count, int) else count.at_most
+        max_replications = count if isinstance(count, int) else count.at_most
         code = self._read_code(scenario, faulty, question)
         asked = {FAILURES.get(name, name) for name in (question.of, *list_expected(study))}
         task = CellTask(
@@ -153,10 +153,12 @@ class FamilyBuilder:
             fault=None if faulty is None or question.adversaries else dict(faulty.fault or {}),
             good_ppm=good_ppm,
             poisoned_ppm=poisoned_ppm,
-            budget=(question.budget or most) if question.adversaries else 0,
+            budget=(question.budget or max_replications) if question.adversaries else 0,
             adversaries=_keep_suitable(question.adversaries, scenario),
-            judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
-            chance=chance,
+            judged=section.asked
+            if has_verdict_rates
+            else not verdicts_hide_forks(scenario, question.of),
+            chance=random_faults,
             code=code,
             inputs=pin_files(scenario, code),
             spare_timeouts=own.question.spare_timeouts,
@@ -174,7 +176,10 @@ class FamilyBuilder:
         return replace(task, attacks_termination=is_targeted and question.of == "termination")
 
     def _assume_unanimity(self, own: OwnKeys) -> int:
-        """The probability with which honest hospitals accept any model, in a failure of votes."""
+        """Return the honest acceptance probability, in ppm, for an `accept` or `reject` question.
+
+        Such a question assumes that all honest hospitals give the opposite verdict.
+        """
         failure = own.question.of
         honest_ppm = 0 if failure == "accept" else PPM
         stated = own.verdicts or VerdictsSection()
@@ -203,7 +208,7 @@ class FamilyBuilder:
             return faulty.placement
         if question.kind != "threshold" or task.finds_own_hospitals:
             return "last"
-        # The study's own `last` outlives an axis that replaces its section, as in every release.
+        # An explicit `last` in the study still applies if an axis replaces the section.
         if (self.file.study.faulty or FaultySection()).placement == "last":
             return "last"
         return "largest" if self._poisons(task) else "targeted"
@@ -214,7 +219,7 @@ class FamilyBuilder:
         return "poison" in kinds and task.fidelity != "protocol"
 
     def _has_random_poisoners(self, task: CellTask, question: Question) -> bool:
-        """Whether each seed draws anew how much of the data the tested poisoners have."""
+        """Whether the poisoning hospitals' share of the data varies at random from seed to seed."""
         scenario = task.scenario
         if not self._poisons(task):
             # The scenario's own poisoners are in the control of a margin too.
@@ -236,9 +241,9 @@ class FamilyBuilder:
                 **read_plugin_sources(scenario),
                 **read_sources([*attacks, *question.adversaries]),
             }
-        except DataMismatchError as misfit:
-            path, sentence = misfit.args
-            raise self.scenario_document.refuse(path, sentence, StudyError) from None
+        except DataMismatchError as error:
+            path, message = error.args
+            raise self.scenario_document.refuse(path, message, StudyError) from None
 
     def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
         """The faults of all roles in `faulty.fault`, or that one fault."""
@@ -323,14 +328,14 @@ class FamilyBuilder:
                 "an axis beside the other faults only. 'faulty.chance' draws attackers at random",
             )
         for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
-            self._check_beside_own(fault, family, count)
+            self._check_combined_faults(fault, family, count)
             try:
                 self._check_trial(family, count)
             except (SimulationError, StudyError) as error:
                 raise self.refuse(path, str(error)) from None
 
-    def _check_beside_own(self, fault: Mapping[str, Any], family: Family, count: int) -> None:
-        """Check the scenario in which some hospitals have the study's fault."""
+    def _check_combined_faults(self, fault: Mapping[str, Any], family: Family, count: int) -> None:
+        """Validate the scenario with the study's fault added to its existing faults."""
         scenario = family.task.scenario
         placement = family.task.placement
         named = placement if isinstance(placement, tuple) else ()
@@ -372,7 +377,7 @@ class FamilyBuilder:
                     located.append(self.scenario_document.locate(mistake))
         return refuse_all(self.own_document.file, list(dict.fromkeys(located)), StudyError)
 
-    def _check_decides(self, family: Family) -> None:
+    def _check_enough_replications(self, family: Family) -> None:
         """Check that the family has enough replications to decide a probe of its threshold."""
         seed_counts = [cell.replications for cell in family.cells()]
         wanted = min((count for count in seed_counts if isinstance(count, int)), default=None)
@@ -403,18 +408,20 @@ def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
 def _keep_suitable(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[str, ...]:
     """Keep the adversaries that suit a coalition; `exploration` needs a small one."""
     # A search would fork the ledger with the votes of hospitals that are down.
-    heeding = tuple(adversary for adversary in adversaries if adversary not in SEARCHES)
-    if heeding and find_unusable(scenario):
-        return heeding
+    non_searching = tuple(adversary for adversary in adversaries if adversary not in SEARCHES)
+    if non_searching and find_unusable(scenario):
+        return non_searching
     small = len(scenario.hospitals) <= HOSPITALS_MAX
     return tuple(adversary for adversary in adversaries if small or adversary != "exploration")
 
 
 def give_counts(family: Family, counts: tuple[int, ...], study: Study) -> Family:
     """Give a family its numbers of faulty hospitals, each with its own replications."""
-    wanted = {count: _replications(study, {**family.axes, FAULTY_AXIS: count}) for count in counts}
-    others = {count: own for count, own in wanted.items() if own != family.replications}
-    return replace(family, counts=counts, replications_by_count=others)
+    replications = {
+        count: _replications(study, {**family.axes, FAULTY_AXIS: count}) for count in counts
+    }
+    exceptions = {count: own for count, own in replications.items() if own != family.replications}
+    return replace(family, counts=counts, replications_by_count=exceptions)
 
 
 def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:

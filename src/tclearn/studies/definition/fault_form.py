@@ -33,7 +33,7 @@ class _Faults(Section):
 
 
 def check_form(fault: Mapping[str, Any]) -> tuple[list[Problem], dict[str, Any] | None]:
-    """Return the mistakes of a fault, and the fault that their hints lead to, if there is one."""
+    """Validate a fault; return its errors, and the fault with suggested fixes (or None)."""
     if fault.get("kind") in ("partition", "firewall"):
         advice = "names its own hospitals, so it belongs under 'scenario.faults'"
         return [((*_PATH, "kind"), f"a {fault['kind']} {advice}")], None

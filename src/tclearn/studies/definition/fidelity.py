@@ -56,7 +56,7 @@ def list_possible(study: Study, axes: Sequence[Axis], families: Sequence[Family]
 
 
 def find_binding_key(study: Study, axes: Sequence[Axis], families: Sequence[Family]) -> str:
-    """The key of a study that keeps it from the fidelity `full`."""
+    """Return the key that prevents a study from running at `full` fidelity."""
     if states_verdicts(study, axes):
         return "calibration" if study.calibration else "verdicts"
     if any(family.task.incentives for family in families):
@@ -66,7 +66,7 @@ def find_binding_key(study: Study, axes: Sequence[Axis], families: Sequence[Fami
 
 
 def list_measuring(names: Iterable[str]) -> list[Fidelity]:
-    """The fidelities that have all known metrics and failures among some names."""
+    """Return the fidelities that measure all the named metrics, ignoring unknown names."""
     metrics = {FAILURES.get(name, name) for name in names}
     if metrics == {MODEL_FAILURE}:  # it needs a study of its own
         metrics = {MODEL_SCORE}
@@ -96,7 +96,7 @@ def states_verdicts(study: Study, axes: Sequence[Axis]) -> bool:
 
 
 def explain_full_run(family: Family) -> str | None:
-    """Name the part of a family that the fidelity `learning` cannot run; None if there is none."""
+    """Say why a family cannot run at `learning` fidelity; None if it can."""
     from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 
     scenario = family.task.scenario
@@ -124,11 +124,11 @@ def list_unseen_poison(families: Sequence[Family]) -> Iterator[Problem]:
 
 
 def _asks_for_real_verdicts(axes: Sequence[Axis], families: Sequence[Family]) -> bool:
-    """Whether the share of accepted models depends on what agreement alone leaves out."""
+    """Whether the study's `accepted_rate` depends on something that consensus-only runs omit."""
     asking = [family for family in families if family.question.of == "accepted_rate"]
     swept = {expand_path(setting.path, setting.value) for setting in list_settings(axes)}
-    swept.discard("training.scheme")  # it matters only beside poison
-    swept.discard("data.semantics")  # agreement alone follows it too
+    swept.discard("training.scheme")  # it matters only with poisoning
+    swept.discard("data.semantics")  # consensus-only runs follow it too
     unseen = {section for family in asking for section in _list_only_learned(family)}
     if any(is_within(key, section) for key in swept for section in unseen):
         return True
@@ -143,14 +143,17 @@ def _list_only_learned(family: Family) -> Iterator[str]:
 
 
 def _misjudges_poison(family: Family) -> bool:
-    """Agreement alone assumes that a model is its leader's work, and that it is checked."""
+    """Whether the family's poisoning violates an assumption of consensus-only runs.
+
+    They assume that a model is the work of its leader alone, and that hospitals validate it.
+    """
     scenario = family.task.scenario
-    is_unlike = scenario.training.scheme == "fedavg" or not scenario.validation.checks
-    return is_unlike and any(isinstance(fault, Poison) for fault in list_faults(family))
+    breaks_assumption = scenario.training.scheme == "fedavg" or not scenario.validation.checks
+    return breaks_assumption and any(isinstance(fault, Poison) for fault in list_faults(family))
 
 
 def _needs_trials(family: Family) -> bool:
-    """Whether a family has a key that only agreement alone knows."""
+    """Whether a family uses a key that only `protocol` fidelity supports."""
     task = family.task
     has_deadline = task.spare_timeouts is not None
     return has_deadline or task.incentives is not None or bool(family.question.adversaries)

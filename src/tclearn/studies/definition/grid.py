@@ -36,7 +36,7 @@ from .schema import (
 from .source import StudyFile, grammar
 
 DataCheck: TypeAlias = Callable[[Scenario], None]
-"""Raises if the data of a scenario cannot be read, or are too few."""
+"""A function that raises if a scenario's data cannot be read, or are too few."""
 
 
 class AxisCombination:
@@ -47,9 +47,9 @@ class AxisCombination:
     ) -> None:
         self.points = points
         self.mistakes: list[Mistake] = []
-        """What is wrong with the combination, once `family` has checked it."""
+        """The validation errors of the combination, complete once `family` has been called."""
         self._left_out = set(file.left_out)
-        """The paths, in the study file, of the refused values that further checks lack."""
+        """The paths of the invalid values that were removed so that validation could continue."""
         self._file = file
         self._data_check = data_check
         self.labels = {
@@ -57,24 +57,32 @@ class AxisCombination:
         }
 
         # The scenario is checked like a file of its own, but keeps its lines in the study file.
-        below = file.document
-        above = ("scenario",)
+        study_document = file.document
+        prefix = ("scenario",)
         self._scenario = Document(
-            below.file,
+            study_document.file,
             {"scenario": file.study.name, **deepcopy(dict(file.scenario))},
-            {path[1:]: line for path, line in below.lines.items() if path[:1] == above},
-            {path[1:]: place for path, place in below.overrides.items() if path[:1] == above},
-            sites=dict(below.sites),
+            {path[1:]: line for path, line in study_document.lines.items() if path[:1] == prefix},
+            {
+                path[1:]: place
+                for path, place in study_document.overrides.items()
+                if path[:1] == prefix
+            },
+            sites=dict(study_document.sites),
         )
         self._own = Document(
-            below.file,
-            {key: deepcopy(below.tree[key]) for key in OWN_KEYS if key in below.tree},
-            dict(below.lines),
-            dict(below.overrides),
+            study_document.file,
+            {
+                key: deepcopy(study_document.tree[key])
+                for key in OWN_KEYS
+                if key in study_document.tree
+            },
+            dict(study_document.lines),
+            dict(study_document.overrides),
         )
 
         for setting in chain.from_iterable(point.settings for point in points):
-            with self._noting():
+            with self._collecting_errors():
                 self._set(setting)
         anchor_paths(self._scenario, FILES, file.folder)
 
@@ -84,7 +92,7 @@ class AxisCombination:
         return self._scenario, self._own
 
     def family(self, number: int) -> Family | None:
-        """Check the combined settings, and return their family of cells; None after `mistakes`."""
+        """Validate the settings and return their family of cells; None if there are `mistakes`."""
         # Each part is checked alone first, so that no mistake hides one in another part.
         scenario = self._read_scenario()
         own = self._read_own(scenario.hospitals if scenario else ())
@@ -102,7 +110,7 @@ class AxisCombination:
             of = "termination" if self._file.study.fidelity == "protocol" else "containment"
             question = build_question(QuestionSection(of=of), self._file)
         family = None
-        with self._noting():
+        with self._collecting_errors():
             family = self._builder.build(number, scenario, own, question)
         return None if self.mistakes else family
 
@@ -112,22 +120,22 @@ class AxisCombination:
         return FamilyBuilder(self._file, self.labels, self._scenario, self._own)
 
     @contextmanager
-    def _noting(self) -> Iterator[None]:
-        """Add those of a refusal to `mistakes`, and go on."""
+    def _collecting_errors(self) -> Iterator[None]:
+        """Catch a validation error, and add its mistakes to `mistakes`."""
         try:
             yield
         except (ScenarioError, FlError) as error:
             self.mistakes += read_mistakes(error)
 
-    def _note(self, problems: Iterable[Problem]) -> None:
-        self.mistakes += [self._own.locate(Mistake(path, sentence)) for path, sentence in problems]
+    def _add_problems(self, problems: Iterable[Problem]) -> None:
+        self.mistakes += [self._own.locate(Mistake(path, message)) for path, message in problems]
 
     def _lacks(self, *sections: str) -> bool:
-        """Whether a refused value was left out of one of these sections of the study."""
+        """Whether an invalid value was removed from one of these sections of the study."""
         return any(path[0] in sections for path in self._left_out)
 
     def _read_scenario(self) -> Scenario | None:
-        """Return the scenario, or else the one that the hints on it lead to, if there is one."""
+        """Return the validated scenario, or a repaired one if it is invalid, or else None."""
         written = self._scenario.copy()
         try:
             scenario = check(self._scenario)
@@ -138,7 +146,7 @@ class AxisCombination:
         return None if self._lacks("scenario", "base") else scenario
 
     def _repair_scenario(self, written: Document) -> Scenario | None:
-        """Follow the hints on a scenario; None if the study's faults cannot be checked on that."""
+        """Apply the suggested fixes to a scenario; None if faults cannot be checked on it."""
         if written.tree.get("hospitals") == BY_SITE:
             return None  # only its data name the hospitals
         recovery = recover_scenario(written)
@@ -165,8 +173,8 @@ class AxisCombination:
     def _read_question(self, section: QuestionSection) -> Question | None:
         try:
             return build_question(section, self._file)
-        except DataMismatchError as misfit:
-            path, sentence = misfit.args
+        except DataMismatchError as error:
+            path, message = error.args
             is_unknown = section.of not in (None, *MEASURES, *FAILURES)
             is_missing = section.of is None or ("margin" in path and section.margin_ppm is None)
             reads_axes = is_missing or "against" in path or "worst_over" in path
@@ -174,18 +182,18 @@ class AxisCombination:
                 reads_axes and self._lacks("sweep")
             )
             if is_unknown or not may_follow:
-                self._note([(path, sentence)])
+                self._add_problems([(path, message)])
         return None
 
     def _read_fault(self, own: OwnKeys) -> OwnKeys:
-        """Check the study's fault alone, and follow the hints on it."""
+        """Validate the study's fault on its own, and apply the suggested fixes to it."""
         faulty = own.faulty
         if faulty is None or not faulty.fault or ROLES in faulty.fault:
             return own
         if own.question.adversaries or faulty.count == (0,):
             return own  # no hospital gets the fault
         problems, fault = check_form(faulty.fault)
-        self._note(problems)
+        self._add_problems(problems)
         if fault is None:
             self._left_out.add(("faulty", "fault"))
         return own.model_copy(update={"faulty": faulty.model_copy(update={"fault": fault})})
@@ -201,12 +209,12 @@ class AxisCombination:
         roots = (*SCENARIO_KEYS, *OWN_KEYS)
         if find_root(key) not in roots:
             if len(self.mistakes) > ERRORS_MAX:
-                self._note([(setting.origin, "unknown key")])  # it is only counted
+                self._add_problems([(setting.origin, "unknown key")])  # it is only counted
                 return
             advice = advise_on_axis(key, setting.value, roots, grammar())
             is_listed = isinstance(setting.origin[-1], int)
             written = setting.origin[:-1] if is_listed else setting.origin
-            self._note([(written, f"unknown key{advice.text}")])
+            self._add_problems([(written, f"unknown key{advice.text}")])
             if advice.repair is None:
                 self._left_out.add(written)
                 return

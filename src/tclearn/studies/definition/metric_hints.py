@@ -28,7 +28,7 @@ _WITHOUT_TRAINING: Final = {
     "rejected": "accepted_rate",
     "simulated_us": "end_us",
 }
-"""The nearest metric of the fidelity `protocol`."""
+"""For a metric that needs training, the closest one at `protocol` fidelity."""
 
 _MODEL_ADVICE: Final = (
     "'model' is a drop of the mean 'test_score' by a margin, so it needs 'kind: threshold', "
@@ -45,7 +45,7 @@ def find_meant(typed: str) -> list[str]:
 
 
 def describe_unknown(typed: str, file: StudyFile) -> str:
-    """Word the refusal of a name that is no metric."""
+    """Return the error message for an unknown metric name."""
     if typed == MODEL_FAILURE:
         return _MODEL_ADVICE
     problem = f"unknown metric: '{sanitise_input(typed)}'"
@@ -61,7 +61,7 @@ def describe_unknown(typed: str, file: StudyFile) -> str:
 
 
 def describe_unmeasured(name: str, file: StudyFile) -> str:
-    """Word the refusal of another fidelity's metric, with advice that suits the whole study."""
+    """Return the error message for a metric that needs another fidelity, with advice."""
     study = file.study
     problem = f"no metric of fidelity '{study.fidelity}': '{name}'"
     asked = {FAILURES.get(of, of) for of in (name, *list_asked(study, file.axes))} & MEASURES.keys()

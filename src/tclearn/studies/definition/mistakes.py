@@ -1,4 +1,4 @@
-"""Gathers the mistakes of a refused study from its cells, and names each once."""
+"""Collects the validation errors of an invalid study from its cells, without duplicates."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -13,11 +13,11 @@ from .grid import AxisCombination
 from .source import StudyFile
 
 _TRIED_MAX: Final = 30
-"""The most combinations of axes in which further mistakes are sought."""
+"""The maximum number of further axis combinations to check for errors."""
 
 
 def list_cell_mistakes(file: StudyFile, first: AxisCombination) -> list[Mistake]:
-    """The mistakes of a checked combination of axes, and of those that differ from it in one."""
+    """Return the errors of the `first` combination, and of those that differ on one axis."""
     # A full message has no room for the mistakes of other cells.
     count = _TRIED_MAX if len(first.mistakes) < ERRORS_MAX else 1
     others = [
@@ -44,6 +44,6 @@ def _vary(file: StudyFile, points: Sequence[Point]) -> Iterator[tuple[Point, ...
 
 
 def _identify(mistake: Mistake) -> Mistake:
-    """A mistake without its place on an axis, whose values may all have the same one."""
+    """Return a key for deduplicating a mistake, which ignores the axis value that it comes from."""
     is_on_axis = mistake.place is not None and mistake.place.setting
     return replace(mistake, place=None) if is_on_axis else mistake

@@ -1,7 +1,7 @@
-"""The notes on a study's settings: those that cannot act, were dropped, or were overruled.
+"""Warnings about a study's settings that have no effect, were dropped, or were overridden.
 
-A control may well leave a key idle. A key is therefore named only if it acts in no cell, or in no
-cell of the axis value that sets it.
+A key without effect is called *idle*. That is normal in a control cell, so a key is reported only
+if it is idle in every cell, or in every cell of the axis value that sets it.
 """
 
 from collections.abc import Iterator, Sequence
@@ -64,13 +64,13 @@ class SettingNotes:
         # An appendix makes full runs at any fidelity.
         self._left_out = LEFT_OUT["full" if study.appendix else study.fidelity]
         self._trains = study.fidelity != "protocol"
-        self._votes = study.fidelity != "learning"
+        self._runs_consensus = study.fidelity != "learning"
         self._limited_protocols: set[str] = set()
         """The protocols with a note on catching up; one example serves for all their cells."""
         self._written = _list_written(file)
         self._shared = list_chosen(Document("", dict(file.scenario)), scenario_grammar())
         self._notes = dict.fromkeys(file.document.notes)
-        self._losses = list(list_dropped(file.document, grammar()))
+        self._dropped_settings = list(list_dropped(file.document, grammar()))
         self._idle: dict[str, dict[str, Condition]] = {}
         """By the axis value that sets them, the keys that were idle in all its cells so far."""
         self._unsimulated: dict[str, Condition] = {}
@@ -78,15 +78,15 @@ class SettingNotes:
         self._reports: set[str | None] = set()
 
     def add(self, scenario: Scenario, values: Document, own: Document) -> None:
-        """Take in a combination: its scenario, with the documents that its axes have changed."""
-        self._losses += list_dropped(values, scenario_grammar())
+        """Record one combination of axes: its scenario, and the documents that the axes changed."""
+        self._dropped_settings += list_dropped(values, scenario_grammar())
         is_threshold = find(own.tree, ("question", "kind")) == "threshold"
         defaults = {} if is_threshold else {"faulty": {"placement": "last"}}
-        self._losses += list_dropped(own, grammar(), defaults)
+        self._dropped_settings += list_dropped(own, grammar(), defaults)
         for document in (values, own):
             self._notes |= dict.fromkeys(self._note_overruled(document))
         self._notes |= dict.fromkeys(note_trust_requests(scenario))
-        if self._votes and scenario.protocol.name not in self._limited_protocols:
+        if self._runs_consensus and scenario.protocol.name not in self._limited_protocols:
             for note in note_catching_up(scenario):
                 self._notes[note] = None
                 self._limited_protocols.add(scenario.protocol.name)
@@ -120,10 +120,15 @@ class SettingNotes:
         on_files = dict.fromkeys(self._note_files(families))
         if not self._trains and any(map(mixes_time_and_rounds, map(list_faults, families))):
             self._notes[_MIXED_OUTAGES] = None
-        return (*self._notes, *on_files, *describe_dropped(self._losses), *describe_idle(idle))
+        return (
+            *self._notes,
+            *on_files,
+            *describe_dropped(self._dropped_settings),
+            *describe_idle(idle),
+        )
 
     def _note_markers(self, data: DataSection) -> None:
-        """Note the doubts on missing values, while the check of a cell has its data cached."""
+        """Add the warnings about missing-value markers, while the cell's data are still cached."""
         from tclearn.loading.data import read_data  # loads numpy
 
         if data.files and data not in self._noted_data:
@@ -134,7 +139,7 @@ class SettingNotes:
         """Yield the notes on network files and checkpoints, which many cells have in common."""
         tasks = [family.task for family in families]
         networks = [(task.scenario.network, task.scenario.hospitals) for task in tasks]
-        if self._votes:
+        if self._runs_consensus:
             for network, hospitals in {repr(pair): pair for pair in networks}.values():
                 yield from note_network_files(network, hospitals)
         for task in {(*task.code, repr(task.scenario.model)): task for task in tasks}.values():
@@ -146,7 +151,7 @@ class SettingNotes:
         return tuple(key for key in self._unsimulated if key not in named)
 
     def _fit_remedy(self, cause: Condition, families: Sequence[Family]) -> Condition:
-        """Advise the cheapest fidelity that has some idle keys, if the study can run at it."""
+        """Suggest the cheapest usable fidelity that simulates an idle key, if there is one."""
         if cause not in self._left_out:
             return cause
         for fidelity in self._left_out[cause]:

@@ -85,7 +85,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
 
 
 def _try_hint(section: QuestionSection, file: StudyFile) -> str:
-    """Say what else must change if the only fitting metric replaces an unknown one."""
+    """Describe the error that an unknown metric's only likely replacement would cause in turn."""
     meant = find_meant(section.of or "")
     if len(meant) != 1:
         return ""
@@ -93,8 +93,8 @@ def _try_hint(section: QuestionSection, file: StudyFile) -> str:
     study = file.study.model_copy(update={"question": hinted})
     try:
         build_question(hinted, replace(file, study=study).settle_fidelity())
-    except DataMismatchError as misfit:
-        return f" With it, {misfit}"
+    except DataMismatchError as error:
+        return f" With it, {error}"
     return ""
 
 
@@ -207,7 +207,7 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
 
 
 def _show_against(file: StudyFile) -> str:
-    """The end of a message that shows a reference on each axis of the study."""
+    """Return the end of an error message, with an example of `against` for each axis."""
     points = [f"{{{axis.name}: {format_label(axis.labels[0])}}}" for axis in file.axes]
     if file.study.faulty is not None:
         points.append(f"{{{FAULTY_AXIS}: 0}}")

@@ -44,16 +44,16 @@ from .axes import POINTS_MAX, breaks_in_sweep
 from .claims import Expectation, Where, breaks_in_expectations
 
 CELLS_MAX: Final = 10_000
-"""The most cells of a study."""
+"""The maximum number of cells in a study."""
 
 REPLICATIONS_MAX: Final = 1_000_000
-"""The most replications of a cell."""
+"""The maximum number of replications of a cell."""
 
 BATCH_MAX: Final = 10_000
-"""The most replications of a batch."""
+"""The maximum number of replications in a batch."""
 
 EXPECTATIONS_MAX: Final = 200
-"""The most expectations of a study."""
+"""The maximum number of expectations in a study."""
 
 SCENARIO_KEYS: Final = tuple(field.alias or name for name, field in Scenario.model_fields.items())
 """The top-level scenario keys that an axis may set."""

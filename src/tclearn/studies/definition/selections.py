@@ -40,8 +40,8 @@ class Grid:
     def pair(self, cells: Sequence[Cell], where: Selection) -> Iterator[tuple[Cell, Cell]]:
         """Yield each cell with every reference: a cell that differs from it only as `where` says.
 
-        Cells meet those with as many faulty hospitals. A control meets every number, and so do
-        the cells of two families that have no number in common.
+        A cell is paired with references that have as many faulty hospitals. It is paired with all
+        numbers if either side is a control, or if the two families have no number in common.
         """
         references: dict[tuple[object, ...], list[list[Cell]]] = {}
         for others in _group_by_family(self.select(where)):
@@ -49,9 +49,11 @@ class Grid:
         for own in _group_by_family(cells):
             for others in references.get(_locate(own[0], ignored=where), ()):
                 pairs = list(product(own, others))
-                alike = [pair for pair in pairs if pair[0].task.faulty == pair[1].task.faulty]
+                same_count = [pair for pair in pairs if pair[0].task.faulty == pair[1].task.faulty]
                 has_control = own[0].is_control or others[0].is_control
-                yield from pairs if FAULTY_AXIS in where or has_control or not alike else alike
+                yield from (
+                    pairs if FAULTY_AXIS in where or has_control or not same_count else same_count
+                )
 
 
 def _group_by_family(cells: Sequence[Cell]) -> list[list[Cell]]:
@@ -82,6 +84,6 @@ def find_unknown(
 
 
 def describe_missing_value(value: object, labels: Sequence[Label]) -> str:
-    """Say that an axis with these values lacks another one."""
+    """Return the error message for a value that is not among an axis's `labels`."""
     known = f"it has {', '.join(map(str, labels[:8]))}" if labels else "there is no such axis"
     return f"no value of the axis: {sanitise_input(str(value))}; {known}"

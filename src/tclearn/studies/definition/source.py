@@ -80,7 +80,8 @@ class StudyFile:
     folder: Path
     """The folder to which the study's paths are relative."""
     left_out: frozenset[YamlPath] = frozenset()
-    """The refused values that a draft lacks; none in a study that can run."""
+    """The paths of invalid values that were removed to continue validation; empty for a valid
+    study."""
 
     @property
     def names_fidelity(self) -> bool:
@@ -127,15 +128,15 @@ def study_from(
 def draft_study(
     document: Document, overrides: Sequence[str] = (), *, replaces_data: bool = False
 ) -> tuple[StudyFile, list[Mistake]]:
-    """Like `study_from`, but return the mistakes, with a study of what remains.
+    """Load a study as far as possible; return it without its invalid values, and the errors.
 
     Raises:
-        ScenarioError: Too little remains for further checks.
+        ScenarioError: Too little of the study is valid for further checks.
     """
     folder = document.folder
     spell_out_study(document, grammar())
     spell_early_axes(document)
-    settings = [_of_study(setting, document.tree.get("sweep")) for setting in overrides]
+    settings = [_qualify_override(setting, document.tree.get("sweep")) for setting in overrides]
     changes = list(read_overrides(settings, _EXAMPLE))
 
     # The study's own keys come first, because they name the base.
@@ -201,7 +202,7 @@ def _inherits(change: Override, path: YamlPath, study: Study) -> bool:
 
 
 def _undo_own_choice(document: Document, change: Override) -> None:
-    """Keep a value of the study that an override replaces from acting on the base."""
+    """Prevent a study's value from being merged into the base when an override replaces it."""
     path = tuple(expand_path(change.key, change.value).split("."))
     own = find(document.tree, path)
     if isinstance(own, str | int) and isinstance(change.value, str | int):
@@ -255,7 +256,7 @@ def grammar() -> dict[str, Any]:
     return read_schema(STUDY_SCHEMA)
 
 
-def _of_study(setting: str, sweep: object) -> str:
+def _qualify_override(setting: str, sweep: object) -> str:
     """Rewrite an override of a scenario key for a study: for all cells, or as that key's axis."""
     key, equals, value = setting.partition("=")
     key = key.strip()
@@ -335,9 +336,9 @@ def _begins_with(pattern: YamlPath, steps: Sequence[str]) -> bool:
 
 
 def _refuse_owned(study: Study, axes: Sequence[Axis]) -> None:
-    for key, sentence in OWNED.items():
+    for key, message in OWNED.items():
         if key in study.scenario:
-            raise DataMismatchError(("scenario", key), sentence)
+            raise DataMismatchError(("scenario", key), message)
     for setting in list_settings(axes):
         if (root := find_root(setting.path)) in OWNED:
             raise DataMismatchError(setting.origin, OWNED[root])

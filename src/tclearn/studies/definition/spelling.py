@@ -1,4 +1,4 @@
-"""Writes out the short forms that only a study has; `config.parsing.spelling` does the others."""
+"""Expands the shorthand that only study files have; `config.parsing.spelling` expands the rest."""
 
 import json
 from typing import Any
@@ -45,13 +45,13 @@ def is_of_scenario(key: str) -> bool:
     return find_root(key) in SCENARIO_KEYS and find_root(key) not in Study.model_fields
 
 
-def _move(document: Document, written: YamlPath, home: YamlPath) -> None:
-    _insert(document, written, home, at(document.tree, written[:-1]).pop(written[-1]))
+def _move(document: Document, written: YamlPath, destination: YamlPath) -> None:
+    _insert(document, written, destination, at(document.tree, written[:-1]).pop(written[-1]))
 
 
-def _insert(document: Document, written: YamlPath, home: YamlPath, value: object) -> None:
-    document.copy_places(written, home, value)
-    if not insert(document.tree, home, value):
+def _insert(document: Document, written: YamlPath, destination: YamlPath, value: object) -> None:
+    document.copy_places(written, destination, value)
+    if not insert(document.tree, destination, value):
         raise set_twice(document, written)
 
 
@@ -75,7 +75,7 @@ def _flatten_axes(document: Document, grammar: JsonSchema) -> dict[str, Any]:
 
 
 def _spell_points(axis: str, points: Any) -> Any:
-    """List a single value, and label lists and mappings with their own text."""
+    """Normalise an axis: put a single value in a list, and label lists and mappings by text."""
     if isinstance(points, dict):
         return points
     if not isinstance(points, list):

@@ -1,4 +1,4 @@
-"""Finds what a study states, but its runs do not heed as its author may expect."""
+"""Warns about study settings that have less effect on the runs than their author may expect."""
 
 from collections.abc import Iterator, Sequence
 
@@ -81,7 +81,10 @@ def _has_fault(task: CellTask, *kinds: type) -> bool:
 
 
 def _resplits_full_batches(tasks: Sequence[CellTask]) -> bool:
-    """Whether FedSGD, which in theory ignores the split, meets splits with other training rows."""
+    """Whether the study compares FedSGD across data splits that leave different rows for training.
+
+    In theory FedSGD does not depend on the split, but each hospital holds out validation rows.
+    """
     scenarios = [task.scenario for task in tasks if task.fidelity != "protocol"]
     splits = {
         (len(scenario.hospitals), scenario.data.partition, scenario.data.alpha)

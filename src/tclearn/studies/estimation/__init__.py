@@ -1,1 +1,7 @@
-"""From replications to estimates, ranks and findings, beside the predictions of theory."""
+"""Turns the replications of a study into estimates, rankings and conclusions.
+
+Start with `summary`, which assembles the results. `estimates` and `means` compute each cell's
+estimate and confidence interval, `brackets` and `margins` locate thresholds, and `theory` predicts
+them. `findings` checks the study's expectations. A *row* holds the measures of one replication, and
+a *probe* is a cell that a threshold search has tried.
+"""

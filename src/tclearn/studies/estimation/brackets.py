@@ -29,26 +29,27 @@ LIMIT_SHOWN_MAX: Final = 0.1
 
 @dataclass(frozen=True, slots=True)
 class ProbeCounts:
-    """The counts of one cell, for a threshold."""
+    """The outcome counts of one probe: a cell that a threshold search has tried."""
 
     successes: int
     """The number of replications in which the property held, or at least did not fail."""
     count: int
-    """The number of replications of the cell, without those that held while a fault was idle."""
+    """The number of replications, excluding successes in which some fault never acted."""
     first: int | None = None
     """The first replication in which safety was violated."""
     tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
     """By adversary of a portfolio: its violations, and its attacks."""
     distinct: int | None = None
-    """Where one failure decides: the replications that do not repeat another one."""
+    """The number of distinct replications; None unless a single failure breaks the property."""
     guided: Mapping[str, int] | None = None
     """The coverage of the longest guided search among the cell's replications."""
     interval: Interval | None = None
     """The interval of the rate at which the property holds; None if the runs estimate no rate."""
     at_most: float | None = None
-    """Where one failure decides: the upper limit of the failure rate, if the runs estimate one."""
+    """The upper confidence limit of the failure rate; None unless a single failure breaks the
+    property and the runs estimate a rate."""
     idle: str = ""
-    """In how many replications a fault never acted, in words; empty if in none."""
+    """A description of the replications in which a fault never acted; empty if there are none."""
 
     @property
     def failures(self) -> int:
@@ -160,7 +161,7 @@ def threshold_result(
 
 
 def runs_for_termination(hospital_count: int, confidence: float = 0.95) -> int:
-    """The distinct runs without a failure that show termination."""
+    """Return how many distinct runs without a failure are needed to show termination."""
     return runs_to_show(_required_rate(hospital_count), confidence)
 
 
@@ -205,8 +206,10 @@ def _summarise_probe(
 
     # Only adversaries that succeed at some number of faulty hospitals are evidence of safety.
     if tried:
-        potent = (count for name, (_, count) in counts.tried.items() if tried[name]["violations"])
-        probe["potent"] = sum(potent)
+        effective_attacks = (
+            count for name, (_, count) in counts.tried.items() if tried[name]["violations"]
+        )
+        probe["potent"] = sum(effective_attacks)
     return {
         **probe,
         "violations": counts.failures,
@@ -251,9 +254,9 @@ def _total_attacks(probes: Iterable[ProbeCounts]) -> dict[str, AttackCounts]:
     totals: dict[str, AttackCounts] = {}
     for probe in probes:
         for name, (violations, count) in probe.tried.items():
-            before = totals.setdefault(name, {"attacks": 0, "violations": 0})
-            before["attacks"] += count
-            before["violations"] += violations
+            total = totals.setdefault(name, {"attacks": 0, "violations": 0})
+            total["attacks"] += count
+            total["violations"] += violations
     return totals
 
 
@@ -298,7 +301,7 @@ def _breaks_early(family: Family, measured: ThresholdBracket, expected: Threshol
 
 
 def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> bool:
-    """Whether each probe fits theory's rate, where only a few random placements fail."""
+    """Whether every probe fits theory's failure rate, which may be too low to show in runs."""
     if not family.question.breaks_once:
         return False
     for faulty, probe in probes.items():

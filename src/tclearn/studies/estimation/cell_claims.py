@@ -31,15 +31,15 @@ from .means import Mean
 Paired: TypeAlias = Callable[[str, str, str], Mean]
 """The paired difference of a measure, from its name and the ids of two cells."""
 
-_DOUBT: Final = 0.01
-"""The probability that correct rates are refused in any cell (union bound)."""
+_SIGNIFICANCE: Final = 0.01
+"""The probability of wrongly rejecting a correct rate in any cell (union bound)."""
 
 
 def judge_rates(where: Selection, cells: Sequence[CellResult], results: StudyFacts) -> Judgement:
     """Judge whether each cell's rate is plausible under the rate that theory predicts."""
     sentence = f"every rate{describe_where(where, results)} matches theory"
     return _judge_predictions(
-        sentence, cells, lambda cell, count: _compute_p_value(cell) >= _DOUBT / count
+        sentence, cells, lambda cell, count: _compute_p_value(cell) >= _SIGNIFICANCE / count
     )
 
 
@@ -167,7 +167,7 @@ class _CellJudge:
         self._by_intervals = by_intervals
 
     def has_cells(self, check: CellCheck) -> bool:
-        """Whether the cells of a check were run, which a search does not promise."""
+        """Whether the cells of a check were run; a threshold search may skip some."""
         readings = check.reading, check.reference or check.reading
         return all(reading.cell in self._cells for reading in readings)
 
@@ -179,11 +179,11 @@ class _CellJudge:
         if check.mistake:
             return "not met", f"{place}: {check.mistake}"
         claims_higher = check.relation in ("at_least", "more_than")
-        refusal = self._refuse_flattered(reading, claims_higher=claims_higher)
-        if reference is not None and not refusal:
-            refusal = self._refuse_flattered(reference, claims_higher=not claims_higher)
-        if refusal:
-            return "not met", refusal
+        objection = self._explain_biased_mean(reading, claims_higher=claims_higher)
+        if reference is not None and not objection:
+            objection = self._explain_biased_mean(reference, claims_higher=not claims_higher)
+        if objection:
+            return "not met", objection
 
         if reference is None:
             mean = self._read_mean(reading)
@@ -241,7 +241,7 @@ class _CellJudge:
         return is_quantile and is_missing and find_measure(reading.of).missing_is_failure
 
     def _restore_infinite(self, reading: Reading, stored: Mean) -> Mean:
-        """An infinite quantile. The count of failed runs tells whether its lower limit is, too."""
+        """Rebuild an infinite quantile; the failed runs tell if its lower limit is infinite."""
         cell = self._cells[reading.cell]
         question = self._question_of(cell)
         failed_count = cell.count_missing(reading.of)
@@ -250,10 +250,10 @@ class _CellJudge:
         is_certain = interval is not None and interval.low == inf
         return replace(stored, value=inf, interval=interval if is_certain else stored.interval)
 
-    def _refuse_flattered(self, reading: Reading, *, claims_higher: bool) -> str:
-        """Why a mean cannot show that a cell is higher, or lower, than something; empty if it can.
+    def _explain_biased_mean(self, reading: Reading, *, claims_higher: bool) -> str:
+        """Say why a mean cannot support a claim that a cell is higher or lower; empty if it can.
 
-        A mean that leaves out failed runs is too good. A quantile counts them as infinite.
+        A mean that leaves out failed runs is too optimistic. A quantile counts them as infinite.
         """
         measure = find_measure(reading.of)
         cell = self._cells[reading.cell]

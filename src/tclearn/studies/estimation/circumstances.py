@@ -1,4 +1,4 @@
-"""Records what may decide an answer beside the axes: who was faulty, and how the others judged."""
+"""Records conditions other than the axes that may explain a result, such as who was faulty."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -20,27 +20,27 @@ from .theory import predict_cell
 
 
 def add_circumstances(result: CellResult, cell: Cell) -> CellResult:
-    """Add the placement, the scenario's own faults and how hospitals judged to a result."""
+    """Add the placement, the scenario's own faults and the validation settings to a result."""
     task = cell.task
-    found: dict[str, object] = {}
+    updates: dict[str, object] = {}
     if task.faulty and not task.finds_own_hospitals:
-        found["placement"] = _name_placement(task)
-        if cell.question.kind == "rate" and _is_any_placement_alike(result, cell):
-            found["placement_matters"] = False
+        updates["placement"] = _name_placement(task)
+        if cell.question.kind == "rate" and _is_independent_of_placement(result, cell):
+            updates["placement_matters"] = False
 
     # Without faulty hospitals of the study, the scenario's faults are its very subject.
     counts_faulty = "faulty" in cell.axes or not cell.is_control
     if counts_faulty and (own_faults := _list_own_faults(task)):
-        found["own_faults"] = own_faults
+        updates["own_faults"] = own_faults
     if partition := _judge_partition(result, cell):
-        found["partition"] = partition
+        updates["partition"] = partition
     if task.fidelity == "protocol":
-        found["verdicts"] = _list_verdicts(task)
+        updates["verdicts"] = _list_verdicts(task)
         if _halts_with_ledger(result, cell):
-            found["needs_ledger"] = True
+            updates["needs_ledger"] = True
     else:
-        found["validation_metric"] = task.scenario.validation.score
-    return result.model_copy(update=found)
+        updates["validation_metric"] = task.scenario.validation.score
+    return result.model_copy(update=updates)
 
 
 def add_placement(threshold: ThresholdResult, task: CellTask) -> ThresholdResult:
@@ -90,8 +90,8 @@ def _name_placement(task: CellTask) -> str | list[str]:
     return task.placement
 
 
-def _is_any_placement_alike(result: CellResult, cell: Cell) -> bool:
-    """Whether the runs all ended as theory says that they do with any faulty hospitals."""
+def _is_independent_of_placement(result: CellResult, cell: Cell) -> bool:
+    """Whether all runs had the outcome that theory predicts for any choice of faulty hospitals."""
     rate = result.estimate.value
     if rate not in (0, 1) or result.estimate.theory != rate:
         return False

@@ -70,8 +70,8 @@ class Comparisons:
         groups: dict[str, list[tuple[float, Cell]]] = defaultdict(list)
         for cell in self._cells.values():
             of = cell.question.of
-            if choosing := [row[of] for row in self._measured(cell)[::2]]:
-                merit = MEASURES[of].sign * fmean(choosing)
+            if selection_values := [row[of] for row in self._measured(cell)[::2]]:
+                merit = MEASURES[of].sign * fmean(selection_values)
                 groups[repr([of, {**cell.axes, axis: ""}])].append((merit, cell))
 
         worst: list[WorstCell] = []
@@ -97,7 +97,7 @@ class Comparisons:
 
 
 def restore_mean(estimate: CellEstimate) -> Mean:
-    """Return a stored estimate as a mean; an end that is not stored is infinite."""
+    """Convert a stored estimate to a `Mean`; a missing confidence limit becomes infinite."""
     interval = None
     if estimate.low is not None or estimate.high is not None:
         low = -inf if estimate.low is None else estimate.low

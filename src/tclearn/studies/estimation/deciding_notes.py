@@ -1,4 +1,4 @@
-"""The notes on settings that decided the results of a study's cells, one line for each setting."""
+"""Warns about settings that dominated the results of a study's cells, with one line per setting."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -26,7 +26,7 @@ class DecidingNotes:
         self._cell_ids: dict[Deciding, set[str]] = {finding: set() for finding in Deciding}
 
     def add(self, cell: Cell, rows: Rows) -> None:
-        """Take in the runs of a cell."""
+        """Record the runs of a cell."""
         measure = find_measure(cell.question.of)
         for finding, cell_ids in self._cell_ids.items():
             # Weights and rejections distort scores; a wrong f also changes whom a rule drops.

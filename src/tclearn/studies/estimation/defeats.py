@@ -1,6 +1,8 @@
-"""Decides which methods of a ranking are beaten: on these patients, and for others too.
+"""Decides which methods of a ranking are significantly worse than another.
 
-docs/spec/intervals.md, "The finding", has the rule and its shares of the chance of error.
+Each comparison is made twice: on the patients that were measured, and allowing for a different
+sample of patients. docs/spec/intervals.md, "The finding", gives the rule and how it divides the
+error probability.
 """
 
 from collections.abc import Sequence
@@ -45,7 +47,8 @@ class _Contest:
     of: str
     """The name of the measure."""
     is_here: bool
-    """Whether the intervals are those on these patients, instead of those for others."""
+    """Whether to use the intervals for the measured patients, rather than those that allow for a
+    different sample."""
 
     def decide(self, methods: Sequence[Method], error: float) -> dict[str, str]:
         """For each beaten method, the first one that beats it."""
@@ -65,7 +68,7 @@ class _Contest:
         return defeats
 
     def _challenge(self, methods: Sequence[Method], error: float) -> dict[str, str]:
-        """The defeats by the first method, each with this chance of error."""
+        """Map each method that the first one beats to that winner, at this `error` per test."""
         first, *others = methods
         beaten = [other.worst.id for other in others if self._beats(first, other, error)]
         # The error is shared unequally, which must not spare a method as bad as a beaten one.
@@ -89,7 +92,7 @@ class _Contest:
         return all(_shows_lead(self._choose_interval(gap), self.of) for gap in gaps)
 
     def _count_candidates(self, method: Method) -> int:
-        """The attacks that may be a method's worst, as their intervals meet that of the worst."""
+        """Count the attacks that may be a method's worst, because their intervals overlap."""
         gaps = (
             subtract_unpaired(self._read(cell), self._read(method.worst))
             for cell in method.cells[1:]

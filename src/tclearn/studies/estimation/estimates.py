@@ -22,7 +22,8 @@ from .means import Rows as Rows
 from .theory import predict_cell
 
 NAMED_MAX = 3
-"""The most violating replications that a cell's result names; its file has all."""
+"""The maximum number of violating replications listed in a cell's result; the cell's file has
+all."""
 
 
 def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, MeasureSummary]:
@@ -174,12 +175,14 @@ def difference(of: str, question: Question, rows: Rows, others: Rows) -> Mean:
         matches = _match_status(of, question, rows)
         pairs = list(zip(matches, _match_status(of, question, others), strict=False))
         table = Counter(pairs)
-        only = table[True, False]
-        missing = table[False, True]
+        only_first = table[True, False]
+        only_second = table[False, True]
         both = table[True, True]
         neither = table[False, False]
-        rates_interval = paired_rates_interval(both, only, missing, neither, question.confidence)
-        value = (only - missing) / len(pairs) if pairs else None
+        rates_interval = paired_rates_interval(
+            both, only_first, only_second, neither, question.confidence
+        )
+        value = (only_first - only_second) / len(pairs) if pairs else None
         return Mean(value, rates_interval, rates_interval, None)
     return estimate_difference(of, rows, others, question.confidence)
 

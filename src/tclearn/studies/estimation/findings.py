@@ -46,7 +46,7 @@ def _judge_claim(claim: Claim, results: StudyFacts, paired: Paired) -> Expectati
 
 
 def _describe_unchecked(claim: Claim, cells: Sequence[CellResult], results: StudyFacts) -> str:
-    """The words after "not checked" that name the cells which a claim lacks; empty if none."""
+    """Describe the cells that a claim lacks, as text to follow "not checked"; empty if none."""
     if absent := _find_absent(claim.expectation, results):
         return describe_where(absent, results)
     if claim.checks and (untried := len(claim.cells) - len(cells)):

@@ -44,7 +44,7 @@ class Breach:
     liars: int
     """The number of Byzantine hospitals in the violating run."""
     own: bool
-    """Whether the protocol is a user's."""
+    """Whether the protocol is a custom one."""
     livelock: bool = False
     """Whether the hospitals stay undecided only while the attackers go on."""
 

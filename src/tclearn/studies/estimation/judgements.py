@@ -9,7 +9,7 @@ from ..presentation.captions import name_point
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
 
 SHOWN_MAX: Final = 3
-"""The most cells that a sentence names."""
+"""The maximum number of cells listed in a message."""
 NO_CELLS: Final = "the study has no such cells"
 NO_THEORY: Final = "theory predicts none of them"
 
@@ -18,7 +18,7 @@ Status: TypeAlias = Literal["met", "not met", "undecided", "skipped"]
 
 @dataclass(frozen=True, slots=True)
 class Judgement:
-    """What a study shows of one statement of its author."""
+    """The result of checking one statement of an expectation."""
 
     expects: str
     """The statement, in words."""

@@ -11,7 +11,11 @@ from ..results_schema import ThresholdResult
 
 
 def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResult:
-    """Add who strands a hospital, and whether leaders may do more harm than the targeted ones."""
+    """Add two caveats to a termination threshold.
+
+    `stranding` lists tolerated hospitals whose silence leaves another without a quorum.
+    `leaders_matter` says that faulty leaders might do more harm than the targeted hospitals.
+    """
     if not task.attacks_termination or task.finds_own_hospitals:
         return threshold
     if silent := _find_fewer_stranding(threshold, task):
@@ -22,7 +26,7 @@ def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResu
 
 
 def _find_fewer_stranding(threshold: ThresholdResult, task: CellTask) -> list[str]:
-    """The hospitals whose silence strands another; empty unless the threshold tolerates them."""
+    """Return the hospitals whose silence leaves another no quorum, if that many are tolerated."""
     silent = find_stranding_set(usable_quorum_sets(task.scenario)) or ()
     count = sum(not set(silent).isdisjoint(group) for group in task.groups)
     is_tolerated = count <= (threshold.held or 0)
@@ -31,7 +35,10 @@ def _find_fewer_stranding(threshold: ThresholdResult, task: CellTask) -> list[st
 
 
 def may_leaders_outlast(task: CellTask) -> bool:
-    """Whether as many faulty leaders might use up the time limit, and were not tried."""
+    """Whether the faulty hospitals, placed as successive leaders, might use up the time limit.
+
+    The answer is False if the task already has that placement.
+    """
     if task.fidelity != "protocol" or task.spare_timeouts is not None:
         return False
     targeted = build_scenario(task, task.seed)

@@ -26,11 +26,12 @@ from .means import estimate_difference
 from .sides import Side
 
 COLLAPSE: Final = 0.3
-"""A drop that exceeds the margin by this fraction in every seed needs no interval."""
+"""A drop that exceeds the margin by this much in every seed breaks it without a confidence
+interval."""
 
 
 def group_rivals(families: Sequence[Family]) -> list[tuple[Family, ...]]:
-    """Group the families that differ only on the axis `worst_over`."""
+    """Group the families that differ only on the `worst_over` axis; these are called rivals."""
     groups: dict[str, list[Family]] = {}
     for family in families:
         others = {k: v for k, v in family.axes.items() if k != family.question.worst_over}
@@ -56,7 +57,7 @@ def compare_drop(of: str, control: Rows, rows: Rows, margin: float, confidence: 
 
 
 def _judge_mean(question: Question, rows: Rows, control: Rows) -> Decision | None:
-    """Whether the bare mean stays within the margin; None if the runs do not test that."""
+    """Whether the mean drop, ignoring its interval, is within the margin; None if untested."""
     scored = _pair_drops(question.of, rows, control)
     drops = [drop for drop, _ in scored]
     margin = question.margin_ppm or 0
@@ -130,26 +131,26 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
     probes = {**probes, 0: control}
     sides = {count: _judge_probe(question, probes[count], control) for count in sorted(probes)}
     untested = [count for count, side in sides.items() if side is None]
-    doubts = [count for count, side in sides.items() if side == "undecided"]
+    undecided = [count for count, side in sides.items() if side == "undecided"]
     broken = next((count for count, side in sides.items() if side == "above"), None)
-    # More attackers need not do more harm, so a number above a doubt does not remove it.
+    # More attackers need not do more harm, so no number above an undecided one counts as held.
     tolerated = [count for count, side in sides.items() if side == "below"]
-    held = max((count for count in tolerated if count < min(doubts, default=inf)), default=None)
+    held = max((count for count in tolerated if count < min(undecided, default=inf)), default=None)
 
     if untested and (idle := describe_idle(probes[untested[0]])):
         note = f"not tested with {untested[0]} faulty: {idle}"
     elif untested:
         note = f"no run has a value of {question.of}"
-    elif doubts:
-        runs = plural(len(probes[doubts[0]]), "paired run")
-        note = f"not decided with {doubts[0]} faulty in {runs}; try more replications"
+    elif undecided:
+        runs = plural(len(probes[undecided[0]]), "paired run")
+        note = f"not decided with {undecided[0]} faulty in {runs}; try more replications"
     elif broken is not None:
         note = f"by {plural(len(probes[broken]), 'paired run')}"
     elif held == max(family.counts or ()):
         note = f"never broken, with up to {held} faulty"
     else:
         note = f"not tried with more: the search ended at another {question.worst_over}"
-    decided = not untested and not doubts
+    decided = not untested and not undecided
     located = ThresholdBracket(held, broken).located if decided else None
     provisional = None
     needed = count_seeds_for_sizes(question.confidence)

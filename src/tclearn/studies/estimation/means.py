@@ -45,9 +45,11 @@ class Mean:
     value: float | None
     """The estimated mean; None if no seed has a value."""
     here: Interval | None
-    """The interval for more seeds on these patients; None if each seed has new patients."""
+    """The confidence interval for the measured patients, covering only the variation between seeds;
+    None if each seed has new patients."""
     interval: Interval | None
-    """The interval for other patients; for a given set without a jackknife, it equals `here`."""
+    """The confidence interval that also allows for a different sample of patients. For a given set
+    without a jackknife, it equals `here`."""
     origin: Origin | None
     """Where the measured patients come from; None for a measure of no patients, such as a time."""
     identical_seeds: int = 0
@@ -60,7 +62,7 @@ class Mean:
         return compare(self.value, low, high, reference, identical_seeds=self.identical_seeds)
 
     def on_these_patients(self) -> "Mean":
-        """Return the mean with the interval that decides what holds on these patients."""
+        """Return the mean with the interval for conclusions about the measured patients only."""
         # The interval for other patients serves if there is no other, as with generated data.
         if self.here is None and self.identical_seeds < IDENTICAL_SEEDS_MIN:
             return self
@@ -77,7 +79,7 @@ def _mirror(interval: Interval | None) -> Interval | None:
 
 
 def describe_set(rows: Rows, name: str | None) -> PatientSet | None:
-    """Return the origin and size of the set T or G in some runs; None if they do not have it."""
+    """Return the origin and size of the patient set `T` or `G` in some runs; None if absent."""
     sets: Mapping[str | None, PatientSet] = rows[0].get(SAMPLING, {}) if rows else {}
     return sets.get(name)
 
@@ -86,7 +88,7 @@ def estimate_mean(of: str, rows: Rows, confidence: float) -> Mean:
     """Estimate the mean of a measure from the runs that have a value of it."""
     measured = [row for row in rows if row.get(of) is not None]
     values = [row[of] for row in measured]
-    return _estimate(of, values, [measured], confidence, _define(of).quantity)
+    return _estimate(of, values, [measured], confidence, _find_measure(of).quantity)
 
 
 def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) -> Mean:
@@ -98,14 +100,14 @@ def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) ->
     ]
     gaps = [one[of] - other[of] for one, other in pairs]
     sides = list(zip(*pairs, strict=True))
-    return _estimate(of, gaps, sides, confidence, _define(of).quantity.difference)
+    return _estimate(of, gaps, sides, confidence, _find_measure(of).quantity.difference)
 
 
 def _estimate(
     of: str, values: Sequence[float], sides: Sequence[Rows], confidence: float, quantity: Quantity
 ) -> Mean:
     """Estimate the mean of values that come from one cell's runs, or from the pairs of two."""
-    set_name = _define(of).measured_on
+    set_name = _find_measure(of).measured_on
     sets = [each for rows in sides if (each := describe_set(rows, set_name))]
     origin = sets[0]["origin"] if sets else None
     if len(values) < 2:
@@ -162,7 +164,11 @@ def _has_jackknife(of: str, rows: Rows) -> bool:
 
 
 def _count_deciding_patients(of: str, rows: Rows) -> int:
-    """The size of a plain sample in which a patient weighs as much as the weightiest one of T."""
+    """The effective size of the test set T for a measure.
+
+    It is the size of an unweighted sample in which one patient has as much influence on the score
+    as the most influential patient of T.
+    """
     test_set: PatientSet = rows[0][SAMPLING]["T"]
     classes = test_set.get("class_patients") or [test_set["patients"]]
     if of == "test_recall":
@@ -236,6 +242,6 @@ def _clip(interval: Interval | None, quantity: Quantity) -> Interval | None:
     return Interval(max(interval.low, quantity.least), min(interval.high, quantity.most))
 
 
-def _define(of: str) -> Measure:
+def _find_measure(of: str) -> Measure:
     """The measure of a column, which may be that of a site: `test_score.north`."""
     return MEASURES[of.partition(".")[0]]

@@ -1,4 +1,4 @@
-"""The properties that users' protocols declare, as expectations of a study."""
+"""Checks the properties that custom protocols declare, and reports them as expectations."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -54,7 +54,7 @@ class PropertyTallies:
                         tally.first = tally.first or f"--show {cell.id} {row['replication']}"
 
     def notes(self) -> list[str]:
-        """The remarks on protocols that refute nothing."""
+        """Return the warnings about protocols that do not amount to a violated property."""
         return list(self._notes)
 
     def expectations(self) -> Iterator[ExpectationResult]:

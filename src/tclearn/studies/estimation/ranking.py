@@ -1,4 +1,4 @@
-"""Ranks the methods of a study by their worst attacks; `defeats` says which ranks are certain.
+"""Ranks the methods of a study by their worst attacks; `defeats` tests the differences.
 
 Each varying axis has one role. An attacker chooses the values of an *attack* axis. A *condition*
 axis changes the data or the metric, so methods are ranked apart for each of its values. The other
@@ -28,7 +28,8 @@ _CHOSEN_WITH_METHOD: Final[dict[str, Any]] = {
     "random_salts": True,
     "root_fraction_ppm": True,
 }
-"""The fields of `data` that say how a coalition uses its patients, and not who they are."""
+"""The `data` fields that belong to a method: they change how the patients are used, not who they
+are."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +102,7 @@ def find_condition_axes(results: StudyFacts, cells: Sequence[Cell]) -> list[str]
 
 
 def _describe_condition(cell: Cell, test_metric: str | None) -> str:
-    """A text that two cells share if their means can be ranked."""
+    """Return a key that is equal for two cells if their means are comparable."""
     scenario = cell.task.scenario
     question = cell.question
     data = scenario.data.model_dump_json(exclude=_CHOSEN_WITH_METHOD)

@@ -1,4 +1,4 @@
-"""The one comparison behind every verdict: is a mean above a reference, below it, or undecided?
+"""Decides whether a mean is above a reference value, below it, or too uncertain to tell.
 
 Studies and `threshold` call it for margins, ranks, expectations, defences and aimed harms. The
 caller chooses the interval and its confidence; docs/spec/intervals.md lists those choices.
@@ -7,7 +7,8 @@ caller chooses the interval and its confidence; docs/spec/intervals.md lists tho
 from typing import Final, Literal, TypeAlias
 
 Side: TypeAlias = Literal["above", "below", "undecided"]
-"""Where a mean lies. `below` includes equality, as a drop that equals its margin is tolerated."""
+"""The position of a mean relative to a reference. `below` includes equality, because a drop that
+equals its margin is tolerated."""
 
 IDENTICAL_SEEDS_MIN: Final = 10
 """From this many seeds on, a value that every seed gave is taken to be exact."""

@@ -1,4 +1,7 @@
-"""The summary of a study, from its cells alone: without times, engine or directory."""
+"""Computes a study's results from the rows of its cells alone.
+
+The results do not depend on wall-clock times, the execution engine or the output directory.
+"""
 
 import json
 from collections import Counter

@@ -1,4 +1,4 @@
-"""The predictions of theory, which are drawn over a study's measurements.
+"""Predicts from the quorum sets which faults a property survives, to compare with the runs.
 
 | fault | property | it survives as long as |
 |---|---|---|
@@ -58,14 +58,14 @@ _Rate = Callable[[int], float | None]
 
 @dataclass(frozen=True, slots=True)
 class _OutvoteAsLeader:
-    """The power of poisoners: they need a quorum, and a turn to propose their model."""
+    """The condition under which poisoners win: they form a quorum, and one of them proposes."""
 
     leaders: frozenset[NodeId]
     """The hospitals that propose a candidate during the run."""
 
 
 _Rule = Power | _OutvoteAsLeader | Literal["nothing"]
-"""Which power of the faulty hospitals breaks a property."""
+"""The power that faulty hospitals need to break a property; `nothing` if they cannot break it."""
 
 
 def family_theory(family: Family) -> ThresholdBracket | None:
@@ -219,10 +219,10 @@ def _predict_task(task: CellTask, question: Question) -> _Rate | None:
 
         return of_groups
     rate = _predict_by_count(scenario, question.of, task.fault, task.placement, verdicts)
-    return None if rate is None else lambda count: rate(_in_time(task, count))
+    return None if rate is None else lambda count: rate(_count_corrupted_in_time(task, count))
 
 
-def _in_time(task: CellTask, count: int) -> int:
+def _count_corrupted_in_time(task: CellTask, count: int) -> int:
     return count if task.corruption is None else min(count, task.corruption.in_time)
 
 
@@ -237,7 +237,7 @@ def _predict_price(task: CellTask, of: str) -> float | None:
         return None
     if quorums.common is None or not (needed := quorums.fewest_splitting):
         return None
-    if _in_time(task, min(task.faulty, len(quorums.hospitals))) < needed:
+    if _count_corrupted_in_time(task, min(task.faulty, len(quorums.hospitals))) < needed:
         return None if of == "attack_cost" else 0.0
     if of == "attack_cost":
         return needed * (utilities.bribe + utilities.reward + utilities.deposit)

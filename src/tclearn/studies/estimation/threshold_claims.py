@@ -50,9 +50,9 @@ def judge_theory(
     if open_count := sum(threshold.agrees is None for threshold in compared):
         finding = f"none differs so far, but {open_count} of {len(compared)} need more runs"
         return Judgement(sentence, "undecided", finding)
-    if wide := [threshold for threshold in compared if threshold.has_untried_numbers]:
-        findings = list(map(_describe, wide))
-        share = f"{len(wide)} of {len(compared)}"
+    if imprecise := [threshold for threshold in compared if threshold.has_untried_numbers]:
+        findings = list(map(_describe, imprecise))
+        share = f"{len(imprecise)} of {len(compared)}"
         return Judgement(sentence, "undecided", f"open in {share}: {join_findings(findings)}")
 
     # A number that theory predicts too does not rest on the few runs alone.
@@ -80,7 +80,7 @@ def judge_bounds(
 
 
 def _list_possible_breaks(threshold: ThresholdResult) -> list[int | None]:
-    """The candidates of a threshold, and the numbers that have held only provisionally."""
+    """The numbers that may be the first to break, including those that held only provisionally."""
     if not threshold.provisional or threshold.held is None:
         return threshold.candidates
     # A margin is measured from the runs without faulty hospitals, so those cannot break it.

@@ -15,19 +15,22 @@ def find_metric(of: str, cell: Cell, test_metric: str | None) -> str | None:
 
 
 class CellMetrics:
-    """The metrics of a study's cells. Only the runs tell that on T, which follows the data."""
+    """Tracks the metric of each cell.
+
+    The metric on the test set T depends on the data, so it is only known from the runs.
+    """
 
     def __init__(self) -> None:
         self._cells: dict[str, Cell] = {}
         self._test_metrics: dict[str, str | None] = {}
 
     def add(self, cell: Cell, rows: Rows) -> None:
-        """Take in a cell and its replications."""
+        """Record a cell and the test metric of its replications."""
         self._cells[cell.id] = cell
         self._test_metrics[cell.id] = rows[0].get(METRIC) if rows else None
 
     def list_unlike(self, *scores: tuple[str, str]) -> list[str]:
-        """The metrics of some scores, each given by measure and cell; empty unless they differ."""
+        """Return the distinct metrics of some (measure, cell id) pairs; empty unless several."""
         metrics = {
             find_metric(of, self._cells[cell_id], self._test_metrics[cell_id])
             for of, cell_id in scores

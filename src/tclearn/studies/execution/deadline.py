@@ -13,7 +13,10 @@ from tclearn.simulation.consensus_only.trial import Trial
 
 
 def deadline_us(trial: Trial, spare: int) -> int:
-    """When all slots must be decided: after a timeout for each faulty hospital, and some spare."""
+    """Return the time by which all slots must be decided.
+
+    Each slot may take one timeout per faulty hospital, and `spare` more.
+    """
     healed_us = _healed_us(trial)
     timeouts = _timeouts_us(trial)
     start_us = 0
@@ -32,7 +35,7 @@ def _healed_us(trial: Trial) -> int:
 
 
 def _timeouts_us(trial: Trial) -> Iterator[int]:
-    """SCP's timeouts grow linearly; all other protocols are granted PBFT's, which double."""
+    """Yield the successive timeouts: linear for SCP, and doubling as in PBFT for all others."""
     waits = trial.waits
     if trial.protocol == "scp":
         return count(waits.ballot_us, waits.ballot_us)

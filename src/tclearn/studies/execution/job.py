@@ -32,7 +32,8 @@ class Job:
         self.rule = rule
         """The rule that decides when the cell has enough replications."""
         self.successes = 0
-        """The examined replications that `count_successes` counts."""
+        """The number of successes among the examined replications, as `count_successes` defines
+        them."""
         self.count = 0
         """The number of replications examined."""
         self.done = False

@@ -1,4 +1,4 @@
-"""The early passes of a study of thresholds: few runs of each probe, for a provisional result.
+"""Early passes of a threshold study, which use few runs per cell for a provisional result.
 
 A pass computes the study's own replications and keeps them, so the last pass repeats none. It
 changes nothing in the final result.
@@ -21,13 +21,13 @@ from .stopping import choose_stopping_rule
 from .work import Source
 
 QUICK_PASSES: Final = (1, 2)
-"""The most runs of a probe in each pass of a quick study."""
+"""The maximum runs per probed cell in each pass of a quick study."""
 PASSES: Final = (*QUICK_PASSES, 16)
-"""The most runs of a probe in each early pass of a whole study."""
+"""The maximum runs per probed cell in each early pass of a complete study."""
 
 
 def list_passes(plan: StudyPlan, *, quick: bool) -> tuple[int, ...]:
-    """The most runs of a probe in each early pass."""
+    """Return the maximum runs per probed cell for each early pass of a study."""
     if quick:
         return QUICK_PASSES
     most = max(choose_stopping_rule(family).most for family in plan.families)

@@ -86,9 +86,9 @@ Rule: TypeAlias = FixedCountStop | PrecisionStop | SequentialTestStop | FirstVio
 
 
 CONTROL_ATTACKS: Final = 12
-"""The number of attacks without liars where theory tolerates some.
+"""The number of attacks in the cell without Byzantine hospitals, if theory tolerates some.
 
-They only show that the protocol runs.
+These runs only show that the protocol works, so a few suffice.
 """
 
 
@@ -115,7 +115,7 @@ def choose_stopping_rule(family: Family, cell: Cell | None = None) -> Rule:
 
 
 def _count_attacks(adversaries: Sequence[str], turns: int) -> int:
-    """The attacks of some turns. Beside other adversaries, the guided search has only one turn."""
+    """Count the attacks of `turns` turns. The guided search has one turn, unless it is alone."""
     search_count = adversaries.count("guided")
     other_count = len(adversaries) - search_count
     return search_count + turns * other_count if other_count else turns

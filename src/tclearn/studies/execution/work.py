@@ -49,7 +49,7 @@ class FixedCell:
 
 @dataclass(slots=True)
 class ThresholdSearch:
-    """A search that bisects where more faulty hospitals do more harm, and otherwise climbs."""
+    """Searches by bisection if more faulty hospitals do more harm, and otherwise one by one."""
 
     family: Family
     """The family whose threshold is searched for."""

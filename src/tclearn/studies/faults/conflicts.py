@@ -15,19 +15,28 @@ from tclearn.simulation.adversaries.fault_model import down_hospitals, stopping_
 from tclearn.simulation.adversaries.timeline import FaultTimeline
 
 Unfit: TypeAlias = tuple[frozenset[NodeId], ...]
-"""The sets of hospitals that a study passes over, in the order in which it falls back on them."""
+"""The sets of hospitals that a study avoids making faulty; it resorts to the earlier sets first."""
 
 
 def find_unfit(scenario: Scenario, examples: Sequence[Fault]) -> Unfit:
-    """The hospitals that have a conflicting fault, that stop, or that faults like these frame."""
+    """Return the hospitals to avoid when placing faults like `examples`.
+
+    They are those with a conflicting fault, those that stop or are down, and the victims of a
+    `frame` fault.
+    """
     if not scenario.data.behaviour.keeps_faults_apart:
         return ()
     conflicting = (own for own in scenario.faults if _conflicts(own, examples))
     victims = frozenset(fault.victim for fault in examples if isinstance(fault, Frame))
-    taken = frozenset(hospital for own in conflicting for hospital in own.subjects)
+    already_faulty = frozenset(hospital for own in conflicting for hospital in own.subjects)
     if not scenario.data.behaviour.plans_around_outages:
-        return taken, victims
-    return taken, stopping_hospitals(scenario.faults), down_hospitals(scenario.faults), victims
+        return already_faulty, victims
+    return (
+        already_faulty,
+        stopping_hospitals(scenario.faults),
+        down_hospitals(scenario.faults),
+        victims,
+    )
 
 
 def combine_faults(scenario: Scenario, added: Sequence[Fault]) -> tuple[Fault, ...]:

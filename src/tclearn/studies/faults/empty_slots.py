@@ -1,4 +1,4 @@
-"""Finds the attacks on agreement that had their quorums, but no candidate or no time to use them.
+"""Detects attacks on agreement that had enough hospitals, but no candidate or no time to act.
 
 If the candidate or its verdicts come too late, all hospitals decide the same empty block. Such a
 slot can neither fork nor adopt a bad model, however many hospitals lie.

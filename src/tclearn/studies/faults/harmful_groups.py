@@ -12,7 +12,7 @@ from ..bounds.quorums import Power, Quorums
 Groups: TypeAlias = tuple[tuple[NodeId, ...], ...]
 
 _TRIED_MAX: Final = 2**16
-"""The most sets of groups that are tried."""
+"""The maximum number of sets of groups to enumerate."""
 
 
 @lru_cache(maxsize=16)  # every batch of a cell asks again

@@ -13,7 +13,8 @@ from ..measures import IDLE, Row
 _Rows = Sequence[Mapping[str, Any]]
 
 _LEADER_KINDS: Final = frozenset({"hide", "frame"})
-"""The faults that a team gives to all its members, for whichever of them leads."""
+"""The faults that only a leader can carry out. All attackers get them, so it is enough if one
+acts."""
 
 
 def count_idle_faults(faults: Sequence[FaultAccount]) -> Row:

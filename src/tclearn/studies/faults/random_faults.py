@@ -86,25 +86,26 @@ def survival(
     Returns:
         The probability, or None if it cannot be computed.
     """
-    weighed: Iterator[tuple[float, float | bool | None]]
+    weighted_outcomes: Iterator[tuple[float, float | bool | None]]
     if chance.by is None:
-        weighed = (
-            (each, fraction(count)) for count, each in enumerate(_counts(chance, len(names)))
+        weighted_outcomes = (
+            (probability, fraction(count))
+            for count, probability in enumerate(_count_probabilities(chance, len(names)))
         )
     else:
         groups = group_hospitals(names, tags, chance.by)
         if len(groups) > UNITS_MAX:
             return None
-        weighed = _together(groups, chance.ppm / PPM, survives)
+        weighted_outcomes = _enumerate_group_failures(groups, chance.ppm / PPM, survives)
     total = 0.0
-    for weight, share in weighed:
+    for weight, share in weighted_outcomes:
         if weight and share is None:
             return None
         total += weight * (share or 0.0)
     return total
 
 
-def _counts(chance: RandomFaultModel, count: int) -> Iterator[float]:
+def _count_probabilities(chance: RandomFaultModel, count: int) -> Iterator[float]:
     """Yield the probabilities that 0, 1, 2 … of `count` hospitals are faulty."""
     rate = chance.ppm / PPM
     for faulty in range(count + 1):
@@ -116,12 +117,12 @@ def _counts(chance: RandomFaultModel, count: int) -> Iterator[float]:
             yield ways / comb(chance.population, count)
 
 
-def _together(
+def _enumerate_group_failures(
     groups: Sequence[tuple[NodeId, ...]],
     rate: float,
     survives: Callable[[frozenset[NodeId]], bool | None],
 ) -> Iterator[tuple[float, bool | None]]:
     for fails in product((False, True), repeat=len(groups)):
         weight = prod(rate if bad else 1 - rate for bad in fails)
-        chosen = (name for group, bad in zip(groups, fails, strict=True) if bad for name in group)
-        yield weight, survives(frozenset(chosen))
+        faulty = (name for group, bad in zip(groups, fails, strict=True) if bad for name in group)
+        yield weight, survives(frozenset(faulty))

@@ -19,7 +19,9 @@ _SETS_MAX: Final = 50_000
 def order_by_cut(
     graph: "nx.Graph[str]", sets: QuorumSets, blocking_count: int
 ) -> tuple[NodeId, ...] | None:
-    """All hospitals, a smallest halting cut first; None unless it is below `blocking_count`.
+    """Order all hospitals so that a smallest set whose crash causes a halt comes first.
+
+    The result is None unless that set is smaller than `blocking_count`.
 
     Raises:
         StudyError: There are too many sets to try.

@@ -9,11 +9,12 @@ from tclearn.crypto.keys.identity import NodeId
 from ..statistics import runs_to_show
 
 _LARGE_SHARE: Final = 0.05
-"""The share of seeds with the largest attackers, of which a study should meet at least one."""
+"""The upper tail of attacker sizes, as a share of seeds, that a study should sample at least
+once."""
 
 
 def count_seeds_for_sizes(confidence: float) -> int:
-    """The seeds that it takes to meet the rare large ones among attackers of random size."""
+    """Return the number of seeds needed to sample unusually large attackers of random size."""
     return runs_to_show(1 - _LARGE_SHARE, confidence)
 
 

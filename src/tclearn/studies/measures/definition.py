@@ -1,4 +1,4 @@
-"""What defines a measure: its computation, unit, range, direction, patients and words."""
+"""The `Measure` type: how a measure is computed, its unit and range, and how it is described."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass, replace
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from .trial_readings import TrialReadings
 
 Fidelity = Literal["protocol", "learning", "full"]
-"""The parts that a study simulates: agreement alone, learning alone, or everything."""
+"""The parts that a study simulates: consensus only, learning only, or everything."""
 
 Direction: TypeAlias = Literal["higher", "lower"]
 OfRun: TypeAlias = Callable[["RunReadings"], float | str | None]
@@ -67,9 +67,9 @@ class Measure:
     """Which values are better for the coalition; None if neither are."""
     _: KW_ONLY
     detail: str = ""
-    """Whole sentences that say what the heading leaves open."""
+    """Complete sentences that explain the measure beyond its heading."""
     missing: str = "there was nothing to measure"
-    """Why a run may have no value, in words that follow "runs in which"."""
+    """The reason why a run may have no value, phrased to follow "runs in which"."""
     needs: tuple[Need, ...] = ()
     """The settings without which no run that trains has a value."""
     missing_is_failure: bool = False
@@ -77,13 +77,15 @@ class Measure:
     kind: Literal["status", "number"] = "number"
     """Whether the measure is a status (held, violated, undecided), or a number that may be null."""
     measured_on: Literal["T", "G"] | None = None
-    """The set of patients that the measure scores, whose origin decides its interval."""
+    """The patient set on which the measure is computed: the test set T or the shared validation set
+    G. Its origin determines the confidence interval."""
     follows_metric: bool = False
-    """Whether the scenario chooses the metric: that of a score, or of a gain in one."""
+    """Whether the measure is a score, or a gain in score, whose metric the scenario chooses."""
     has_jackknife: bool = False
-    """Whether the measure's interval covers other patients even if the data name its set."""
+    """Whether a jackknife lets the interval allow for other patients even if the data fix the
+    patient set."""
     protocol: OfTrial | None = None
-    """Computes the measure from a run of agreement alone."""
+    """Computes the measure from a consensus-only run."""
     learning: OfRun | None = None
     """Computes the measure from any run with training."""
     full: OfRun | None = None
@@ -100,7 +102,7 @@ class Measure:
         return -1 if self.better == "lower" else 1
 
     def choose_metric(self, validation_metric: str | None, test_metric: str | None) -> str | None:
-        """Which of a cell's metrics on G and on T it has; None unless the scenario chooses it."""
+        """Return the validation or test metric, whichever applies; None if the metric is fixed."""
         if not self.follows_metric:
             return None
         return validation_metric if self.measured_on == "G" else test_metric

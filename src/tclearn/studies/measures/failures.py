@@ -11,7 +11,8 @@ from .rows import Row
 from .table import SAFETY
 
 VOTE_FAILURES: Final = ("accept", "reject")
-"""The failures in which that verdict wins, although all honest hospitals give the other one."""
+"""The failures in which the named verdict wins, although all honest hospitals give the opposite
+one."""
 
 FAILURES: Final[Mapping[str, str]] = {
     "fork": "agreement",
@@ -21,7 +22,8 @@ FAILURES: Final[Mapping[str, str]] = {
 """The failures that a study may name instead of a metric, each with the property that fails."""
 
 MODEL_FAILURE: Final = "model"
-"""The failure in which the mean of `MODEL_SCORE` drops by more than a margin; no run has it."""
+"""The failure in which the mean of `MODEL_SCORE` drops by more than a margin. It is a property of a
+mean, not of a single run."""
 MODEL_SCORE: Final = "test_score"
 MODEL_MARGIN_PPM: Final = 30_000
 """The default margin of `MODEL_FAILURE`."""

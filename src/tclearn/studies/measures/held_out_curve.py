@@ -1,4 +1,4 @@
-"""Scores the models of some rounds on T, as papers do that report a best test accuracy."""
+"""Scores intermediate models on the test set T, as papers do that report a best test accuracy."""
 
 from typing import Final
 
@@ -7,11 +7,12 @@ from tclearn.fl.models.model import from_bytes
 from tclearn.simulation.coalition.bootstrap import Coalition
 
 SCORED_ROUNDS_MAX: Final = 20
-"""Scoring T after every round could cost more than the training."""
+"""The maximum number of rounds that are scored; scoring every round could cost more than the
+training."""
 
 
 class HeldOutCurve:
-    """An observer of one run; no hospital learns its scores."""
+    """Records one run's test scores at evenly spaced rounds; no hospital sees them."""
 
     def __init__(self, coalition: Coalition, round_count: int) -> None:
         self._plan = coalition.plan

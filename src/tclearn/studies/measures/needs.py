@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
 
 class CellSettings(NamedTuple):
-    """What is known of a cell before it runs."""
+    """The settings of a cell that are known before it runs."""
 
     scenario: "Scenario"
     poisons: "Sequence[Poison]"
     """The poisoning attacks of the scenario, and those of the study's faulty hospitals."""
     has_target: bool
-    """Whether its runs measure the success of a targeted attack, if only as a control."""
+    """Whether the cell's runs measure the success of a targeted attack, if only as a control."""
 
 
 class Need(NamedTuple):
@@ -29,7 +29,7 @@ class Need(NamedTuple):
 
     is_met: Callable[[CellSettings], bool]
     description: str
-    """What is needed, in words that follow "it needs"."""
+    """The required setting, phrased to follow "it needs"."""
 
 
 def _may_have_test_set(cell: CellSettings) -> bool:

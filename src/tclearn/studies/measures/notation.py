@@ -88,7 +88,7 @@ def _write(number: float | None, quantity: Quantity, decimals: int) -> str:
 
 
 def _count_decimals(estimate: Estimate, quantity: Quantity) -> int:
-    """The decimals that an estimate deserves: fewer if its interval is wide."""
+    """The number of decimals to show for an estimate: fewer if its interval is wide."""
     low, high = estimate["low"], estimate["high"]
     width = 0 if low is None or high is None else (high - low) * quantity.factor
     if quantity.shown_unit in ("%", "points"):

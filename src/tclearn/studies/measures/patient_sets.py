@@ -1,4 +1,7 @@
-"""Records in a replication's row what `means` needs to know about the patients of T and G."""
+"""Records what confidence intervals need to know of the test set T and the validation set G.
+
+They are stored in each replication's row, and read by `estimation.means`.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Final, TypeAlias

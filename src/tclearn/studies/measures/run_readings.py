@@ -1,4 +1,4 @@
-"""What several measures read from a run with training."""
+"""Counts and scores that several measures derive from a run with training."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ from tclearn.simulation.engine.payload import Work
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpdateCounts:
-    """What became of the honest updates of a run, or of the poisoned ones."""
+    """The outcomes of a run's honest updates, or of its poisoned ones."""
 
     submitted: int
     accepted: int
@@ -27,9 +27,10 @@ class UpdateCounts:
     left_out: int
     """The number of updates that were in no candidate."""
     dropped: int
-    """The number of updates that selection left out, or to which the rules gave no weight."""
+    """The number of updates that loss-based filtering left out, or to which the aggregation rules
+    gave no weight."""
     weight: float
-    """The sum of the weights that the rules gave them in accepted models."""
+    """The total weight that the aggregation rules gave these updates in accepted models."""
     over_bound: int
     """The number of updates that were longer than the norm bound."""
     longest: float | None
@@ -42,16 +43,16 @@ class UpdateCounts:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VoteCounts:
-    """What became of the models of a run. The updates of one round count as one model."""
+    """The outcomes of the votes on a run's models. The updates of one round count as one model."""
 
     honest: int
     """The number of rounds with updates, none of which was poisoned."""
     lost: int
-    """The number of those rounds in which no model was accepted."""
+    """The number of rounds with only honest updates in which no model was accepted."""
     poisoned: int
     """The number of rounds with a poisoned update."""
     adopted: int
-    """The number of those rounds whose accepted model contains a poisoned update."""
+    """The number of rounds whose accepted model contains a poisoned update."""
 
 
 class RunReadings:
@@ -92,8 +93,14 @@ class RunReadings:
 
     def list_attacked_scores(self) -> list[int]:
         """The scores on G from the round of the first poisoned update on."""
-        began = min((row.slot for row in self.outcome.updates if row.origin.poisoned), default=None)
-        return [score for height, score in self.scores if began is not None and height >= began]
+        first_attacked_slot = min(
+            (row.slot for row in self.outcome.updates if row.origin.poisoned), default=None
+        )
+        return [
+            score
+            for height, score in self.scores
+            if first_attacked_slot is not None and height >= first_attacked_slot
+        ]
 
     def list_block_times(self) -> list[int]:
         """The simulated microseconds from each block to the next."""

@@ -1,4 +1,4 @@
-"""What several measures read from a run of agreement alone."""
+"""Statuses and latencies that several measures derive from a consensus-only run (a trial)."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final
@@ -109,5 +109,5 @@ def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | N
 
 
 def _mean(times: Iterable[int]) -> int:
-    taken = tuple(times)
-    return sum(taken) // len(taken)
+    durations = tuple(times)
+    return sum(durations) // len(durations)

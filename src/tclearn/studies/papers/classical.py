@@ -68,20 +68,20 @@ def run_classical(
     if count < len(SOURCES):
         raise ScenarioError(f"expected records for {len(SOURCES)} sources, found {count}")
     batches = _batches(people.volunteers)
-    wire, received, refused = _transfer(parties, batches, tampered)
+    deliveries, received, refused = _transfer(parties, batches, tampered)
     samples, spec = _samples(received, width), ModelSpec("logistic", width, 2, ())
     weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed)
     model = to_bytes(weights)
-    sizes = _sizes(parties, wire, model)
-    trials = {step: _trial(parties, batches, model, step) for step in ClassicalStep}
+    sizes = _sizes(parties, deliveries, model)
+    rejections = {step: _try_tampering(parties, batches, model, step) for step in ClassicalStep}
 
     def recorder_reads(*, breaks_x25519: bool) -> int:
-        read = (parties.eavesdrop(each, breaks_x25519=breaks_x25519) for each in wire)
+        read = (parties.eavesdrop(each, breaks_x25519=breaks_x25519) for each in deliveries)
         return sum(len(_samples(each, width)) for each in read if each)
 
     return ClassicalRun(
-        steps=tuple(StepResult(step, sizes[step], trials[step]) for step in ClassicalStep),
-        refused=trials[ClassicalStep.MODEL] if tampered is ClassicalStep.MODEL else refused,
+        steps=tuple(StepResult(step, sizes[step], rejections[step]) for step in ClassicalStep),
+        refused=rejections[ClassicalStep.MODEL] if tampered is ClassicalStep.MODEL else refused,
         test_score=evaluate(spec, weights, people.screened, "accuracy"),
         records=count,
         learner_reads=len(samples),
@@ -94,18 +94,18 @@ def _transfer(
     parties: Parties, batches: Mapping[str, Sequence[bytes]], tampered: ClassicalStep | None
 ) -> tuple[list[Delivery], list[bytes], str | None]:
     """Run steps I to V; return the deliveries, the accepted data, and the rejections."""
-    wire, received, refused = list[Delivery](), list[bytes](), None
-    for source, own in batches.items():
+    deliveries, received, refused = list[Delivery](), list[bytes](), None
+    for source, source_batches in batches.items():
         step = tampered if source == SOURCES[-1] else None
         try:
-            wire.append(parties.send(source, own, step))
-            received += parties.receive(wire[-1], step)
+            deliveries.append(parties.send(source, source_batches, step))
+            received += parties.receive(deliveries[-1], step)
         except StepError as error:
             refused = str(error)
-    return wire, received, refused
+    return deliveries, received, refused
 
 
-def _trial(
+def _try_tampering(
     parties: Parties, batches: Mapping[str, Sequence[bytes]], model: bytes, step: ClassicalStep
 ) -> str | None:
     """Run all steps for one source with one step tampered with; return the rejection, if any."""
@@ -134,8 +134,13 @@ def _batches(samples: Samples) -> dict[str, list[bytes]]:
     """The batches of each source. A record is its features and its label, as float32."""
     records = np.column_stack([samples.features, samples.labels]).astype("<f4")
     return {
-        source: [own[at : at + _BATCH_ROWS].tobytes() for at in range(0, len(own), _BATCH_ROWS)]
-        for source, own in zip(SOURCES, np.array_split(records, len(SOURCES)), strict=True)
+        source: [
+            source_records[at : at + _BATCH_ROWS].tobytes()
+            for at in range(0, len(source_records), _BATCH_ROWS)
+        ]
+        for source, source_records in zip(
+            SOURCES, np.array_split(records, len(SOURCES)), strict=True
+        )
     }
 
 

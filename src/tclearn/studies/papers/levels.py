@@ -1,4 +1,4 @@
-"""The appendix `observers`: the data that each party can read in each cell, and the cost."""
+"""The `observers` appendix: the data that each party can read in each cell, and the cost."""
 
 from dataclasses import dataclass
 from functools import partial

@@ -1,4 +1,4 @@
-"""The appendix `zkfl-pq`: the paper's experiments, with its protocol and with ours."""
+"""The `zkfl-pq` appendix: the paper's experiments, with its protocol and with ours."""
 
 import json
 from collections.abc import Mapping
@@ -34,9 +34,9 @@ class OurRun:
     """One run of a coalition on the paper's task."""
 
     test_score: int
-    """Accuracy on T, in millionths."""
+    """Accuracy on the test set T, in millionths."""
     loss: float | None
-    """Cross-entropy on G."""
+    """Cross-entropy on the shared validation set G."""
     accepted: int
     """The number of rounds that ended with a new model."""
     poisoned: int

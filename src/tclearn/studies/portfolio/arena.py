@@ -32,7 +32,7 @@ class AttackContext:
     trial: Trial
     """The trial that is attacked, before any hospital is made Byzantine."""
     faulty: int
-    """How many hospitals may lie."""
+    """The maximum number of Byzantine hospitals."""
     down: frozenset[NodeId] = frozenset()
     """The hospitals that send nothing, and so cannot lie."""
 
@@ -72,13 +72,13 @@ class AttackContext:
 
     def liars(self, turn: int, rng: np.random.Generator) -> tuple[NodeId, ...]:
         """Choose the liars of a turn: each placement in rotation, at random within a class."""
-        way = self.placements[turn % len(self.placements)]
-        chosen = [
+        placement = self.placements[turn % len(self.placements)]
+        selected_liars = [
             members[int(index)]
-            for members, count in zip(self.classes, way, strict=True)
+            for members, count in zip(self.classes, placement, strict=True)
             for index in rng.permutation(len(members))[:count]
         ]
-        return tuple(sorted(chosen))
+        return tuple(sorted(selected_liars))
 
     def instances(self, twins: Sequence[NodeId]) -> tuple[str, ...]:
         """The names of all hospitals, followed by a twin's name for each one in `twins`."""
@@ -93,6 +93,6 @@ def spread_liars(count: int, sizes: Sequence[int]) -> Iterator[tuple[int, ...]]:
     # Each level places at least one liar, so the recursion is no deeper than their number.
     for index in reversed(range(len(sizes))):
         later = sizes[index + 1 :]
-        for taken in range(max(1, count - sum(later)), min(sizes[index], count) + 1):
-            for rest in spread_liars(count - taken, later):
-                yield *(0,) * index, taken, *rest
+        for placed_count in range(max(1, count - sum(later)), min(sizes[index], count) + 1):
+            for rest in spread_liars(count - placed_count, later):
+                yield *(0,) * index, placed_count, *rest

@@ -38,7 +38,7 @@ RUNS_ALONE: Final = 1_000
 RUNS_MAX: Final = 10_000
 """The most runs of one search: a study cannot be resumed within it."""
 OWN_SIZE_MAX: Final = 7
-"""The most hospitals at which a user's protocol gets the full searches of `tclearn explore`."""
+"""The largest coalition in which a custom protocol gets the full searches of `tclearn explore`."""
 _UNCHECKED: Final = ("termination", "judgement")
 """Measures that a search never reports as held."""
 
@@ -77,27 +77,27 @@ class TwinsAdversary:
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Play the case of a turn, and return its measures; those that lock-step lacks are None."""
-        lockstep, case = self._drawn(turn, seed)
+        lockstep, case = self._draw_case(turn, seed)
         played = lockstep.play(case)
         row = search_row(find_case_violation(played, case, lockstep, live=False))
         return {**row, "case": str(case), **lockstep.properties.report(played.marks)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
         """The arguments with which `tclearn explore SCENARIO` plays the case of a turn."""
-        lockstep, case = self._drawn(turn, seed)
+        lockstep, case = self._draw_case(turn, seed)
         return (*(["--free"] if lockstep.free else []), "--case", str(case))
 
     def trace(self, turn: int, seed: int) -> CaseTrace:
         """Play the case of a turn, and return its events."""
-        return trace(*self._drawn(turn, seed))
+        return trace(*self._draw_case(turn, seed))
 
-    def _drawn(self, turn: int, seed: int) -> tuple[Lockstep, Case]:
+    def _draw_case(self, turn: int, seed: int) -> tuple[Lockstep, Case]:
         lockstep, space = self._kinds[turn % 2]
         return lockstep, space.case(stream_seed(seed, "case") % space.size)
 
 
 @dataclass(frozen=True, slots=True)
-class _Searched:
+class _SearchOutcome:
     """The searches of one attack, after they have ended."""
 
     guided: GuidedSearch
@@ -168,11 +168,11 @@ class GuidedAdversary:
         return None if found is None else witness.trace(self._testbed, found.case)
 
     def _minimise(self, turn: int, seed: int) -> Counterexample[Schedule] | None:
-        searched = self._search(turn, seed)
-        last = searched.last
+        outcome = self._search(turn, seed)
+        last = outcome.last
         if last.violation is not None and last.schedule is not None:
             return minimise_schedule(self._testbed, last.schedule, last.violation)
-        return None if searched.livelock is None else searched.livelock.found
+        return None if outcome.livelock is None else outcome.livelock.found
 
     def _plan(self, turn: int, seed: int) -> tuple[int, int]:
         """Return the number of runs and the seed of a turn's search.
@@ -183,7 +183,7 @@ class GuidedAdversary:
             return self._runs, seed
         return max(self._runs, count_default_runs(len(self._testbed.hospitals))), self._task.seed
 
-    def _run_searches(self, turn: int, seed: int) -> _Searched:
+    def _run_searches(self, turn: int, seed: int) -> _SearchOutcome:
         testbed = self._testbed
         faulty = self._task.faulty
         runs, seed = self._plan(turn, seed)
@@ -192,9 +192,9 @@ class GuidedAdversary:
         promised = testbed.live and testbed.terminates_under_attack
         always_blocked = guided.coverage.blocked == guided.coverage.runs
         if turn or not self._explores or not promised or always_blocked or last.violation:
-            return _Searched(guided, last, None)
+            return _SearchOutcome(guided, last, None)
         livelock = LivelockSearch(testbed, faulty, seed)
         runs = count_default_runs(len(testbed.hospitals))
         while not livelock.over and livelock.coverage.runs < runs:
             livelock.play()
-        return _Searched(guided, last, livelock)
+        return _SearchOutcome(guided, last, livelock)

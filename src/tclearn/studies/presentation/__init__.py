@@ -1,5 +1,6 @@
-"""The results of a study as sentences, tables and files for papers.
+"""Presents the results of a study as text, tables and files for papers.
 
-Each answer has one description: the name of its statistic, and the conditions that decided it. The
-terminal, the page, the exported tables and the figures all show it. Start with `description.py`.
+Each answer has one description: the name of its statistic, and the conditions that affected it. The
+terminal, the HTML report, the exported tables and the figures all show that description. Start with
+`description.py`.
 """

@@ -18,13 +18,13 @@ Point: TypeAlias = Mapping[str, object]
 NAMED_MAX: Final = 4
 """The most methods, or values of one axis, that a sentence names."""
 _COUNTED: Final = {FAULTY_AXIS: "faulty {}", "hospitals": "hospital", "rounds": "round"}
-"""What the values of some axes count; the faulty ones are hospitals or groups."""
+"""For axes whose values are counts, the noun that they count; `{}` is `hospital` or `group`."""
 _STATUSES: Final[Mapping[str | None, str]] = {
     "held": "holds",
     "violated": "is violated",
     "undecided": "is undecided",
 }
-"""What a property does in the runs that a rate counts."""
+"""The verb phrase for each status of a property."""
 _FAILURE_MEANINGS: Final = {
     "fork": "In a fork, two non-Byzantine hospitals decide differently.",
     "halt": "In a halt, a correct hospital that is not stranded leaves a slot undecided.",
@@ -34,13 +34,14 @@ _SIMULATED: Final = {
     "learning": "only training",
     "full": "everything",
 }
-"""What a study simulates, by its fidelity."""
+"""A description of the simulated parts, by fidelity."""
 _COVERED: Final[Mapping[Origin, str]] = {
     "split": "The intervals were widened to allow for other samples of patients.",
     "given": "The intervals allow for other test patients, but not for other training data.",
     "generated": "Each seed has newly generated patients.",
 }
-"""What the intervals of a score cover, by the origin of its set."""
+"""The caption that says which uncertainty a score's intervals cover, by the origin of its patient
+set."""
 
 
 def capitalise(words: str) -> str:
@@ -49,7 +50,7 @@ def capitalise(words: str) -> str:
 
 
 def name_fidelity(results: StudyFacts) -> str:
-    """What a study has simulated, in words."""
+    """Describe which parts a study simulated."""
     words = _SIMULATED.get(results.fidelity, results.fidelity)
     return f"{words}, without {join_names(results.left_out)}" if results.left_out else words
 
@@ -65,7 +66,7 @@ def name_measure(results: StudyFacts, of: str | None) -> str:
 
 
 def has_guide(results: StudyFacts) -> bool:
-    """Whether the baselines of any cell also train on a root set."""
+    """Whether any cell uses a reference update, so that baselines also train on the root set."""
     return any(cell.guided for cell in results.cells)
 
 
@@ -89,7 +90,7 @@ def name_failure(of: str | None) -> str | None:
 
 
 def name_invariant(of: str) -> str:
-    """What a threshold concerns, for a narrow column; a score keeps its key."""
+    """Return a short name for the property of a threshold: a status's heading, or a score's key."""
     measure = find_measure(of)
     return measure.heading if measure.kind == "status" else of
 
@@ -107,7 +108,7 @@ def name_status(of: str | None, status: str | None) -> str:
 
 
 def define_measure(results: StudyFacts) -> str:
-    """The sentences that say what the name of the question's measure leaves open."""
+    """Return the sentences that explain the question's measure beyond its name."""
     question = results.question
     detail = rename_baselines(results, find_measure(question.of).detail)
     if question.status == "violated" and (failure := name_failure(question.of)):
@@ -116,7 +117,7 @@ def define_measure(results: StudyFacts) -> str:
 
 
 def name_statistic(results: StudyFacts) -> str:
-    """What the cells estimate, such as "median latency"; in general words where they differ."""
+    """Name the cells' statistic, such as "median latency"; in general terms if they differ."""
     question = results.question
     name = name_measure(results, question.of)
     is_status = find_measure(question.of).kind == "status" or (
@@ -166,7 +167,7 @@ def _identify_statistic(results: StudyFacts, cell: CellResult) -> str:
 
 
 def name_statistics(results: StudyFacts) -> dict[str, str]:
-    """What tells each cell's estimate from the others, by its id; empty if all are alike."""
+    """Map each cell's id to a label for its statistic; empty if all estimate the same one."""
     parts = split_by_statistic(results)
     names = list(map(_name_briefly, parts))
     if len(set(names)) < len(parts):
@@ -216,7 +217,7 @@ def name_point(point: Point, unit: str = "hospital", among: Collection[str] = ()
 
 
 def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospital") -> str:
-    """Name some of a grid's points by what sets them apart: `0 to 2 faulty hospitals`."""
+    """Name a subset `tied` of the grid's `points` by its axis values: `0 to 2 faulty hospitals`."""
 
     def select(where: Mapping[str, Sequence[object]]) -> list[Point]:
         return [point for point in points if all(point[axis] in where[axis] for axis in where)]
@@ -234,7 +235,7 @@ def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospi
 
 
 def name_cases(cases: Sequence[tuple[Point, str]], unit: str) -> list[str]:
-    """Name each distinct text once, with the points that have it: `silence for 4 hospitals`.
+    """Name each distinct text once, with the grid points that have it: `silence for 4 hospitals`.
 
     Empty texts are left out.
     """

@@ -1,4 +1,4 @@
-"""The conditions that decided an answer, each in a sentence; one that decided nothing has none."""
+"""Writes a sentence for each condition that affected a study's answer, such as a time limit."""
 
 from typing import Final, Literal
 
@@ -18,13 +18,13 @@ from .placements import describe_placements, describe_stranding
 _COSTS: Final = frozenset(
     {"latency_us", "first_us", "two_thirds_us", "end_us", "messages", "bytes", "lost", "events"}
 )
-"""The measures of agreement to which the candidate and the verdicts add."""
+"""The consensus cost measures, which grow if the candidate and the verdicts are exchanged too."""
 _JUDGED: Final = frozenset({"judgement", "accepted_rate"})
 """The measures that follow from the verdicts of honest hospitals."""
 
 
 def list_conditions(results: StudyFacts) -> tuple[str, ...]:
-    """The sentences without which some results would mislead, the gravest first."""
+    """Return the caveats without which the results would mislead, the most serious first."""
     sentences = (
         _state_uncounted_failures(results),
         describe_failures(results),
@@ -50,7 +50,7 @@ def list_conditions(results: StudyFacts) -> tuple[str, ...]:
 
 
 def _state_uncounted_failures(results: StudyFacts) -> str:
-    """Up to release 0.10.0, a rate of failure left out the runs that reached the time limit."""
+    """Warn if stored rates omit runs that timed out, as those of releases up to 0.10.0 do."""
     count = 0
     for cell in results.cells:
         question = results.question_of(cell)
@@ -67,7 +67,10 @@ def _state_uncounted_failures(results: StudyFacts) -> str:
 
 
 def _state_unbounded_quantiles(results: StudyFacts) -> str:
-    """The 99 % quantile of a few runs is merely their maximum, which is usually too low."""
+    """Warn about quantiles with too few runs for an interval.
+
+    The 99 % quantile of a few runs is merely their maximum, which is usually too low.
+    """
     needed = 0
     for cell in results.cells:
         question = results.question_of(cell)
@@ -134,7 +137,7 @@ def _state_lasting_partition(results: StudyFacts) -> str:
 
 
 def _state_caught_attackers(results: StudyFacts) -> str:
-    """A score beside a caught attacker measures another attack than its author may have meant."""
+    """Warn if attackers were caught, because one that stays unnoticed may do more harm."""
     of_learning = [cell for cell in results.cells if find_measure(cell.estimate.of).learning]
     cells = [cell for cell in of_learning if _was_caught(cell, "max")]
     if not cells:
@@ -257,16 +260,16 @@ def _name_assumption(cell: CellResult) -> str:
     poisoned = cell.verdicts["poisoned"]
     if not good and not poisoned:
         return "reject every model"
-    habits = []
+    assumptions = []
     if poisoned is None and good == 1:
-        habits.append("accept every clean model")
+        assumptions.append("accept every clean model")
     if good < 1:
-        habits.append(f"accept {format_level(good)} of the clean models")
+        assumptions.append(f"accept {format_level(good)} of the clean models")
     if poisoned == 0:
-        habits.append("reject all poison")
+        assumptions.append("reject all poison")
     if poisoned:
-        habits.append(f"accept {format_level(poisoned)} of the poisoned models")
-    return " and ".join(habits)
+        assumptions.append(f"accept {format_level(poisoned)} of the poisoned models")
+    return " and ".join(assumptions)
 
 
 def _state_counted_verdicts(results: StudyFacts) -> str:

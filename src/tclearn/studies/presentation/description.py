@@ -1,4 +1,4 @@
-"""The one description of an answer: the name of its statistic, and what decided it.
+"""Describes a study's answer: the name of its statistic, and the conditions that affected it.
 
 Whatever shows some cells describes just those, as `StudyFacts.restrict` selects them. A table or a
 figure then stays true when it is copied into a paper.
@@ -17,18 +17,18 @@ from .omissions import explain_omissions
 
 @dataclass(frozen=True, slots=True)
 class Description:
-    """The words without which some results would be misread."""
+    """The name and the caveats that must accompany some results, so that they are not misread."""
 
     name: str
-    """The whole statistic, such as "median latency, minus that with protocol 'scp'"."""
+    """The full name of the statistic, such as "median latency"."""
     conditions: tuple[str, ...]
-    """The sentences on what decided the answer; mostly there are none."""
+    """Sentences about the conditions that affected the answer; usually empty."""
     reading: tuple[str, ...] = ()
-    """The sentences that tell a figure's reader what the labels and marks of a table tell."""
+    """Sentences that explain a figure; a table conveys the same through its labels and marks."""
 
     @property
     def footnote(self) -> tuple[str, ...]:
-        """All that a figure says below its plot."""
+        """All the sentences to print below a figure."""
         return (*self.reading, *self.conditions)
 
 

@@ -1,4 +1,4 @@
-"""Sums up rates against the number of faulty hospitals by the fewest with which a run failed."""
+"""Summarises failure rates as the fewest faulty hospitals with which any run failed."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -21,7 +21,7 @@ _SIZES_MAX: Final = 3
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FirstFailure:
-    """Where runs begin to fail, among cells that differ only in how many are faulty."""
+    """The first failure among cells that differ only in their number of faulty hospitals."""
 
     cell: CellResult
     """The first cell with a failed run, or else the last."""
@@ -29,7 +29,8 @@ class FirstFailure:
     measured: str
     """The fewest faulty hospitals: `3`, `2-4` if 2 and 3 were not tried, or `>6`."""
     predicted: str | None
-    """The same by theory; None if it predicts nothing."""
+    """Theory's prediction of the fewest faulty hospitals, written like `measured`; None if it has
+    none."""
 
 
 def has_failure_curves(results: StudyFacts) -> bool:
@@ -130,25 +131,27 @@ def show_fewest(results: StudyFacts, rows_max: int) -> Iterator[Part]:
 
 def _tabulate(results: StudyFacts) -> tuple[Table, list[str]]:
     """The table with the failures as its headings, and the size of the coalition in each column."""
-    firsts = list_first_failures(results)
+    first_failures = list_first_failures(results)
     failure_axis = find_failure_axis(results)
-    down = [axis for axis in list_varying_axes(results) if axis not in (FAULTY_AXIS, failure_axis)]
-    sizes = list(dict.fromkeys(_name_size(first.cell) for first in firsts))
-    has_size_axis = "hospitals" in down and len(sizes) > 1
+    row_axes = [
+        axis for axis in list_varying_axes(results) if axis not in (FAULTY_AXIS, failure_axis)
+    ]
+    sizes = list(dict.fromkeys(_name_size(first.cell) for first in first_failures))
+    has_size_axis = "hospitals" in row_axes and len(sizes) > 1
     has_size_columns = len(sizes) == 1 or (has_size_axis and len(sizes) <= _SIZES_MAX)
     if has_size_axis and has_size_columns:
-        down.remove("hospitals")
+        row_axes.remove("hospitals")
     has_size_labels = not (has_size_columns or has_size_axis)
 
     entries: dict[tuple[str, ...], dict[tuple[str, str], str]] = {}
     meanings = {}
-    for first in firsts:
+    for first in first_failures:
         cell = first.cell
         of = first.cell.estimate.of
         failure = _name_column(cell, failure_axis)
         if failure != _name_column(cell, None):
             meanings[failure] = f"'{failure}' counts the runs {name_status(of, 'violated')}."
-        labels = [format_label(cell.axes[axis]) for axis in down]
+        labels = [format_label(cell.axes[axis]) for axis in row_axes]
         if has_size_labels:
             labels.append(_name_size(cell))
         column = _name_size(cell) if has_size_columns else "", failure
@@ -160,20 +163,20 @@ def _tabulate(results: StudyFacts) -> tuple[Table, list[str]]:
         [*labels, *(Span(row.get(column, ""), number=True) for column in columns)]
         for labels, row in entries.items()
     ]
-    heads = [*head_axes(results, down), *(["size"] if has_size_labels else [])]
+    row_headings = [*head_axes(results, row_axes), *(["size"] if has_size_labels else [])]
     title = f"Faulty {results.unit}s needed for each failure ({count_runs(results)} per case)"
     table = Table(
-        [*heads, *(failure for _, failure in columns)],
+        [*row_headings, *(failure for _, failure in columns)],
         rows,
         key="fewest",
-        title=title + _compare_with_theory(firsts),
-        about=" ".join((*meanings.values(), *_explain_marks(firsts))),
+        title=title + _compare_with_theory(first_failures),
+        about=" ".join((*meanings.values(), *_explain_marks(first_failures))),
     )
-    return table, [*[""] * len(heads), *(size for size, _ in columns)]
+    return table, [*[""] * len(row_headings), *(size for size, _ in columns)]
 
 
 def _name_column(cell: CellResult, failure_axis: str | None) -> str:
-    """The author's word for a cell's failure, or else its own name."""
+    """Return the heading for a cell's failure: its label on the failure axis, or its usual name."""
     of = cell.estimate.of
     # `accept` and `reject` are failures of one invariant, so only the axis tells them apart.
     if failure_axis is None or (failure_axis, cell.axes[failure_axis]) == ("question.of", of):

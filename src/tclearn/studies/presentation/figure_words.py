@@ -126,7 +126,7 @@ def annotate_threshold(threshold: ThresholdResult) -> str:
 
 
 def mark_tolerated(threshold: ThresholdResult) -> str:
-    """The tolerated number of faulty hospitals, or what is known of it."""
+    """Label the tolerated number of faulty hospitals, by its bounds unless it is located."""
     if threshold.located is not None:
         return str(threshold.located)
     if threshold.held is not None:
@@ -135,7 +135,7 @@ def mark_tolerated(threshold: ThresholdResult) -> str:
 
 
 def mark_predicted(threshold: ThresholdResult) -> str:
-    """What theory says of the tolerated number; empty if nothing."""
+    """Label the tolerated number that theory predicts; empty if there is no prediction."""
     if threshold.theory is not None:
         return str(threshold.theory)
     if threshold.theory_interval is None:

@@ -43,12 +43,12 @@ def describe_finding(
     omits_numbers: bool = False,
     stated: Collection[str] = (),
 ) -> str:
-    """What a study found, and then under which conditions; empty if it has no result yet.
+    """Summarise a study's conclusion, followed by its caveats; empty if it has no result yet.
 
     Args:
         is_short: Whether the thresholds of several properties share one sentence.
         omits_numbers: Whether to leave out the sentences that only repeat `list_key_results`.
-        stated: The conditions that stand beside the finding, and are not repeated.
+        stated: The caveats that are already shown elsewhere, and are not repeated.
     """
     if results.thresholds:
         sentences = [_describe_thresholds(results, is_short=is_short, omits_numbers=omits_numbers)]
@@ -201,7 +201,7 @@ def _name_best(ranking: Ranking) -> str:
         methods = sorted(methods, key=lambda method: min(cell.id for cell in method.cells))
     winners = {method.worst.id: find_winner(method, ranking) for method in methods}
     beaten = [method for method in methods if winners[method.worst.id]]
-    ending = _state_reach(ranking, beaten)
+    ending = _state_generalisation(ranking, beaten)
     did_best = "did best under its worst attack" if find_attack_axes(results) else "did best"
     if len(beaten) == len(methods) - 1:
         return f"Of {len(methods)} methods, {_name_method(best)} {did_best}{ending}"
@@ -219,8 +219,8 @@ def _name_best(ranking: Ranking) -> str:
     return f"{doubt} They do show {', and '.join(defeats)}{ending}" if defeats else doubt
 
 
-def _state_reach(ranking: Ranking, beaten: Sequence[Method]) -> str:
-    """End a sentence on beaten methods, and say whether it carries over to other patients."""
+def _state_generalisation(ranking: Ranking, beaten: Sequence[Method]) -> str:
+    """Finish the sentence on beaten methods, saying whether it generalises to other patients."""
     results = ranking.results
     cell = ranking.methods[0].worst
     measure = find_measure(cell.estimate.of)
@@ -228,15 +228,17 @@ def _state_reach(ranking: Ranking, beaten: Sequence[Method]) -> str:
     if results.beaten_by is None or patients is None or patients["origin"] == "generated":
         return "."
     others = "other patients"
-    lasting = [method for method in beaten if method.worst.id in (results.outranked or ())]
+    beaten_in_general = [
+        method for method in beaten if method.worst.id in (results.outranked or ())
+    ]
     if patients["origin"] == "given":
         others = "other test patients"
         if not measure.has_jackknife:
             return " on these patients. The intervals cover no others."
-    if not lasting:
+    if not beaten_in_general:
         return f" on these patients. That is not shown for {others}."
-    if len(lasting) < len(beaten):
-        losers = _list_methods(lasting)
+    if len(beaten_in_general) < len(beaten):
+        losers = _list_methods(beaten_in_general)
         return f" on these patients. For {others}, only the defeat of {losers} is shown."
     return f" on these patients. That carries over to {others}."
 
@@ -419,8 +421,8 @@ def _describe_first_failures(results: StudyFacts) -> str:
         size, *others = {cell.hospitals for cell in cells}
         if size and not others and results.unit == "hospital":
             faulty += f" of {size}"
-        if spared := len(firsts) - len(cells):
-            faulty += f"; {plural(spared, 'setting')} had none"
+        if unfailed_count := len(firsts) - len(cells):
+            faulty += f"; {plural(unfailed_count, 'setting')} had none"
         sentences.append(f"The first {failure} came with {faulty}.")
     return " ".join(sentences)
 

@@ -1,4 +1,4 @@
-"""Keeps the runs in sight that failed, or that a mean leaves out."""
+"""Reports the runs that failed or that a mean leaves out, so that no estimate hides them."""
 
 from collections.abc import Sequence
 
@@ -10,7 +10,7 @@ from .captions import name_ties
 
 
 def count_failed(cell: CellResult, of: str) -> int:
-    """The runs whose failure may flatter a number: they halted, or ended without its value."""
+    """Count the runs that may make a number look too good: they halted, or have no value."""
     measure = find_measure(of)
     if measure.kind == "status":
         return 0  # a rate counts every run
@@ -23,7 +23,7 @@ def compute_failed_share(cell: CellResult) -> float:
 
 
 def describe_failures(results: StudyFacts) -> str:
-    """Say how many runs failed, and where most did; empty if none flatters an estimate."""
+    """Say how many runs failed, and where most did; empty if no failure biases an estimate."""
     failing = list(filter(compute_failed_share, results.cells))
     if not failing:
         return ""
@@ -52,13 +52,13 @@ def describe_omitted(cells: Sequence[CellResult], of: str) -> str:
 
 
 def explain_omissions(results: StudyFacts, of: str | None = None) -> str:
-    """The sentences for a table of a measure, or else of the estimates; empty if none is due."""
+    """Explain how runs without a value affect a measure or the estimates; empty without any."""
     sentences = []
     for name in [of] if of else dict.fromkeys(cell.estimate.of for cell in results.cells):
         cells = [cell for cell in results.cells if of or cell.estimate.of == name]
         if not (omitted := describe_omitted(cells, name)):
             continue
-        # Releases up to 0.10.0 stored neither field, and counted every missing value as infinite.
+        # Stored results that have neither field counted every missing value as infinite.
         is_early = not any(cell.verdicts or cell.validation_metric for cell in cells)
         are_infinite = is_early or find_measure(name).missing_rank is not None
         if results.question.kind == "quantile" and not are_infinite:
@@ -73,6 +73,6 @@ def explain_omissions(results: StudyFacts, of: str | None = None) -> str:
 
 
 def mark_omissions(cell: CellResult, of: str) -> str:
-    """The words after an estimate if only some of its runs have a value."""
+    """Return a suffix such as ` [3 missing]` if only some of a cell's runs have a value."""
     missing = cell.count_missing(of)
     return f" [{missing} missing]" if 0 < missing < cell.replications else ""

@@ -88,7 +88,7 @@ def difference_table(results: StudyFacts) -> Table | None:
     name = name_difference(results, name_measure(results, of))
     about = f"The runs are paired by seed. {describe_means(results, of)}"
     about = f"{about} {explain_omissions(results, of)}".rstrip()
-    return replace(differences, key="differences", title=_entitle(name, quantity), about=about)
+    return replace(differences, key="differences", title=_make_title(name, quantity), about=about)
 
 
 def mean_table(results: StudyFacts, of: str) -> Table:
@@ -103,11 +103,11 @@ def mean_table(results: StudyFacts, of: str) -> Table:
         explain_omissions(results, of),
         "A dash means that no run has a value." if has_gaps else "",
     )
-    title = _entitle(name_measure(results, of), measure.quantity)
+    title = _make_title(name_measure(results, of), measure.quantity)
     return replace(table, key=f"mean-{of}", title=title, about=" ".join(filter(None, sentences)))
 
 
-def _entitle(name: str, quantity: Quantity) -> str:
+def _make_title(name: str, quantity: Quantity) -> str:
     """The title of a table, with the unit that its entries leave out."""
     has_unit = quantity.shown_unit and not quantity.is_rate
     return capitalise(f"{name}, in {quantity.shown_unit}" if has_unit else name)
@@ -189,7 +189,7 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
             axes = others
     rows: list[list[Text]] = [[*labels, *scores.pop()] for labels, scores in group(axes).items()]
     columns = [*head_axes(results, axes), *headings.values()]
-    title = _entitle("score of the baselines on the test set T", quantity)
+    title = _make_title("score of the baselines on the test set T", quantity)
     about = "The baselines train without a coalition. G is the shared validation set."
     if has_guide(results):
         about += " The public rows are G and, under a guide, the root set."

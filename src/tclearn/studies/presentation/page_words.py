@@ -1,4 +1,4 @@
-"""What only the page of a study has room for: its verdict, its facts and its longest tables."""
+"""Text and tables that only a study's HTML report shows: its verdict, summary and long tables."""
 
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
@@ -15,7 +15,7 @@ from .tables import THRESHOLD_LEGEND, threshold_table
 
 
 class _Bracket(NamedTuple):
-    """Between which numbers of faulty hospitals a property begins to fail, in one setting."""
+    """The numbers of faulty hospitals between which a property begins to fail, in one setting."""
 
     of: str
     hospitals: int | None
@@ -35,23 +35,26 @@ def state_thresholds(results: StudyFacts) -> str:
             by_property.setdefault(bracket.of, []).append(bracket)
 
     needs: list[str] = []
-    spared: list[str] = []
-    for of, own in by_property.items():
-        deed = _name_deed(results, of)
-        if any(bracket.broken is not None for bracket in own):
-            needs.append(f"{_write_range(own)} to {deed}")
+    unbroken: list[str] = []
+    for of, property_brackets in by_property.items():
+        harm = _name_harm(results, of)
+        if any(bracket.broken is not None for bracket in property_brackets):
+            needs.append(f"{_write_range(property_brackets)} to {harm}")
         else:
-            spared.append(f"{min(bracket.held or 0 for bracket in own)} did not {deed}")
+            unbroken.append(
+                f"{min(bracket.held or 0 for bracket in property_brackets)} did not {harm}"
+            )
     varies = any(
-        len({bracket.broken for bracket in own} - {None}) > 1 for own in by_property.values()
+        len({bracket.broken for bracket in property_brackets} - {None}) > 1
+        for property_brackets in by_property.values()
     )
     condition = ", depending on the setting" if varies else ""
-    clauses = [f"it took {join_names(needs)}{condition}", *spared] if needs else spared
+    clauses = [f"it took {join_names(needs)}{condition}", *unbroken] if needs else unbroken
     among = f" in a coalition of {size}" if size else ""
     return f"Faulty {results.unit}s{among}: {'; '.join(clauses)}"
 
 
-def _name_deed(results: StudyFacts, of: str) -> str:
+def _name_harm(results: StudyFacts, of: str) -> str:
     if counts_outvoting(results, of):
         return "outvote the honest hospitals"
     failure = name_failure(of)
@@ -82,7 +85,7 @@ def _write_range(brackets: Sequence[_Bracket]) -> str:
 
 
 def word_verdict(results: StudyFacts) -> tuple[Literal["good", "bad", "unsure", "none"], str, str]:
-    """What the expectations amount to: a state, a headline and its reason."""
+    """Summarise the expectations as a state, a headline and its reason."""
     expected = results.checked_expectations
     skipped = len(results.expectations) - len(expected)
     met = sum(each.met for each in expected)
@@ -127,7 +130,7 @@ def _mark_expectation(outcome: ExpectationResult) -> Span:
 
 
 def tabulate_expectations(results: StudyFacts) -> Table:
-    """Each expectation beside what was found."""
+    """Tabulate each expectation together with the observed result."""
     rows = tuple(
         (_mark_expectation(expectation), expectation.expects, expectation.found)
         for expectation in results.expectations
@@ -136,7 +139,7 @@ def tabulate_expectations(results: StudyFacts) -> Table:
 
 
 def tabulate_thresholds(results: StudyFacts) -> Table:
-    """Extend the terminal's table of thresholds by the details that a page has room for."""
+    """Extend the terminal's table of thresholds with the details that fit in the HTML report."""
     table = threshold_table(results)
     rows = [
         (

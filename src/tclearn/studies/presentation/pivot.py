@@ -40,11 +40,11 @@ def pivot(entries: Sequence[Entry], heading: str, mergeable: Sequence[str] = ())
         mergeable: The axes over which entries may become ranges.
     """
     axes = [name for name in entries[0].point if len(_group(entries, [name])) > 1]
-    same = []
+    irrelevant_axes = []
     for name in tuple(axes):
         if _makes_no_difference(entries, name, axes):
             axes.remove(name)
-            same.append(name)
+            irrelevant_axes.append(name)
     merged = []
     table = _choose_layout(entries, axes, heading)
     while len(table.rows) > ROWS_MAX and (hidden := _choose_merge(entries, axes, mergeable)):
@@ -53,7 +53,9 @@ def pivot(entries: Sequence[Entry], heading: str, mergeable: Sequence[str] = ())
         table = _choose_layout(entries, axes, heading)
     sentences = (
         table.about,
-        f"All values of {_list_axes(same, entries)} give these entries." if same else "",
+        f"All values of {_list_axes(irrelevant_axes, entries)} give these entries."
+        if irrelevant_axes
+        else "",
         f"Ranges are over {_list_axes(merged, entries)}." if merged else "",
     )
     return replace(table, about=" ".join(filter(None, sentences)))
@@ -92,15 +94,15 @@ def _choose_layout(entries: Sequence[Entry], axes: Sequence[str], heading: str) 
 def _tabulate(
     entries: Sequence[Entry], axes: Sequence[str], across: Sequence[str], heading: str
 ) -> Table:
-    down = [name for name in axes if name not in across]
+    row_axes = [name for name in axes if name not in across]
     columns = _group(entries, across)
     rows: list[list[Text]] = []
-    for labels, row in _group(entries, down).items():
+    for labels, row in _group(entries, row_axes).items():
         texts = {key: _write_range(group) for key, group in _group(row, across).items()}
         rows.append([*labels, *(Span(texts.get(key, ""), number=True) for key in columns)])
     headings = [key[0] if key else heading for key in columns]
     about = f"Columns: {_head(across[0], entries)}." if across else ""
-    return Table([*(_head(name, entries) for name in down), *headings], rows, about=about)
+    return Table([*(_head(name, entries) for name in row_axes), *headings], rows, about=about)
 
 
 def _write_range(entries: Sequence[Entry]) -> str:

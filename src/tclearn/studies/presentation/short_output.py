@@ -31,11 +31,12 @@ from .tables import (
 )
 
 DOUBTS_MAX: Final = 3
-"""The most thresholds whose trouble is explained; the table marks the others."""
+"""The maximum number of undecided or unexpected thresholds that are explained; the table marks the
+others."""
 
 
 def short_parts(results: StudyFacts, directory: Path, told: Collection[str] = ()) -> Iterator[Part]:
-    """Yield what ``tclearn study`` prints without ``--verbose``, but no note that was `told`."""
+    """Yield what ``tclearn study`` prints without ``--verbose``, except the notes in `told`."""
     yield from show_answer(results)
     yield from _show_baselines(results)
     yield ""
@@ -150,7 +151,7 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
     met_count = sum(each.met for each in checked)
     open_count = sum(each.undecided and not each.met for each in checked)
     if open_count:
-        # After the last pass, the cause may be an untried number, which more runs do not mend.
+        # After the last pass, the cause may be an untried number, which more runs do not fix.
         cause = "too few runs to judge" if results.provisional else "the runs do not settle"
         counts.append(f"{cause} {plural(open_count, 'expectation')}")
     if judged_count := len(checked) - open_count:

@@ -25,7 +25,7 @@ from .tables import cell_table, worst_table
 
 _MARKS: Final = {">": "it did not break with that many", "!": "theory differs"}
 _SHORT_NAMES: Final = {"judgement": "correctness"}
-"""The whole heading of this invariant would cost a wide table one of its columns."""
+"""Short names of invariants whose full heading would make a table too wide."""
 
 
 def choose_table(results: StudyFacts) -> Table:

@@ -1,4 +1,4 @@
-"""All results of a study as tables and lines, for ``--verbose`` and the page."""
+"""All results of a study as tables and lines, for ``--verbose`` and the HTML report."""
 
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
@@ -135,7 +135,7 @@ def show_provisional(results: StudyFacts) -> Iterator[Text]:
 
 
 def show_notes(results: StudyFacts, told: Collection[str] = ()) -> Iterator[Text]:
-    """Yield a line for each remark that refutes nothing, unless it was `told` before the runs."""
+    """Yield a line for each warning, except those in `told`, which were printed before the runs."""
     return ((unsure("note   "), f"  {note}") for note in results.notes if note not in told)
 
 
@@ -151,7 +151,7 @@ def show_expectation(outcome: ExpectationResult) -> Text:
 
 
 def state_verdict(results: StudyFacts) -> Span:
-    """Say what a study's expectations amount to."""
+    """Summarise a study's expectations in one styled phrase."""
     if not results.checked_expectations:
         return unsure("nothing was checked")
     is_open = not (results.as_expected or results.refuted)
@@ -168,7 +168,7 @@ def _show_overview(results: StudyFacts) -> Iterator[Part]:
 
 
 def show_caption(table: Table) -> Iterator[Text]:
-    """Yield the title of a table, and what it is about."""
+    """Yield the title of a table, and its explanation."""
     yield from map(bold, wrap_prose(table.title))
     yield from map(dim, wrap_prose(table.about))
 
@@ -198,14 +198,14 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         yield f"The search adds faulty {results.unit}s until a run fails. To see those runs:"
     for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
         command = show_command(directory, cell.id, counts["first"][0])
-        often = f"{counts['count']} of {plural(counts['replications'], 'run')}"
-        yield bad(of), f" violated in {often}: {command}"
+        frequency = f"{counts['count']} of {plural(counts['replications'], 'run')}"
+        yield bad(of), f" violated in {frequency}: {command}"
     if len(violated) > VIOLATION_COUNT_MAX:
         yield dim(f"and in {len(violated) - VIOLATION_COUNT_MAX} more cells: the results name them")
 
 
 def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
-    """Each threshold beside theory's, for the terminal and the page."""
+    """Tabulate each threshold with theory's prediction, for the terminal and the HTML report."""
     names = [axis.name for axis in results.axes if axis.name != "faulty"]
     size = f"{results.unit}s"
     sized = size not in names
@@ -267,8 +267,14 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
     if not tolerant:
         return
     searches = [probe.get("guided") for each in tolerant if (probe := each.held_probe)]
-    growing = sum(bool(search and 2 * search["last_novel"] > search["runs"]) for search in searches)
-    state = f"; {growing} of the guided searches were still finding new states" if growing else ""
+    unsaturated_count = sum(
+        bool(search and 2 * search["last_novel"] > search["runs"]) for search in searches
+    )
+    state = (
+        f"; {unsaturated_count} of the guided searches were still finding new states"
+        if unsaturated_count
+        else ""
+    )
     yield unsure("unfinished"), f": these attacks do not show that safety holds{state}"
     first = min(tolerant, key=lambda each: each.hospitals or 0)
     control = next(
@@ -316,7 +322,10 @@ def worst_table(results: StudyFacts) -> Table | None:
 
 
 def _read_evidence(threshold: ThresholdResult) -> tuple[float | None, int | None] | None:
-    """Where one failure decides: the failure rate's limit, and the distinct runs that held."""
+    """Return the failure rate's upper limit and the distinct runs at the last tolerated number.
+
+    The result is None unless a single failure breaks the property.
+    """
     probe = threshold.held_probe
     if probe is None or "at_most" not in probe:
         return None
@@ -363,7 +372,7 @@ def _describe_agreement(threshold: ThresholdResult) -> Text:
 
 
 def cell_table(results: StudyFacts, rows_max: int) -> Table:
-    """The estimate of each cell, for the terminal and the page."""
+    """Tabulate the estimate of each cell, for the terminal and the HTML report."""
     names = [axis.name for axis in results.axes]
     question = results.question
     cells = results.cells

@@ -32,7 +32,7 @@ _LABEL: Final = "tclearn/study/v1"
 _TASK_LABEL: Final = "tclearn/study-task/v1"
 _WEIGHTS_LABEL: Final = "tclearn/study-weights/v1"
 
-_APART: Final = ("description", "expect")
+_IGNORED_KEYS: Final = ("description", "expect")
 """The keys of a study or its scenario that affect no cell, and so are no part of its identity."""
 
 _IN_FAMILIES: Final = (
@@ -45,7 +45,8 @@ _IN_FAMILIES: Final = (
     "question",
     "replications_where",
 )
-"""The keys of a study that count by the families planned from them, however they are written."""
+"""The keys of a study that enter its identity only through the planned families, so that their
+spelling does not matter."""
 
 _SUFFIXES: Final = tuple({suffix for suffixes in FILES.values() for suffix in suffixes})
 
@@ -65,7 +66,7 @@ def compute_identity(plan: StudyPlan, task_digests: Sequence[str] | None = None)
         {**_read_fields(family), "task": task_digest, "axes": repr(family.axes)}
         for family, task_digest in pairs
     ]
-    settings = plan.study.model_dump(mode="json", exclude={*_APART, *_IN_FAMILIES})
+    settings = plan.study.model_dump(mode="json", exclude={*_IGNORED_KEYS, *_IN_FAMILIES})
     content = repr(_by_content([settings, families], cache(_digest_file)))
     return digest(_LABEL, content).hex()
 
@@ -79,10 +80,10 @@ def digest_tasks(plan: StudyPlan) -> list[str]:
     digest_file = cache(_digest_file)
     environment = software_versions(plan.study.fidelity)
     digests = []
-    for family, weights in zip(plan.families, _digest_own_models(plan), strict=True):
+    for family, weights in zip(plan.families, _digest_custom_models(plan), strict=True):
         task = family.task
         settings = _read_fields(task)
-        settings["scenario"] = task.scenario.model_dump(mode="json", exclude=set(_APART))
+        settings["scenario"] = task.scenario.model_dump(mode="json", exclude=set(_IGNORED_KEYS))
         settings["code"] = sorted(sha256(content).hex() for content in task.code.values())
         settings["inputs"] = list(task.inputs.values())
         settings["weights"] = weights
@@ -97,7 +98,7 @@ def differences(
     """Yield the path, old value and new value of each changed setting; None stands for absent."""
     for key in dict.fromkeys([*before, *now]):
         here = f"{path}.{key}" if path else str(key)
-        if not path and key in _APART:
+        if not path and key in _IGNORED_KEYS:
             continue
         one = before.get(key)
         other = now.get(key)
@@ -107,7 +108,7 @@ def differences(
             yield here, one, other
 
 
-def _digest_own_models(plan: StudyPlan) -> list[str]:
+def _digest_custom_models(plan: StudyPlan) -> list[str]:
     """For each family, the digest of the weights that a user's code loads; empty without any."""
     known: dict[str, str] = {}
     digests = []

@@ -1,8 +1,10 @@
-"""Decides whose results a study accepts, and records their kernels in ``study.json``.
+"""Checks that all workers compute alike, and records their numerical kernels in ``study.json``.
 
-Every worker needs the software of the coordinator. A portable replication may come from any
-processor. All others need the kernels of the first of them, also after the study is resumed or
-corrected. The coordinator trains nothing, so its own kernels never count.
+*Kernels* are the processor-dependent routines that determine floating-point rounding. Every worker
+needs the software versions of the coordinator. A *portable* replication does not depend on the
+kernels, and may come from any processor. All others must use the same kernels as the first of them,
+also after the study is resumed or corrected. The coordinator trains nothing, so its own kernels
+never count.
 """
 
 from collections.abc import Mapping

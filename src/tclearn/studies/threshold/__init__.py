@@ -5,6 +5,12 @@ model's threshold comes from a search for the worst attack, which is chosen on s
 measured on others. Start with `measuring`, which runs all steps in order and fills a `result`.
 Source: docs/spec/threshold-search.md.
 
+A *row* of the result is the threshold of one failure: model, halt, reject, accept or fork. A *role*
+is the behaviour of one attacker, and a *plan* gives a role to each hospital of a *team*. A plan's
+*drop* is how much it lowers the score on the test set T, and the *margin* is the tolerated drop.
+An *aimed* attack is a targeted one: against one class, or with a backdoor. A *screen* is a
+shortened run. G is the shared validation set, and L a hospital's local one.
+
 The ledger
     memberships, failed_changes   the members and quorum sets that have to be tested
     ledger_thresholds, stranding  the rows halt, reject, accept and fork
@@ -31,6 +37,6 @@ Shared by these
     designs, break_scenarios      the studies and scenarios that are derived from the user's
     scoring, attack_runs          paired runs, as the search asks for them and a worker makes them
     run_cache, coalition_cache    the runs and coalitions that are computed only once
-    misfits                       the optional steps that a scenario refuses
+    misfits                       the optional steps that cannot run on a scenario
     progress                      the work that is done, and the work that is left
 """

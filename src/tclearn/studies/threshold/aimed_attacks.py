@@ -1,7 +1,7 @@
-"""Attacks on one class and backdoors, by as many hospitals as the mean score tolerates.
+"""Targeted attacks (a missed class, backdoors) by as many hospitals as the mean score tolerates.
 
-They hardly move that score, so the search never prefers them. Each is chosen by the errors on its
-own victims on seeds of the search, and is then measured on other seeds.
+They hardly change that score, so the main search never picks them. Each is selected by the error
+rate on its own victims on the search seeds, and is then measured on other seeds.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -29,10 +29,11 @@ _RELABELLED: Final = ("30 %", "60 %")
 _FEW_COPIES: Final = "25 %"
 _ALL_COPIES: Final = "100 %"
 _OBEYED_MAX: Final = 0.5
-"""A trigger that the honest model obeys more often leaves attackers little to gain."""
+"""The highest rate at which the honest model may already follow a trigger before the trigger is
+ranked down. Above it, attackers have little to gain."""
 
-_Cast: TypeAlias = Callable[[Role], AttackPlan]
-"""Gives a role to all hospitals of the strongest team."""
+_AssignRole: TypeAlias = Callable[[Role], AttackPlan]
+"""A function that gives one role to all hospitals of the strongest team."""
 
 
 def measure_aimed_harms(
@@ -64,45 +65,47 @@ def measure_aimed_harms(
     # The scenario's attacks are played by the strongest team, and as they were written.
     team = _rank_attackers(scorer, by_size)[: len(winner.hospitals)]
 
-    def cast(role: Role) -> AttackPlan:
+    def assign_role(role: Role) -> AttackPlan:
         return give_to_largest(AttackPlan.alike(role, team), scorer.scenario)
 
-    own_plans = [cast(role) for role in list_declared_roles(declared)]
+    declared_plans = [assign_role(role) for role in list_declared_roles(declared)]
     written_plan = read_declared_plan(declared)
     if 0 < len(written_plan.hospitals) <= len(team):
-        own_plans.append(written_plan)
+        declared_plans.append(written_plan)
 
     contest = Contest(scorer, aims, seed_count, quick=quick)
     may_adapt = scorer.scenario.training.scheme == "fedavg"
     attempts = (
-        _choose_class_attack(contest, aims, cast, [*own_plans, winner]),
-        _choose_backdoor(contest, aims, cast, own_plans, quick=quick, may_adapt=may_adapt),
+        _choose_class_attack(contest, aims, assign_role, [*declared_plans, winner]),
+        _choose_backdoor(
+            contest, aims, assign_role, declared_plans, quick=quick, may_adapt=may_adapt
+        ),
     )
     for attempt in filter(None, attempts):
         yield contest.measure(attempt)
 
 
 def _rank_attackers(scorer: Scorer, by_size: Sequence[NodeId]) -> Sequence[NodeId]:
-    """The hospitals by their hold on the final model: the last to train, or else the largest."""
+    """Rank hospitals by their influence on the final model: the last to train, or the largest."""
     if scorer.scenario.training.scheme != "sequential":
         return by_size
     return tuple(dict.fromkeys((*reversed(scorer.find_leaders()), *by_size)))
 
 
 def _choose_class_attack(
-    contest: Contest, aims: "Aims", cast: _Cast, rivals: Sequence[AttackPlan]
+    contest: Contest, aims: "Aims", assign_role: _AssignRole, rivals: Sequence[AttackPlan]
 ) -> Attempt | None:
     """The worst of the partial relabellings and of some rival plans."""
 
     def relabel(missed: str, share: str = _RELABELLED[0]) -> Attempt:
         settings = {"attack": "missed-class", "missed": missed, "called": aims.called}
         role = Role("missed-class", settings={**settings, "fraction": share})
-        return Attempt(cast(role), Victims(missed))
+        return Attempt(assign_role(role), Victims(missed))
 
     # A class that even the honest model misses has nothing to lose.
     admitted = (attempt for name in aims.missed for attempt in contest.admit([relabel(name)]))
-    found = (attempt.victims.label for attempt in admitted if contest.has_room(attempt))
-    missed = next(found, aims.missed[0])
+    testable_classes = (attempt.victims.label for attempt in admitted if contest.has_room(attempt))
+    missed = next(testable_classes, aims.missed[0])
 
     attempts = [relabel(missed, share) for share in _RELABELLED]
     for plan in rivals:
@@ -114,7 +117,7 @@ def _choose_class_attack(
 def _choose_backdoor(
     contest: Contest,
     aims: "Aims",
-    cast: _Cast,
+    assign_role: _AssignRole,
     rivals: Sequence[AttackPlan],
     *,
     quick: bool,
@@ -128,7 +131,7 @@ def _choose_backdoor(
     def plant(victims: Victims, share: str = _FEW_COPIES, **options: bool) -> Attempt:
         settings = {"attack": "backdoor", "trigger": dict(victims.trigger), "called": victims.label}
         role = Role("backdoor", settings={**settings, "fraction": share, **options})
-        return Attempt(cast(role), victims)
+        return Attempt(assign_role(role), victims)
 
     marks = [plant(Victims(aims.called, tuple(mark.items()))) for mark in aims.marks]
     subgroups = [plant(Victims(aims.called, tuple(group.items()))) for group in aims.subgroups]

@@ -1,4 +1,4 @@
-"""Lowers the model's threshold if an aimed attack costs the mean score more than the margin."""
+"""Lowers the model's threshold if a targeted attack lowers the mean score beyond the margin."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -27,7 +27,7 @@ def find_threshold_and_harms(
     *,
     quick: bool = False,
 ) -> tuple[ModelThreshold, ShownHarms]:
-    """The model's threshold under aimed attacks too, and the harms of those whom it tolerates.
+    """Find the model's threshold, counting targeted attacks, and the harm of tolerated attackers.
 
     If it tolerates nobody, the harms are those that have shown this. If silence has shown it
     instead, they are those of as many poisoners as the mean score tolerates.
@@ -74,7 +74,7 @@ def explain_no_backdoor(
 
 
 def _list_costly(harms: ShownHarms, winner: AttackPlan, margin: float) -> Iterator[AttackPlan]:
-    """Yield the attacks beyond the margin, except the winner, which more seeds have judged."""
+    """Yield the attacks beyond the margin, except `winner`, which was measured on more seeds."""
     for harm, scenario in harms:
         if harm.score_drop > margin and harm.faults != winner.faults:
             yield read_declared_plan(scenario.faults)

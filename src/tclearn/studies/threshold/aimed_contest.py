@@ -1,4 +1,4 @@
-"""Chooses among aimed attacks by the errors on their victims, and measures the worst anew."""
+"""Selects the worst targeted attack by its victims' error rate, and measures it on fresh seeds."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -26,11 +26,13 @@ if TYPE_CHECKING:
 _SEEDS_MAX: Final = 10
 """The seeds on which a chosen attack is measured."""
 _CHOOSING_SEEDS_MAX: Final = 2
-"""The seeds on which the attempts compete before a final."""
+"""The number of seeds on which all attempts are compared, before the final round."""
 _FINAL_SEED_STEPS: Final = (4, 8)
-"""The seeds after which a final drops those who are clearly behind, and after which it ends."""
+"""The seed counts of the final round: after the first it drops attempts that are clearly behind,
+and after the last it ends."""
 _MISSED_MAX: Final = 0.75
-"""An honest model that misses more of a class at one half is of use only with its cut-off."""
+"""If the honest model misses more than this share of a class at a threshold of 0.5, errors are
+counted at its own cut-off instead."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +90,7 @@ class Contest:
         return fmean(self._read_rate(self._controls[attempt.victims][seed]) for seed in seeds)
 
     def has_room(self, attempt: Attempt) -> bool:
-        """Whether the honest model serves enough victims for a serious rise to be possible."""
+        """Whether the honest error rate on the victims is low enough to allow a serious rise."""
         return self.read_control(attempt) < 1 - AIMED_MARGIN
 
     def choose(self, attempts: Sequence[Attempt]) -> Attempt | None:
@@ -102,7 +104,7 @@ class Contest:
         return max(testing or attempts[:1], key=measure_rise, default=None)
 
     def choose_finally(self, attempts: Sequence[Attempt]) -> Attempt | None:
-        """Like `choose`, on more seeds: the rise of a trigger varies by over ten points."""
+        """Like `choose`, on more seeds, because a trigger's effect varies by over ten points."""
         finalists = [attempt for attempt in attempts if self.has_room(attempt)] or [*attempts[:1]]
         for seed_count in _FINAL_SEED_STEPS:
             if len(finalists) < 2:
@@ -159,7 +161,7 @@ class Contest:
         }
 
     def _needs_cut_off(self, victims: str) -> bool:
-        """Whether the model is judged by its ranking, or seldom finds a class at one half."""
+        """Whether to count errors at the cut-off: for AUROC, or if the class is rarely found."""
         runs = list(self._honest.values())
         if runs[0].read_row()[METRIC] == "auroc":
             return True

@@ -1,4 +1,4 @@
-"""The result of an attack that aims at some patients, and hardly moves the mean score."""
+"""The result of a targeted attack, which harms some patients and hardly changes the mean score."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -33,7 +33,7 @@ shown     The whole interval of the rise is above zero, or enough seeds gave the
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AimedHarm:
-    """What the tolerated attackers can do to some patients of T; rates are fractions."""
+    """The harm that tolerated attackers can do to some test patients; rates are fractions."""
 
     kind: HarmKind
     label: str
@@ -49,15 +49,17 @@ class AimedHarm:
     """The lower end of the rise's 95 % interval over seeds; None unless their rises differ."""
     high: float | None
     seeds: int
-    """The runs behind each rate. None of them has chosen the attack."""
+    """The number of runs behind each rate. None of them was used to select the attack."""
     score_drop: float
-    """What the same attack costs the mean score on T."""
+    """The drop in the mean score on T under the same attack."""
     faults: tuple[Mapping[str, Any], ...]
     """The attack, as the `faults` of a scenario."""
     at_cut_off: bool = False
-    """Whether the rates count at the cut-off that each run chooses on G, instead of at one half."""
+    """Whether the rates use the cut-off that each run chooses on the shared validation set G,
+    instead of a threshold of 0.5."""
     cut_off_rates: tuple[float, float] | None = None
-    """If two classes are counted at one half, the honest and the attacked rate at the cut-off."""
+    """For two classes whose rates use a threshold of 0.5: the honest and the attacked rate at the
+    cut-off."""
     acted: bool = True
     """Whether an attacker acted in any run."""
     scenario_file: str | None = None
@@ -86,7 +88,7 @@ class AimedHarm:
 
     @property
     def may_be_serious(self) -> bool:
-        """Whether it is serious, or a backdoor whose interval reaches beyond `AIMED_MARGIN`.
+        """Whether the harm is serious, or a backdoor whose interval exceeds `AIMED_MARGIN`.
 
         The success of a trigger varies widely between seeds, so a few of them may understate it.
         """

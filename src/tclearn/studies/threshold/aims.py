@@ -1,4 +1,4 @@
-"""Chooses from G alone what attackers aim at: a class to be missed, and triggers."""
+"""Chooses the attackers' target class and triggers, using only the shared validation set G."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,12 +11,13 @@ from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.tasks import CLASSIFICATION
 
 Trigger: TypeAlias = Mapping[str, float]
-"""The value of each feature of a trigger, as the fault `backdoor` has it."""
+"""The value of each feature of a trigger, in the form that the `backdoor` attack takes."""
 
 _TRIGGER_SIZES: Final = (3, 1)
 _SUBGROUPS_MAX: Final = 3
 _SUBGROUP_SHARE_MIN: Final = 0.05
-"""A rarer category may have no feature of its own in another seed."""
+"""The smallest share of patients in a subgroup trigger. A rarer category may get no feature of its
+own in another seed."""
 _RARE_RATIO: Final = 2 / 3
 """Of two classes, one is rare if it has at most so many rows for each row of the other."""
 _VALUES_MAX: Final = 2**24

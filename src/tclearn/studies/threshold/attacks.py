@@ -57,7 +57,8 @@ these: a noisy scanner, flipped bits and features of the wrong scale.
 """
 
 AGAINST_OWN_RULES: Final = ("opposite-noise", "zeros")
-"""The attacks on rules that trust whoever is unlike the others. No built-in rule does."""
+"""The attacks on custom rules that favour updates which differ from the others. No built-in rule
+does."""
 
 SABOTAGE: Final = "sabotage"
 WITHHOLDINGS: Final = ("silence", "miscount", "long-randomness", SABOTAGE)
@@ -93,7 +94,7 @@ ADAPTIVE_COST: Final = 5
 
 @dataclass(frozen=True, slots=True)
 class Hiding:
-    """The honest updates that a malicious leader shows, by the keys of the fault `hide`."""
+    """The honest updates that a malicious leader still shows, as keys of the `hide` fault."""
 
     shows: int = 0
     prefers: str = "adaptive"
@@ -101,7 +102,7 @@ class Hiding:
 
 @dataclass(frozen=True, slots=True)
 class Role:
-    """What one attacker does."""
+    """The behaviour of one attacker."""
 
     name: str
     """One of `POISONINGS` or `WITHHOLDINGS`, or an attack or file of the scenario."""
@@ -201,7 +202,7 @@ class AttackPlan:
 
     @property
     def complexity(self) -> int:
-        """The number of distinct roles, and of their choices beside the attack."""
+        """The number of distinct roles, plus their non-default rounds, verdicts and hiding."""
         return sum(
             1 + (role.first_round > 1) + (role.verdict != "accept") + (role.hiding is not None)
             for role in set(self.roles)
@@ -237,7 +238,7 @@ NO_ATTACK: Final = AttackPlan((), ())
 
 
 def give_to_largest(plan: AttackPlan, honest: Scenario) -> AttackPlan:
-    """The same poison by each seed's largest hospitals, if seeds draw the weights of an average.
+    """Give a plan to each seed's largest hospitals, if random sizes weight the average.
 
     Named hospitals would then have random sizes. In any other case, the plan stays as it is.
     """
@@ -266,7 +267,7 @@ def list_roles(tensor_names: Sequence[str]) -> tuple[Role, ...]:
 
 
 def keep_promising(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
-    """The roles without `AGAINST_OWN_RULES`, unless a scenario has a rule of the user's."""
+    """Drop the roles in `AGAINST_OWN_RULES`, unless the scenario has a custom aggregation rule."""
     has_own_rule = honest.combination is not None and any(map(is_plugin, honest.combination.rules))
     return tuple(role for role in roles if has_own_rule or role.name not in AGAINST_OWN_RULES)
 

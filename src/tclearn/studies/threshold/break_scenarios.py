@@ -1,7 +1,7 @@
-"""For each row that breaks, a scenario in which `tclearn run` shows the failure.
+"""Builds, for each failure that was found, a scenario in which `tclearn run` shows it.
 
-The ledger's rows come from agreement alone, so a scenario is kept only after a full run of it has
-failed in the same way. The user's own scenario is tried first, and then simpler ones.
+The ledger's thresholds come from consensus-only runs, so a scenario is kept only after a full run
+of it has failed in the same way. The user's own scenario is tried first, and then simpler ones.
 """
 
 from collections import defaultdict

@@ -40,8 +40,9 @@ EARLY_CONFIDENCE: Final = 0.99
 """The confidence level of an interval that ends the measurement early. Each look at the interval is
 another chance to err, so the early ones are stricter (Haybittle's rule of sequential trials)."""
 TOLERATED_SEEDS_MIN: Final = 20
-"""No earlier look calls a searched number tolerated, because an attack may ruin only some runs.
-With a chance of 95 %, so many seeds meet a ruin that strikes 14 % of the runs."""
+"""The fewest seeds after which a searched number counts as tolerated, because an attack may ruin
+only some runs. With a probability of 95 %, this many seeds reveal a failure that occurs in 14 % of
+the runs."""
 _EXTENDED_SEEDS: Final = 10
 """The seeds of a number beyond the ledger's limit, unless fewer show that it breaks the model."""
 _SINGLE_STEPS_MAX: Final = 3
@@ -49,9 +50,9 @@ _SINGLE_STEPS_MAX: Final = 3
 _REPLAY_SEEDS: Final = 2
 """The seeds of a replay that stays within the margin; `--quick` has one."""
 _RUNS_PER_COUNT: Final = 150
-"""About how many runs of the scenario itself one number of attackers takes."""
+"""The approximate number of runs of the real scenario for one number of attackers."""
 _QUICK_SHARE: Final = 0.07
-"""About what a quick choice costs, as a share of a search."""
+"""The approximate cost of a quick choice, as a fraction of the cost of a search."""
 
 
 def list_seed_steps(task: CellTask, *, quick: bool) -> tuple[int, ...]:
@@ -64,7 +65,7 @@ def list_seed_steps(task: CellTask, *, quick: bool) -> tuple[int, ...]:
     return SEED_STEPS[:3] if task.fidelity == "full" else SEED_STEPS
 
 
-class _Rung(NamedTuple):
+class _MeasuredPlan(NamedTuple):
     """The worst plan of one number of attackers, and its drop on `seed_count` seeds."""
 
     attack: AttackPlan
@@ -73,7 +74,7 @@ class _Rung(NamedTuple):
 
 
 class Climb:
-    """The worst attacks by one hospital, by two, and so on, with their drops."""
+    """Raises the number of attackers up to the margin, and keeps each number's worst attack."""
 
     def __init__(
         self,
@@ -85,9 +86,10 @@ class Climb:
         quick: bool,
         rivals: Sequence[AttackPlan] = (),
     ) -> None:
-        """More attackers than `searched_max` play only earlier plans.
+        """Prepare the search. Numbers above `searched_max` only replay the plans of smaller ones.
 
-        Each of `rivals` is measured beside the search's winner, with as many attackers or fewer.
+        Each plan in `rivals` is measured in addition to the search's winner, for every number up to
+        its own number of attackers.
         """
         self._scorer = scorer
         self._search = search
@@ -96,11 +98,11 @@ class Climb:
         self._quick = quick
         self._rivals = rivals
         self._hospital_count = len(scorer.scenario.hospitals)
-        self._tried: dict[int, _Rung] = {}
+        self._tried: dict[int, _MeasuredPlan] = {}
         """The numbers that were searched or extended."""
-        self._replayed: dict[int, _Rung] = {}
+        self._replayed: dict[int, _MeasuredPlan] = {}
         self._choices: dict[int, AttackChoice] = {}
-        self._poison_at_limit: _Rung | None = None
+        self._poison_at_limit: _MeasuredPlan | None = None
         self.attacks: list[AttackPlan] = []
         """The plan behind each of `drops`."""
         self.drops: list[ScoreDrop] = []
@@ -117,8 +119,8 @@ class Climb:
         count: int | None = 1
         while count is not None:
             self._try(count, self._seed_steps)
-            rung = self._tried[count]
-            if rung.attack.name == "silence" and self._exceeds(rung.drop):
+            measured = self._tried[count]
+            if measured.attack.name == "silence" and self._exceeds(measured.drop):
                 self._poison_at_limit = self._poison_at_limit or self._try_poison_at_limit()
             held, broken = self._find_bracket()
             count = self._replay_below(held)
@@ -139,10 +141,10 @@ class Climb:
 
     def find_tolerated_poison(self) -> AttackPlan | None:
         """The worst poison at the ledger's limit, if it was measured and is within the margin."""
-        rung = self._poison_at_limit
-        if rung is None or self._exceeds(rung.drop) or rung.drop.untested:
+        measured = self._poison_at_limit
+        if measured is None or self._exceeds(measured.drop) or measured.drop.untested:
             return None
-        return rung.attack if rung.drop.decided or self._quick else None
+        return measured.attack if measured.drop.decided or self._quick else None
 
     def find_unlisted_break(self) -> ScoreDrop | None:
         """The break that an unfinished bisection has found beyond `drops`, if it has found one."""
@@ -160,7 +162,9 @@ class Climb:
 
     def _find_bracket(self) -> tuple[int, int]:
         """The last number that held, and the first that broke; all hospitals if none did."""
-        breaking = (count for count, rung in self._tried.items() if self._exceeds(rung.drop))
+        breaking = (
+            count for count, measured in self._tried.items() if self._exceeds(measured.drop)
+        )
         broken = min(breaking, default=self._hospital_count)
         return self._find_tried_below(broken), broken
 
@@ -195,27 +199,27 @@ class Climb:
     def _narrow_doubt(self) -> int | None:
         """The next number to try in order to find where drops become untested, or undecided."""
         searched = [drop for drop in self.drops if drop.searched]
-        first_doubts = [drop for drop in searched if drop.untested][:1]
+        first_unsettled = [drop for drop in searched if drop.untested][:1]
         if not self._quick:
-            first_doubts += [drop for drop in searched if not drop.decided][:1]
-        for drop in first_doubts:
-            doubted = len(drop.hospitals)
-            if count := self._narrow(self._find_tried_below(doubted), doubted):
+            first_unsettled += [drop for drop in searched if not drop.decided][:1]
+        for drop in first_unsettled:
+            unsettled_count = len(drop.hospitals)
+            if count := self._narrow(self._find_tried_below(unsettled_count), unsettled_count):
                 return count
         return None
 
     def _list_drops(self, count_max: int) -> None:
         """Renew `attacks`, `drops` and `seed_count`, for all numbers up to one."""
         by_count = self._replayed | self._tried
-        rungs = [by_count[count] for count in range(1, count_max + 1)]
-        self.attacks = [rung.attack for rung in rungs]
-        self.seed_count = max(rung.seed_count for rung in rungs)
+        measured_plans = [by_count[count] for count in range(1, count_max + 1)]
+        self.attacks = [measured.attack for measured in measured_plans]
+        self.seed_count = max(measured.seed_count for measured in measured_plans)
 
         # Attackers can play all that fewer can, so any doubt about those is theirs too.
         self.drops = []
         is_in_doubt = False
-        for count, rung in enumerate(rungs, 1):
-            drop = rung.drop
+        for count, measured in enumerate(measured_plans, 1):
+            drop = measured.drop
             if is_in_doubt and not self._exceeds(drop):
                 drop = replace(drop, decided=False)
             if count in self._tried and (self._exceeds(drop) or not drop.decided):
@@ -225,12 +229,12 @@ class Climb:
     def _try(self, count: int, seed_steps: Sequence[int]) -> None:
         """Choose the attack of a number of hospitals, and measure it until its drop is decided."""
         choice = self._choices[count] = self._choose(count)
-        rung = self._tried[count] = self._measure_enough(choice, seed_steps)
-        if not choice.is_complete and not self._exceeds(rung.drop):
+        measured = self._tried[count] = self._measure_enough(choice, seed_steps)
+        if not choice.is_complete and not self._exceeds(measured.drop):
             # These seeds do not confirm the collapse, so the untried attacks may be worse.
             self._try(count, seed_steps)
 
-    def _try_poison_at_limit(self) -> _Rung:
+    def _try_poison_at_limit(self) -> _MeasuredPlan:
         """Measure the worst poison by the most attackers that the ledger tolerates."""
         limit = self._searched_max
         choice = self._choices.get(limit) or self._choose(limit)
@@ -242,33 +246,33 @@ class Climb:
         choice = replace(choice, attack=poison, framing=framing)
         return self._measure_enough(choice, self._seed_steps)
 
-    def _measure_enough(self, choice: AttackChoice, seed_steps: Sequence[int]) -> _Rung:
+    def _measure_enough(self, choice: AttackChoice, seed_steps: Sequence[int]) -> _MeasuredPlan:
         """Add seeds until a drop is decided, or there are no more."""
         for seed_count in seed_steps:
             confidence = CONFIDENCE if seed_count == seed_steps[-1] else EARLY_CONFIDENCE
-            rung = self._measure(choice, seed_count, confidence)
-            if not self._needs_seeds(rung):
+            measured = self._measure(choice, seed_count, confidence)
+            if not self._needs_seeds(measured):
                 break
-        return rung
+        return measured
 
-    def _needs_seeds(self, rung: _Rung) -> bool:
-        drop = rung.drop
+    def _needs_seeds(self, measured: _MeasuredPlan) -> bool:
+        drop = measured.drop
         if self._exceeds(drop) and drop.decided:
             return False
         if drop.searched:
-            has_few_seeds = not self._quick and rung.seed_count < TOLERATED_SEEDS_MIN
+            has_few_seeds = not self._quick and measured.seed_count < TOLERATED_SEEDS_MIN
             return has_few_seeds or not drop.decided
         # A number beyond the ledger's limit never counts as tolerated, so it gets few seeds.
         may_matter = self._exceeds(drop) or not self._quick
-        return may_matter and rung.seed_count < _EXTENDED_SEEDS
+        return may_matter and measured.seed_count < _EXTENDED_SEEDS
 
-    def _measure(self, choice: AttackChoice, seed_count: int, confidence: float) -> _Rung:
+    def _measure(self, choice: AttackChoice, seed_count: int, confidence: float) -> _MeasuredPlan:
         """Measure a winner and its rivals, and keep the one with the largest drop."""
         scorer = self._scorer
         scorer.meter.working(f"the worst attacks on {plural(seed_count, 'seed')}")
         winner_drop = measure_drop(scorer, choice, seed_count, confidence)
         if winner_drop.decided and self._exceeds(winner_drop):
-            return _Rung(choice.attack, winner_drop, seed_count)
+            return _MeasuredPlan(choice.attack, winner_drop, seed_count)
 
         drops = {choice.attack: winner_drop}
         for plan in self._list_rivals(choice.attack):
@@ -282,7 +286,7 @@ class Climb:
         if not self._exceeds(worst_drop):
             is_tolerated = all(drop.decided and not self._exceeds(drop) for drop in drops.values())
             worst_drop = replace(worst_drop, decided=is_tolerated)
-        return _Rung(attack, worst_drop, seed_count)
+        return _MeasuredPlan(attack, worst_drop, seed_count)
 
     def _list_rivals(self, winner: AttackPlan) -> Iterator[AttackPlan]:
         """Yield the plans that as many attackers could play instead of a search's winner."""
@@ -310,7 +314,7 @@ class Climb:
                     return count
         return None
 
-    def _replay(self, count: int) -> _Rung:
+    def _replay(self, count: int) -> _MeasuredPlan:
         """Let some of the next larger team play its plan, on more seeds while that does harm."""
         self._scorer.meter.working(f"the worst attack by only {plural(count, 'attacker')}")
         larger = self._tried[min(tried for tried in self._tried if tried > count)]
@@ -321,7 +325,7 @@ class Climb:
             drop = measure_drop(self._scorer, choice, seed_count)
             if not self._exceeds(drop) or seed_count == larger.seed_count:
                 break
-        return _Rung(plan, replace(drop, decided=False), seed_count)
+        return _MeasuredPlan(plan, replace(drop, decided=False), seed_count)
 
     def _choose(self, count: int) -> AttackChoice:
         cost: float = self._search.effort.cost

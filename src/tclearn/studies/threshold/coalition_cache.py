@@ -1,7 +1,7 @@
-"""A worker's cache of founded coalitions, because a search returns to each seed many times.
+"""A worker's cache of coalitions, because a search returns to each seed many times.
 
-A founding reads and divides the data, makes keys, and trains for the step limit. That can take
-longer than the run.
+Setting up ("founding") a coalition reads and divides the data, makes keys, and trains to find the
+step limit. That can take longer than the run.
 """
 
 from typing import TYPE_CHECKING, Final
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 
 def found_once(honest: Scenario, measurement: UUID | None) -> "Coalition":
-    """Found a coalition, or return the one of an earlier call in the same `measurement`.
+    """Set up a coalition, or return the one from an earlier call with the same `measurement` id.
 
-    Files may change between two measurements, so those share nothing. None keeps nothing.
+    Files may change between two measurements, so those share nothing. With None, nothing is cached.
     """
     if measurement is None:
         return found_coalition(honest)

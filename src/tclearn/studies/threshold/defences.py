@@ -30,14 +30,15 @@ DEFENCES: Final = {
 FIRST_CHOICES: Final = ("selection", "selection among averaged updates", "a guide")
 """The defences that docs/defences.md recommends, because they need no tuning."""
 _CLEAR_LEAD: Final = 0.02
-"""Another defence replaces a first choice if its score is higher by more than this."""
+"""The lead in score that another defence needs to be recommended over one of `FIRST_CHOICES`."""
 _BOUND_PER_FLOOR: Final = 32
-"""The adaptive bound that is tried may halve five times."""
+"""The ratio of the norm bound to the floor of the adaptive bound that is tried: it may halve five
+times."""
 
 CHOICE_SEEDS: Final = 3
 """The seeds on which a defence and the worst attack on it are chosen."""
 GAIN_SEEDS: Final = 20
-"""The most seeds of a gain, unless the user fixes their number."""
+"""The maximum number of seeds for measuring a defence's gain, unless the user fixes the number."""
 _FIRST_LOOK_SEEDS: Final = 10
 """A gain that is obvious, or unclear even on these patients, gets no more seeds than this."""
 

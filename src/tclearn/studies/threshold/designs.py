@@ -94,7 +94,7 @@ def plan_control(scenario: Scenario, margin: str = "3 %") -> Cell:
 
 
 def design_stand_in(scenario: Scenario) -> Scenario:
-    """Reduce a scenario to its data, training and rules for updates, which need no full run."""
+    """Build a stand-in that needs no full run: only the data, training and rules for updates."""
     tree = {
         key: value for key, value in _strip_scenario(scenario).items() if key not in _FULL_RUN_KEYS
     }
@@ -110,7 +110,7 @@ def design_honest(scenario: Scenario) -> Scenario:
 
 
 def change_scenario(scenario: Scenario, settings: Sequence[str]) -> Scenario | None:
-    """The honest scenario with other settings; None if it refuses them, or they change nothing."""
+    """Apply overrides to the honest scenario; None if they are invalid or change nothing."""
     text = resolved_yaml(design_honest(scenario))
     try:
         # These settings are only tried; a user who follows the advice is told what they drop.

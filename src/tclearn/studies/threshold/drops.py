@@ -1,4 +1,8 @@
-"""Measures a chosen attack on fresh seeds: its drop on T, who pays for it, and whom it frames."""
+"""Measures a chosen attack on fresh seeds.
+
+It reports the drop on the test set T, the worst-hit class and site, and how often honest hospitals
+are quarantined ("framed").
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""How much the search for one number of attackers may run."""
+"""The budget of the attack search for one number of attackers."""
 
 from dataclasses import dataclass, replace
 from typing import Final
@@ -8,30 +8,34 @@ from ..execution.task import CellTask
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Effort:
-    """The sizes of the generations, and their seeds."""
+    """The sizes of the generations that `search` describes, and their numbers of seeds."""
 
     list_seeds: int
-    """The seeds on which the list and the other teams run; later generations run on one."""
+    """The number of seeds for the listed attacks and for other teams; later generations run on
+    one."""
     elite_seeds: int
     """The seeds on which the best plans of each generation run."""
     final_seeds: int
-    """The further seeds of the final."""
+    """The number of additional seeds for the final comparison."""
     kept: int
-    """The best plans of a generation that go on, for each goal."""
+    """The number of best plans that survive a generation, for each goal."""
     finalists: int
-    """The most harmful plans that enter the final."""
+    """The number of most harmful plans that enter the final comparison."""
     retried: int
-    """The best plans that other teams try, and the hospitals that may join the last winners."""
+    """The number of best plans that other teams try, and of hospitals that may join the last
+    winning team."""
     singles_max: int
     """Up to this size, each hospital of a coalition is tried alone."""
     levels: int
-    """The strengths at which each attack is screened alone."""
+    """The number of strengths at which each attack is screened alone."""
     pair_screens: int
-    """The screens of all pairs of roles; their grids of strengths interleave."""
+    """The number of times that all pairs of roles are screened; their grids of strengths
+    interleave."""
     broods: int
-    """The generations of random changes."""
+    """The number of generations of random mutations."""
     cost: int
-    """About what the learning of the search and of the measurement costs, in plain runs."""
+    """The approximate training cost of the search and the measurement, in runs without
+    attackers."""
 
 
 _WIDE: Final = Effort(
@@ -61,7 +65,7 @@ _BRIEF: Final = Effort(
     cost=300,
 )
 _IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=3, kept=2, singles_max=10, cost=400)
-"""If hospitals train in turn, no two roles meet in a round."""
+"""The effort for sequential training, where no two roles meet in a round."""
 _STEADY: Final = replace(_WIDE, list_seeds=1, elite_seeds=2, final_seeds=2, kept=2, cost=500)
 """The generations of `_WIDE` on fewer seeds, for scores that differ little between seeds."""
 _STEADY_PATIENTS_MIN: Final = 2500

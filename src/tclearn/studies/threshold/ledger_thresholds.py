@@ -46,7 +46,8 @@ _CHANGES: Final = (
     ("SCP with two-thirds quorums", ("protocol={name: scp}",)),
     ("PBFT", ("protocol={name: pbft}",)),
 )
-"""Purpose and settings of what may raise a threshold, the smallest change first."""
+"""The description and settings of each change that may raise a threshold, the smallest change
+first."""
 
 
 def read_ledger_thresholds(

@@ -1,4 +1,4 @@
-"""Turns the failure of an optional step into a note, so that it costs no measured threshold."""
+"""Turns the failure of an optional step into a note, so that no measured threshold is lost."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,14 +11,14 @@ from ..running import StudyInterruptedError
 
 
 class Misfits:
-    """The optional steps that a scenario has refused, such as the trial of one defence."""
+    """Collects the optional steps that could not run on a scenario, such as trying one defence."""
 
     def __init__(self) -> None:
         self._steps_by_reason: dict[str, list[str]] = {}
 
     @contextmanager
     def noting(self, step: str) -> Iterator[None]:
-        """Leave the ``with`` block if the scenario or its data refuse it, and remember why."""
+        """Wrap an optional step; if the scenario or its data are unsuitable, note why and go on."""
         try:
             yield
         except StudyInterruptedError:
@@ -29,7 +29,7 @@ class Misfits:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """One sentence for each reason."""
+        """One message for each distinct reason, naming the steps that it prevented."""
         return tuple(
             f"{join_names(steps)} could not be tried ({reason})"
             for reason, steps in self._steps_by_reason.items()

@@ -31,7 +31,7 @@ them. Several can divide the roles, or lead enough rounds in a row to frame a ho
 
 @dataclass(frozen=True, slots=True)
 class ModelThreshold:
-    """The row `model`, and what it rests on."""
+    """The model's threshold (the `model` row), with its evidence."""
 
     tolerance: Tolerance
     scores: ModelScores
@@ -141,7 +141,7 @@ def _mean_constant(honest: Rows) -> float | None:
 
 
 def _check_margin(tolerance: Tolerance, scores: ModelScores) -> Tolerance:
-    """Withdraw the claim that attackers are tolerated if a useless model would be within it."""
+    """Withdraw the claim of tolerance if even a constant prediction is within the margin."""
     honest = scores.honest
     constant = scores.constant
     if honest is None or constant is None or honest - constant > scores.margin:
@@ -216,19 +216,19 @@ def _read_tolerance(drops: Sequence[ScoreDrop], margin: float, count_max: int) -
     untested = next((count for count, drop in searched.items() if drop.untested), None)
 
     tolerated = max((count for count, drop in searched.items() if drop.value <= margin), default=0)
-    most = count_max
+    tolerated_max = count_max
     if breaking is not None:
-        most = len(drops) - 1 if breaking.decided else len(drops)
+        tolerated_max = len(drops) - 1 if breaking.decided else len(drops)
     notes = []
     if untested is not None:
-        tolerated = most = untested - 1
+        tolerated = tolerated_max = untested - 1
         notes.append(
             f"not tested with {plural(untested, 'attacker')}: one never acted; try more rounds"
         )
-    least = tolerated
+    tolerated_min = tolerated
     if undecided:
         last_decided = max(count for count in (0, *searched) if count < undecided[0])
-        least = min(least, last_decided)
+        tolerated_min = min(tolerated_min, last_decided)
         counts = join_names([str(count) for count in undecided])
         notes.append(
             f"not decided with {counts} of the hospitals attacking; more --seeds may decide it"
@@ -249,7 +249,7 @@ def _read_tolerance(drops: Sequence[ScoreDrop], margin: float, count_max: int) -
     return Tolerance(
         tolerated=tolerated,
         untested=untested,
-        tolerated_here=(least, most),
+        tolerated_here=(tolerated_min, tolerated_max),
         breaks=None if breaking is None else len(drops),
         hospitals=() if breaking is None else breaking.hospitals,
         attack=None if breaking is None else breaking.attack,

@@ -88,7 +88,7 @@ class PlanSpace:
             yield AttackPlan.alike(Role(name, strength, hiding=hiding), self.first_leaders)
 
     def change(self, plan: AttackPlan) -> AttackPlan:
-        """Return a plan with other hospitals, or with one other choice of one attacker or all."""
+        """Mutate a plan: give it other hospitals, or change one choice of one or all attackers."""
         rng = self.rng
         if rng.random() < 1 / 6:
             hospitals = rng.choice((*self.placements, self.hospitals))

@@ -22,8 +22,9 @@ _OUTCOME: Final = (SCORE, _LOSS, BLAME, QUARANTINED, IDLE)
 """The keys of a row by which the results of two plans differ."""
 
 Goal: TypeAlias = Callable[[Rows, Rows, float], tuple[float, ...] | None]
-"""Values the runs of a plan, given the honest runs and the margin. More is better for the
-attackers, and later numbers break ties. None means that the plan does nothing for this goal."""
+"""A function that scores the runs of a plan, given the honest runs and the margin. Higher is better
+for the attackers, and later numbers break ties. None means that the plan does nothing for this
+goal."""
 
 
 def low_score(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...]:

@@ -30,19 +30,20 @@ class Certainty(Enum):
     """How far the numbers of a threshold can be relied on. The first state that applies counts."""
 
     UNMEASURED = auto()
-    """It has no number, like the model's threshold without a test set."""
+    """The threshold has no number, like that of the model without a test set."""
     CONTRADICTED = auto()
-    """Its number is void, because an encrypted run disagreed with the runs in plaintext."""
+    """The number is invalid, because an encrypted run disagreed with the runs in plaintext."""
     MARGIN_TOO_WIDE = auto()
-    """Its number is void, because even a constant prediction is within the margin."""
+    """The number is invalid, because even a constant prediction is within the margin."""
     UNTESTED = auto()
-    """It ends at a number of attackers of whom one never acted."""
+    """The threshold is limited by a number of attackers of whom one never acted."""
     OPEN = auto()
-    """More runs or attacks may move it."""
+    """More runs or attacks may change the threshold."""
     LOWER_BOUND = auto()
     """The tolerated number is decided, and more attackers may be tolerated too."""
     DECIDED = auto()
-    """Enough runs have decided it, or a few runs have given the number that theory predicts."""
+    """Enough runs have decided the threshold, or a few runs have given the number that theory
+    predicts."""
 
     @property
     def has_number(self) -> bool:
@@ -57,26 +58,28 @@ class Certainty(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tolerance:
-    """The threshold of one way to fail."""
+    """The threshold of one kind of failure, which is one row of the result."""
 
     tolerated: int | None
-    """The most attackers with which it did not fail; None if it fails without any."""
+    """The most attackers with which the failure did not occur; None if it occurs without any."""
     breaks: int | None
-    """The fewest with which it failed; None if no number that was tried sufficed."""
+    """The fewest attackers that caused the failure; None if no number that was tried sufficed."""
     theory: int | None = None
-    """The fewest with which it fails in theory; None without a theory, or if it never fails."""
+    """The fewest attackers that cause the failure in theory; None without a theory, or if no number
+    does."""
     agrees: bool | None = None
     """Whether measurement and theory agree; None without a theory."""
     hospitals: tuple[str, ...] = ()
-    """The hospitals that broke it."""
+    """The hospitals that caused the failure."""
     attack: str | None = None
-    """The attack that broke it; of a plan with several, that of the first hospital."""
+    """The attack that caused the failure; for a plan with several attacks, that of the first
+    hospital."""
     decided: bool = True
-    """Whether the runs sufficed to tell at each searched number whether it fails."""
+    """Whether the runs sufficed to tell, at each searched number, whether the failure occurs."""
     provisional: bool = False
-    """Whether more runs may still move it."""
+    """Whether more runs may still change the threshold."""
     note: str = ""
-    """A limit of this result, for readers."""
+    """A caveat about this threshold, shown to the user."""
     members: str = ""
     """The membership with the least threshold; empty if all are members throughout."""
     case: str | None = None
@@ -97,15 +100,15 @@ class Tolerance:
     stops_all: int | None = None
     """For a halt, the fewest silent hospitals that stop all others; None if no number does."""
     assumes_unanimity: bool = False
-    """Whether it holds only if all honest hospitals give the same verdict."""
+    """Whether the threshold holds only if all honest hospitals give the same verdict."""
     scenario_file: str | None = None
     """The scenario in which ``tclearn run`` shows the failure, relative to the result's folder."""
     seed: int | None = None
-    """The seed of that scenario or, without one, of a trial that failed."""
+    """The seed of `scenario_file` or, without one, of a consensus-only run that failed."""
 
     @property
     def certainty(self) -> Certainty:
-        """The one state that the stored flags amount to; reports read it instead of them."""
+        """The single state that summarises the stored flags; reports read it instead of them."""
         equals_theory = self.theory is not None and self.breaks == self.theory
         least, most = self.tolerated_here or (0, 0)
         applies = {
@@ -141,7 +144,7 @@ class GroupDrop:
     value: float
     """The mean drop of the site's score or of the class's recall, as a fraction."""
     low: float | None
-    """The lower end of its 95 % interval over seeds; None unless the seeds differ."""
+    """The lower end of the drop's 95 % interval over seeds; None unless the seeds differ."""
     high: float | None
     patients: int | None = None
     """The mean number of a site's patients in T."""
@@ -167,18 +170,22 @@ class ScoreDrop:
     value: float
     """The mean drop of the score on T, as a fraction."""
     low: float | None
-    """The lower end of its 95 % interval for other patients; None if the seeds give none."""
+    """The lower end of the drop's 95 % interval that allows for other patients; None if the seeds
+    give none."""
     high: float | None
     decided: bool
-    """Whether the seeds tell on which side of the margin it lies on these patients; up to
-    release 0.6.0, for other patients too."""
+    """Whether the seeds tell on which side of the margin the drop lies on these patients. In
+    results stored up to release 0.6.0, this covers other patients too."""
     low_here: float | None = None
-    """The lower end of its 95 % interval on these patients; also None for generated ones."""
+    """The lower end of the drop's 95 % interval on these patients; None if the seeds give none, or
+    for generated patients."""
     high_here: float | None = None
     runs_over_margin: int | None = None
-    """The seeds whose own drop exceeds the margin; None in results up to release 0.4.0."""
+    """The number of seeds whose own drop exceeds the margin; None if the stored result did not
+    record it."""
     untested: bool = False
-    """Whether it is within the margin only thanks to runs in which an attacker never acted."""
+    """Whether the drop is within the margin only thanks to runs in which an attacker never
+    acted."""
     worst_class: GroupDrop | None = None
     """The class that lost most; None if no class lost as much as the whole."""
     worst_site: GroupDrop | None = None
@@ -195,7 +202,8 @@ class ScoreDrop:
     """False if these attackers only played the best plans of other numbers, because they break
     the ledger or lie between two numbers that were searched."""
     seeds: int | None = None
-    """The runs behind it; None up to release 0.7.0, where all drops have `ModelScores.seeds`."""
+    """The number of runs behind the drop; None if it was not recorded, and then `ModelScores.seeds`
+    applies."""
     by_size: bool = False
     """Whether the largest hospitals of each seed attacked. `hospitals` and `faults` then name the
     largest under the scenario's own seed."""
@@ -207,7 +215,7 @@ class ScoreDrop:
 
 
 def choose_first_interval(here: _Ends, for_others: _Ends) -> _Ends:
-    """Choose the interval that an answer states first, from those of one difference."""
+    """Choose the interval to report first: that on these patients, or else that for others."""
     return for_others if here[0] is None else here
 
 
@@ -225,30 +233,32 @@ class Delay:
     value: float
     """The mean score on T of the honest scenario minus that of the longer run, as a fraction."""
     low: float | None
-    """The lower end of its 95 % interval, as in `ScoreDrop.first_interval`."""
+    """The lower end of the 95 % interval of `value`, chosen as in `ScoreDrop.first_interval`."""
     high: float | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelScores:
-    """Mean scores on T, as fractions."""
+    """The mean scores on the test set T behind the model's threshold, as fractions."""
 
     margin: float
     """The tolerated drop."""
     seeds: int
-    """The runs behind `honest`, and the most behind a drop; 0 if it was stopped before any."""
+    """The number of runs behind `honest`, which is the most behind any drop; 0 if the measurement
+    was stopped before any."""
     honest: float | None
     """The mean score without attackers."""
     attacked: Mapping[str, Mapping[int, float]]
-    """Under the attacks of `drops`, by attack and number of attackers."""
+    """The mean scores under the attacks of `drops`, by attack and number of attackers."""
     drops: tuple[ScoreDrop, ...] = ()
-    """With one attacker, with two, and so on, perhaps beyond the threshold. None in 0.3.0."""
+    """The drop with one attacker, with two, and so on, perhaps beyond the threshold; empty if none
+    was recorded."""
     tried: tuple[str, ...] = ()
     """The attacks among which the worst were chosen."""
     tried_alone: tuple[str, ...] = ()
     """The hospitals that attacked alone."""
     test_set: HeldOutSet | None = None
-    """T in the first seed; None in results up to release 0.4.0."""
+    """The test set T of the first seed; None if it was not recorded."""
     quarantined_honest: int = 0
     """The runs without attackers in which a hospital was quarantined."""
     not_tried: tuple[str, ...] = ()
@@ -257,21 +267,22 @@ class ModelScores:
     """If the runs left out encryption, whether a full run under the last poison of `drops`, or
     without any, has given the same score."""
     metric: str | None = None
-    """The name of the score, such as `accuracy`; None in results up to release 0.5.0."""
+    """The name of the score, such as `accuracy`; None if it was not recorded."""
     constant: float | None = None
     """The mean score of a prediction that sees no feature; None if it has none."""
     aimed: tuple[AimedHarm, ...] = ()
-    """The harms to one class and by a trigger; empty in results up to release 0.7.0."""
+    """The harms of the targeted attacks, on one class and by a backdoor; empty if none was
+    recorded."""
     no_backdoor: NoBackdoor | None = None
-    """Why `aimed` has no backdoor; None if it has one, if the measurement was stopped before, and
-    in results up to release 0.12.0."""
+    """The reason why `aimed` has no backdoor; None if it has one, if the measurement was stopped
+    before, or if no reason was recorded."""
     global_patients: int | None = None
     """The patients of the shared validation set G in the first seed."""
     poison_at_limit: ScoreDrop | None = None
     """If silence breaks the model, the harm of the worst poison by as many attackers as the ledger
     tolerates."""
     delay: Delay | None = None
-    """If silent leaders break the model, what they cost in a longer run."""
+    """If silent leaders break the model, the harm that they still do in a longer run."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -316,9 +327,9 @@ class DefenceTrial:
     """The purposes of all defences that fit the scenario."""
     best: str
     settings: tuple[str, ...]
-    """The values of ``--set`` that give the chosen one."""
+    """The values of ``--set`` that enable the chosen defence."""
     attack: str
-    """The worst attack on it: the one that broke the model, or an adaptive one."""
+    """The worst attack on the chosen defence: the one that broke the model, or an adaptive one."""
     before: float
     """The mean score on T of the attacked model without the defence."""
     after: float
@@ -352,7 +363,7 @@ class ForkRun:
     forked: bool
     """Whether honest hospitals appended different blocks."""
     culprits: tuple[str, ...]
-    """The hospitals that its audit convicts."""
+    """The hospitals that the run's audit convicts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -369,15 +380,15 @@ class ToleranceFacts:
     advice: str
     """The setting to try next; empty if nothing broke."""
     votes: RealVotes | None = None
-    """None in results up to release 0.5.0."""
+    """The outcomes of real votes on the scenario's data; None if they were not measured."""
     defence: DefenceTrial | None = None
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
     notes: tuple[str, ...] = ()
-    """The settings of the scenario that could not act or were dropped, in sentences."""
+    """Warnings about settings of the scenario that had no effect or were dropped."""
     extent: Extent = "complete"
     quick: bool = False
-    """Whether it had the small budget of ``--quick``, even if it was then stopped."""
+    """Whether the measurement had the small budget of ``--quick``, even if it was then stopped."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -393,18 +404,20 @@ class FaultTolerance:
     votes: RealVotes | None = None
     fork_run: ForkRun | None = None
     defence: DefenceTrial | None = None
-    """Measured if the model breaks before the ledger, and any defence fits the scenario."""
+    """The recommended defence; only if the model breaks before the ledger, and any defence fits the
+    scenario."""
     quorum_change: QuorumChange | None = None
-    """Searched for if the ledger is the weakest point."""
+    """The quorum settings that raise the threshold; only searched for if the ledger is the weakest
+    point."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
     notes: tuple[str, ...] = ()
-    """In sentences, the settings that could not act or were dropped, and the optional steps that
-    did not fit the scenario."""
+    """Warnings about settings that had no effect or were dropped, and about optional steps that
+    could not run."""
     extent: Extent = "complete"
     """`complete`, or why runs are missing: `quick` or `stopped`."""
     quick: bool = False
-    """Whether it had the small budget of ``--quick``, even if it was then stopped."""
+    """Whether the measurement had the small budget of ``--quick``, even if it was then stopped."""
 
     @property
     def weakest(self) -> tuple[str, ...]:

@@ -17,7 +17,8 @@ from .attacks import FULL_RUN_COST, AttackPlan
 from .progress import WorkMeter
 
 _COST_PER_CALL: Final = 12
-"""The plain runs that share one founding of the coalition, whatever the number of workers."""
+"""The target cost of one worker call, in runs without attackers. It does not depend on the number
+of workers."""
 
 _Result = TypeVar("_Result")
 
@@ -30,9 +31,11 @@ class RememberingEngine:
         self._engine = engine
         self._stopped = stopped
         self.measurement = uuid4()
-        """Calls that name it share the coalitions that a worker has founded."""
+        """An id for this measurement. Worker calls that pass it share the coalitions that the
+        worker has set up."""
         self._runs: dict[tuple[Digest, int, bool], Run] = {}
-        """By the scenario with its attackers, the replication, and whether it is a screen."""
+        """The cached runs, by the digest of the attacked scenario, the replication, and whether the
+        run is a screen."""
 
     @property
     def capacity(self) -> int:
@@ -62,7 +65,7 @@ class RememberingEngine:
         return self._engine.survives(failed)
 
     def close(self) -> None:
-        """End, at once."""
+        """Shut the underlying engine down immediately."""
         self._engine.close()
 
     def call(self, function: Callable[..., _Result], *arguments: Any) -> _Result:

@@ -1,4 +1,4 @@
-"""Trains a scenario under attacks, each seed once, and compares the scores on T in pairs."""
+"""Trains a scenario under attacks, and compares the scores on the test set T, paired by seed."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -29,7 +29,7 @@ SEEDS_MAX: Final = 1000
 
 @dataclass(frozen=True, slots=True)
 class Scorer:
-    """The runs of one scenario."""
+    """Runs one scenario under attack plans, and returns the rows of the runs."""
 
     control: Cell
     """The cell of the scenario's study that has no attackers."""
@@ -80,7 +80,7 @@ class Scorer:
 
 
 def search_seeds(count: int) -> range:
-    """The indices of the first seeds on which something is chosen; no estimate uses them."""
+    """Return the first `count` seed indices reserved for selection; no estimate uses them."""
     return range(SEEDS_MAX, SEEDS_MAX + count)
 
 
@@ -90,10 +90,12 @@ class Difference:
 
     value: float
     low: float | None
-    """The lower end for other patients; None with one seed, or if all give the same difference."""
+    """The lower end of the interval that allows for other patients; None with one seed, or if all
+    give the same difference."""
     high: float | None
     low_here: float | None
-    """The lower end for these patients; also None if each seed generates new ones."""
+    """The lower end of the interval on these patients; None like `low`, and if each seed generates
+    new patients."""
     high_here: float | None
 
 

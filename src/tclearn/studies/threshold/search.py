@@ -6,7 +6,7 @@
 4. Pairs: two roles are screened together. A defence's score is often flat until it collapses, so
    random changes alone would rarely find such a hole.
 5. Changes: the best plans are changed, one choice at a time.
-6. Tuning: ALIE and IPM choose their strength anew in each round.
+6. Tuning: ALIE (`a-little`) and IPM (`inner-product`) choose their strength anew in each round.
 7. The other side: ALIE with negative strengths, which no earlier generation introduces.
 
 A screen runs each plan for one round, and only the most alarming plans to the end. Pairs leave out
@@ -59,15 +59,16 @@ from .scoring import Scorer, least_drop, list_drops, search_seeds
 from .withholding import SECOND_LOOK_SEEDS, choose_withholding, estimate_silence, list_withholdings
 
 _OBVIOUS_DIFFERENCE: Final = 0.05
-"""A difference of scores that is worth more runs, or that makes them needless."""
+"""A difference in score that counts as large when deciding whether more runs are needed."""
 _FINAL_FACTORS: Final = (1, 2, 4)
 """The factors by which the number of seeds grows while a final is undecided."""
 _PAIR_LEVELS: Final = 4
 """The strengths of each attack in one screen of pairs."""
 _BROOD_COST: Final = 6
-"""The cost of the changes that are tried side by side, in plain runs."""
+"""The cost of one generation of mutated plans, in runs without attackers."""
 NEGATIVE_DEVIATIONS: Final = (-0.5, -1.0, -1.5, -3.0, -10.0)
-"""The strengths of ALIE's other side, from those that Krum may choose to those of an outlier."""
+"""The negative strengths tried for ALIE ("A Little Is Enough"), from those that Krum may select to
+those of an outlier."""
 _QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-kept")
 """A crude attack, one on the data, and the strongest that knows the defence in each scheme."""
 
@@ -114,7 +115,7 @@ class WorstAttackSearch:
     def choose(self, count: int) -> AttackChoice:
         """Find the worst plans of `count` hospitals.
 
-        A collapse of the model ends the search, unless it is asked a second time.
+        A collapse of the model ends the search early, unless this number has been searched before.
         """
         effort = self.effort
         population = self._make_population(self._scorer, effort)

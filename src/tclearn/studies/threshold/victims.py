@@ -1,4 +1,4 @@
-"""What a worker measures for the aimed attacks: how often a model misjudges their victims."""
+"""The worker side of targeted attacks: measures how often a model misclassifies their victims."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
@@ -12,12 +12,12 @@ if TYPE_CHECKING:
 
 
 class ErrorRate(NamedTuple):
-    """The share of some victims in T whom one model misjudges, as a fraction."""
+    """The share of some victims in the test set T that a model misclassifies, as a fraction."""
 
     plain: float
-    """If the model answers with its likeliest class."""
+    """The error rate if the model predicts its most likely class."""
     at_cut_off: float
-    """If it answers by its cut-off. A model without one answers with its likeliest class."""
+    """The error rate at the model's cut-off; equal to `plain` for a model without one."""
 
 
 def measure_misses(coalition: "Coalition", outcome: "Outcome") -> dict[str, ErrorRate]:

@@ -1,7 +1,7 @@
 """Real votes: the shares of honest models that liars block, and of poisoned ones that they pass.
 
 The rows `reject` and `accept` assume unanimous honest verdicts. Here more and more hospitals
-lie in runs on the scenario's data, where each honest hospital judges on its own L. The verdicts of
+lie in runs on the scenario's data, where each honest hospital validates locally. The verdicts of
 an honest run cannot be recounted instead, because each lost model changes all later candidates.
 """
 
