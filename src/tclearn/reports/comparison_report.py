@@ -1,4 +1,4 @@
-"""The page of a comparison: the facts of each design, and then all measures."""
+"""The HTML report of `tclearn compare`: the key facts of each run, and then all measures."""
 
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.formatting.humanize import join_names

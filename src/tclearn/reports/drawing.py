@@ -1,4 +1,4 @@
-"""Draws charts as SVG for a page, or as files for a paper, without a browser or a network.
+"""Draws charts as SVG for HTML reports, or as files for papers, without a browser or network.
 
 The only module that loads vl-convert, which contains Vega, a JavaScript engine and fonts. The same
 chart and the same version of vl-convert give the same bytes.
@@ -54,7 +54,8 @@ COLUMN_PLACES_MAX: Final = 16
 """The most positions along the axis of a chart that still fits one column of a paper."""
 
 DIGESTS_FILE: Final = ".tclearn-figures"
-"""Beside the figures: their digests, as `sha256sum` writes them, which tell them from a user's."""
+"""The file that lists the digests of the written figures, in the format of `sha256sum`. It
+distinguishes them from a user's files."""
 
 _VERSION: Final = "6.4"
 """The version of Vega-Lite; vl-convert contains several."""

@@ -44,14 +44,14 @@ def render_quorum_page(report: QuorumAnalysis) -> str:
         (Table(("",), answers, key="answers", title="Answers"), _chart_quorum_sets(report, words)),
     )
 
-    played = _build_player(report)
+    player = _build_player(report)
     return render(
         Page(
             kicker="tclearn · quorums",
             title=Path(report.graph.source).name,
             verdict=_verdict(report),
             facts=facts,
-            sections=(section,) if played is None else (played, section),
+            sections=(section,) if player is None else (player, section),
         )
     )
 

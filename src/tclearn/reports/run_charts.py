@@ -55,14 +55,14 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
     current = _current_scores(run)
     lines = [current]
     for kind, (name, role) in _TYPES.items():
-        chosen = rounds[(rounds["type"] == kind) & rounds["global_score"].notna()]
-        if kind == "accepted" and len(chosen) > POINTS_MAX:
+        candidates = rounds[(rounds["type"] == kind) & rounds["global_score"].notna()]
+        if kind == "accepted" and len(candidates) > POINTS_MAX:
             continue  # the line shows them
         lines.append(
             Line(
                 name=f"candidate {name}",
-                x=tuple(int(each) for each in chosen["height"]),
-                y=tuple(int(each) / _MILLION for each in chosen["global_score"]),
+                x=tuple(int(each) for each in candidates["height"]),
+                y=tuple(int(each) / _MILLION for each in candidates["global_score"]),
                 role=role,
                 look="points",
                 symbol="circle" if kind == "accepted" else "cross",
@@ -70,7 +70,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
                     f"block {row.height}: {percent(row.global_score)}, {name}\n"
                     f"proposed by {row.proposer}, {row.accept_count} for, "
                     f"{row.reject_count} against"
-                    for row in _rows(chosen)
+                    for row in _rows(candidates)
                 ),
             )
         )
@@ -96,14 +96,14 @@ def _current_scores(run: RunResult) -> Line:
     restored = (
         restored_heights(run.reference.directory) if (rounds["type"] == _ROLLBACK).any() else {}
     )
-    now = None if score is None or score.first is None else score.first / _MILLION
-    scores = {0: now}
+    current_score = None if score is None or score.first is None else score.first / _MILLION
+    scores = {0: current_score}
     for row in _rows(rounds[rounds["type"].isin([*_TYPES, _ROLLBACK])]):
         if row.type == "accepted":
-            now = int(row.global_score) / _MILLION
+            current_score = int(row.global_score) / _MILLION
         elif row.type == _ROLLBACK:
-            now = scores.get(restored[row.height]) if row.height in restored else None
-        scores[int(row.height)] = now
+            current_score = scores.get(restored[row.height]) if row.height in restored else None
+        scores[int(row.height)] = current_score
     return Line(
         name="global model", x=tuple(scores), y=tuple(scores.values()), role="global", look="steps"
     )
@@ -129,20 +129,20 @@ def _rollbacks(run: RunResult, current: Line) -> Line:
 def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineChart:
     lines = []
     for kind, (name, role) in _TYPES.items():
-        chosen = rounds[(rounds["type"] == kind) & rounds["global_loss"].notna()]
-        losses = [float(each) for each in chosen["global_loss"]]
-        joined: Look = "line" if len(chosen) > POINTS_MAX else "line+points"
+        candidates = rounds[(rounds["type"] == kind) & rounds["global_loss"].notna()]
+        losses = [float(each) for each in candidates["global_loss"]]
+        joined: Look = "line" if len(candidates) > POINTS_MAX else "line+points"
         lines.append(
             Line(
                 name=f"candidate {name}",
-                x=tuple(int(each) for each in chosen["height"]),
+                x=tuple(int(each) for each in candidates["height"]),
                 y=tuple(loss if 0 < loss < math.inf else None for loss in losses),
                 role=role,
                 look=joined if kind == "accepted" else "points",
                 symbol="circle" if kind == "accepted" else "cross",
                 notes=tuple(
                     f"block {height}: loss {loss:.4g}, {name}"
-                    for height, loss in zip(chosen["height"], losses, strict=True)
+                    for height, loss in zip(candidates["height"], losses, strict=True)
                 ),
             )
         )
@@ -188,7 +188,7 @@ def _scores(
     slots = split_into_groups([int(each) for each in table.index], PLACES_MAX)
     hospitals = _in_order(run, map(str, table.columns))
     values = [
-        list(map(_lowest, split_into_groups(_whole(table[hospital]), PLACES_MAX)))
+        list(map(_lowest, split_into_groups(_as_integers(table[hospital]), PLACES_MAX)))
         for hospital in hospitals
     ]
     reasons = [
@@ -251,18 +251,18 @@ def _rows(table: "pd.DataFrame") -> Iterable[Any]:
 
 
 def _name_blocks(run: RunResult) -> list[str]:
-    """The label of each row of the rounds; the table has only the type, which says less."""
+    """Label each row of the rounds table from its block, which says more than the row's type."""
     cores = (step.block.core for step in read_steps(find_chain(run)))
     labels = {(core.height, core.type.value): label_block(core) for core in cores}
     names = []
     for row in _rows(run.rounds):
         label = labels.get((row.height, row.type), str(row.type))
-        cause = getattr(row, "cause", "")  # releases up to 0.5.0 recorded none
+        cause = getattr(row, "cause", "")  # a stored run may not have recorded it
         names.append(f"{label}: {cause}" if label == EMPTY and cause else label)
     return names
 
 
-def _whole(column: "pd.Series[int]") -> list[int | None]:
+def _as_integers(column: "pd.Series[int]") -> list[int | None]:
     missing = column.isna()
     return [None if gap else int(each) for each, gap in zip(column, missing, strict=True)]
 
@@ -340,23 +340,23 @@ def _latency(run: RunResult) -> LineChart:
     lines = []
     kinds = _name_blocks(run)
     for number, kind in enumerate(dict.fromkeys(kinds)):
-        chosen = [index for index, each in enumerate(kinds) if each == kind]
+        indices = [index for index, each in enumerate(kinds) if each == kind]
         name, role = _TYPES.get(kind, (kind, series(number + 3)))
-        if len(chosen) > POINTS_MAX:
-            groups = split_into_groups(chosen, POINTS_MAX)
-            chosen = [max(group, key=spans.__getitem__) for group in groups]
+        if len(indices) > POINTS_MAX:
+            groups = split_into_groups(indices, POINTS_MAX)
+            indices = [max(group, key=spans.__getitem__) for group in groups]
             name = f"{name} (slowest of {len(groups[0])})"
         lines.append(
             Line(
                 name=name,
-                x=tuple(int(rounds["height"].iloc[index]) for index in chosen),
-                y=tuple(spans[index] / 1000 for index in chosen),
+                x=tuple(int(rounds["height"].iloc[index]) for index in indices),
+                y=tuple(spans[index] / 1000 for index in indices),
                 role=role,
                 look="points",
                 symbol={"accepted": "circle", "rejected": "cross"}.get(kind, "diamond"),  # type: ignore[arg-type]  # symbols by name
                 notes=tuple(
                     f"block {rounds['height'].iloc[index]}, {kind}\n{duration(spans[index])}"
-                    for index in chosen
+                    for index in indices
                 ),
             )
         )
@@ -373,7 +373,7 @@ def _latency(run: RunResult) -> LineChart:
 
 
 def _describe_traffic(counts: Mapping[Any, Any]) -> str:
-    """Count messages and their mishaps. A zero is left out, like a count that a run lacks."""
+    """Count the messages sent, held back, cut off, lost and resent; zero counts are left out."""
     mishaps = {
         "held_count": "held back",
         "dropped_count": "cut off",
@@ -422,11 +422,11 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
 
 def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart]:
     """Yield a chart of the computing time or traffic of each stage, summed over all hospitals."""
-    chosen = stages[stages["kind"] == kind]
-    if chosen.empty:
+    of_kind = stages[stages["kind"] == kind]
+    if of_kind.empty:
         return
 
-    sums = chosen.groupby("stage", sort=False)[[column, "message_count"]].sum()
+    sums = of_kind.groupby("stage", sort=False)[[column, "message_count"]].sum()
     sums = sums.sort_values(column, ascending=False)
     names = tuple(str(each) for each in sums.index)
     amounts = [int(each) for each in sums[column]]

@@ -1,4 +1,4 @@
-"""Writes the page and the figures of a result, for ``tclearn report`` and `tclearn.report`."""
+"""Writes a result's HTML report and figures, for ``tclearn report`` and `tclearn.report`."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What an audit says about the ledger, attackers and the model, for a reader without the manual."""
+"""The plain-language summary of an audit: the ledger's state, the attackers, and the model."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
@@ -61,11 +61,11 @@ def describe_faults(faults: Sequence[ProvenFault]) -> Iterator[str]:
     for fault in faults:
         source = "see" if fault.proof is EvidenceSource.RECORD else "at"
         where = f"{source} block {min(fault.heights, default=fault.conviction.slot)}"
-        deed = f"{_SIGNED[fault.conviction.misconduct]} ({where})"
-        culprits.setdefault(deed, {})[fault.node] = None
-    for deed, names in culprits.items():
+        offence = f"{_SIGNED[fault.conviction.misconduct]} ({where})"
+        culprits.setdefault(offence, {})[fault.node] = None
+    for offence, names in culprits.items():
         verb = "is" if len(names) == 1 else "are"
-        yield f"{join_names(list(names))} {verb} convicted of signing {deed}."
+        yield f"{join_names(list(names))} {verb} convicted of signing {offence}."
 
 
 def _describe_model(report: AuditReport, suspects: Sequence[str]) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""What was changed in a block or a model file, in the ledger's terms.
+"""Describes what was altered in a block or a model file.
 
 These sentences open a report, so they quote no free text from a block, which a forger has chosen.
 """
@@ -53,7 +53,7 @@ _FIELDS: Final[Mapping[str, str]] = {
     "base": "parent model",
     "nodes": "members or keys",
 }
-"""The words for the fields of a block whose names do not explain them."""
+"""Readable names for the fields of a block whose own names do not explain them."""
 
 
 def describe_change(change: Change) -> Iterator[str]:
@@ -110,13 +110,13 @@ def _contrast_cores(stored: Core, original: Core, holder_count: int) -> Iterator
         names.remove("body")
         names += _list_differing(stored.body, original.body)
 
-    ours = _state_values(stored)
-    theirs = _state_values(original)
-    shown = [name for name in names if name in ours and name in theirs]
+    stored_texts = _state_values(stored)
+    original_texts = _state_values(original)
+    shown = [name for name in names if name in stored_texts and name in original_texts]
     others = [_FIELDS.get(name, name.replace("_", " ")) for name in names if name not in shown]
     if shown:
-        yield f"That block states {join_names([ours[name] for name in shown])}."
-        yield f"{holders} {join_names([theirs[name] for name in shown])}, correctly signed."
+        yield f"That block states {join_names([stored_texts[name] for name in shown])}."
+        yield f"{holders} {join_names([original_texts[name] for name in shown])}, correctly signed."
     else:
         yield f"{holders} another block there, correctly signed."
     if others:
@@ -130,7 +130,7 @@ def _list_differing(first: Any, second: Any) -> list[str]:
 
 
 def _state_values(core: Core) -> dict[str, str]:
-    """By field, the values of a block that mean something to a reader, with all their digits."""
+    """Describe the readable values of a block with all their digits, by field name."""
     whole_s, rest_us = divmod(core.time_us, 1_000_000)
     values = {
         "type": f"the outcome '{core.type}'",
@@ -160,7 +160,10 @@ def _describe_forgeries(forgeries: Sequence[Forgery]) -> Iterator[str]:
 def _contrast_verdicts(
     stated: VerdictSeal, signed: Sequence[tuple[VerdictSeal, int]]
 ) -> Iterator[str]:
-    """An invalid signature does not show that the content is false, so that is never claimed."""
+    """Contrast a verdict whose signature is invalid with the signed ones in other replicas.
+
+    An invalid signature does not show that the content is false, so that is never claimed.
+    """
     are_scores_kept = bool(signed) and all(held.scores == stated.scores for held, _ in signed)
     claim = f"{'accepted' if stated.accept else 'rejected'} the proposal"
     scores = "" if are_scores_kept else _state_scores(stated)

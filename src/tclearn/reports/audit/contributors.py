@@ -1,4 +1,4 @@
-"""Who has contributed to the model at the end of an audited ledger, and in which rounds."""
+"""Lists the hospitals whose updates are in an audited ledger's last model, with their rounds."""
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby

@@ -1,4 +1,4 @@
-"""An audit's first answer: which replica of the ledger differs, and whether the others agree."""
+"""Describes which replicas of an audited ledger differ, and whether the others agree."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -55,19 +55,19 @@ def describe_copies(report: AuditReport) -> Iterator[str]:
 
 
 def _list_unread(report: AuditReport) -> set[str]:
-    """The replicas that are empty or closed to this account, and not known to be damaged."""
+    """The replicas that are empty or unreadable by this user, and not known to be damaged."""
     without_blocks = {replica.node for replica in report.replicas if not replica.size}
     return without_blocks - {damage.replica for damage in report.damaged}
 
 
 def _describe_changes(report: AuditReport, misfits: set[str]) -> Iterator[str]:
-    """Replicas with the same change share their sentences."""
-    alike: dict[tuple[str, ...], list[str]] = {}
+    """Describe the damaged replicas, grouping those with the same change."""
+    replicas_by_change: dict[tuple[str, ...], list[str]] = {}
     for change in report.changes:
         consequences = _state_consequences(report, change, misfits)
         words = _name_place(change), *describe_change(change), *consequences
-        alike.setdefault(words, []).append(change.damage.replica)
-    groups = list(alike.items())
+        replicas_by_change.setdefault(words, []).append(change.damage.replica)
+    groups = list(replicas_by_change.items())
     for (place, *details), names in groups[:_PLACES_MAX]:
         yield f"{_name_replicas(names, 'is', 'are')} damaged or altered{place}."
         yield from map(Detail, details)
@@ -88,18 +88,26 @@ def _name_place(change: Change) -> str:
 def _state_consequences(report: AuditReport, change: Change, misfits: set[str]) -> Iterator[str]:
     """Yield at most one sentence on what else fails in a replica."""
     name = change.damage.replica
-    own = [finding for finding in report.findings if finding.node == name and finding.level != "LA"]
-    of_roots = [finding for finding in own if finding.code in (Code.REWRITTEN, Code.ROLLED_BACK)]
-    sources = ["its checkpoint (a signed hash of its blocks)"] if of_roots else []
+    replica_findings = [
+        finding for finding in report.findings if finding.node == name and finding.level != "LA"
+    ]
+    checkpoint_findings = [
+        finding
+        for finding in replica_findings
+        if finding.code in (Code.REWRITTEN, Code.ROLLED_BACK)
+    ]
+    sources = ["its checkpoint (a signed hash of its blocks)"] if checkpoint_findings else []
     if name in misfits:
         sources.append(_KEPT)
     clauses = [f"the damaged replica does not fit {', nor '.join(sources)}"] if sources else []
 
     # The findings about the file of a checkpoint have no offset.
-    of_blocks = [
-        finding for finding in own if finding.offset is not None and finding not in of_roots
+    block_findings = [
+        finding
+        for finding in replica_findings
+        if finding.offset is not None and finding not in checkpoint_findings
     ]
-    last_height = max((finding.height or 0 for finding in of_blocks), default=0)
+    last_height = max((finding.height or 0 for finding in block_findings), default=0)
     if change.height is not None and last_height > change.height:
         clauses.insert(0, "a later block fails too")
     if clauses:
@@ -147,7 +155,7 @@ def _describe_branches(branches: Sequence[Branch]) -> Iterator[str]:
 
 
 def list_misfits(report: AuditReport) -> set[str]:
-    """The replicas that contradict what the auditor has brought along."""
+    """The replicas that contradict the auditor's anchor or other trusted record."""
     return {
         finding.node
         for finding in report.findings

@@ -1,4 +1,4 @@
-"""The copies of a ledger against its blocks, with the place of each change marked."""
+"""A grid of replicas against blocks, which marks where each replica was changed."""
 
 from collections.abc import Mapping
 from itertools import pairwise
@@ -30,7 +30,8 @@ _LEGEND: Final = {
 }
 
 _Marks = Mapping[int, Span]
-"""The marks of a row, each by the height from which it holds; height 0 always has one."""
+"""The marks of a row, each keyed by the first height to which it applies; height 0 always has
+one."""
 
 
 def tabulate_copies(report: AuditReport) -> Table:
@@ -47,25 +48,34 @@ def tabulate_copies(report: AuditReport) -> Table:
     if edges[-1] <= _COLUMNS_MAX:
         edges = list(range(edges[-1] + 1))
     columns = [str(low) if end == low + 1 else f"{low}-{end - 1}" for low, end in pairwise(edges)]
-    drawn = [(name, tuple(_find_mark(marks, low) for low in edges[:-1])) for name, marks in rows]
-    if beside := {damage.replica for damage in report.damaged if damage.height is None}:
+    marked_rows = [
+        (name, tuple(_find_mark(marks, low) for low in edges[:-1])) for name, marks in rows
+    ]
+    if with_other_damage := {damage.replica for damage in report.damaged if damage.height is None}:
         columns.append("other files")
-        drawn = [(name, (*cells, CHANGED if name in beside else _BLANK)) for name, cells in drawn]
+        marked_rows = [
+            (name, (*cells, CHANGED if name in with_other_damage else _BLANK))
+            for name, cells in marked_rows
+        ]
 
-    if len(drawn) > _ROWS_MAX:
-        alike: dict[tuple[Span, ...], list[str]] = {}
-        for name, cells in drawn:
-            alike.setdefault(cells, []).append(name)
-        drawn = [(abbreviate_names(names, 2), cells) for cells, names in alike.items()]
+    if len(marked_rows) > _ROWS_MAX:
+        names_by_marks: dict[tuple[Span, ...], list[str]] = {}
+        for name, cells in marked_rows:
+            names_by_marks.setdefault(cells, []).append(name)
+        marked_rows = [
+            (abbreviate_names(names, 2), cells) for cells, names in names_by_marks.items()
+        ]
 
-    labels = shorten_names([name for name, _ in drawn], WORDY_MIN)  # or a phone would draw cards
-    used = {cell for _, cells in drawn for cell in cells}
+    labels = shorten_names(
+        [name for name, _ in marked_rows], WORDY_MIN
+    )  # or a phone would draw cards
+    used = {cell for _, cells in marked_rows for cell in cells}
     legend = [f"{mark.text} {words}" for mark, words in _LEGEND.items() if mark in used]
     if len(report.branches) > 1:
         legend.append("a number names the replica's branch")
     return Table(
         ("block", *columns),
-        [(label, *cells) for label, (_, cells) in zip(labels, drawn, strict=True)],
+        [(label, *cells) for label, (_, cells) in zip(labels, marked_rows, strict=True)],
         key="copies",
         title="The blocks of each replica",
         about=" · ".join(legend),

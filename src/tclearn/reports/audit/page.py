@@ -1,4 +1,4 @@
-"""The page of an audit, and its section in the page of a run."""
+"""The HTML report of an audit, and its section in the HTML report of a run."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -89,7 +89,7 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
 
 
 def _label_answers(report: AuditReport) -> Labelled:
-    """Keep damage apart from misconduct, because a convicted hospital need not have caused it."""
+    """Label damage and misconduct separately: a convicted hospital may not have caused damage."""
     answers = {
         "Replicas of the ledger": " ".join(describe_copies(report)),
         "Conduct of the hospitals": " ".join(describe_misconduct(report)),

@@ -20,7 +20,7 @@ _VALUES: Final[Mapping[str, str]] = {
 
 
 def describe_recomputed(report: AuditReport) -> Iterator[str]:
-    """Name every such hospital, and give both values of one of its scores."""
+    """Name each hospital whose signed values the audit cannot reproduce, with an example."""
     certain = [score for score in report.differing_scores if score.is_finding]
     named = {score.signer for score in certain}
     if certain:
@@ -44,8 +44,8 @@ def _describe_scores(scores: Sequence[ScoreDifference]) -> Iterator[Detail]:
     for score in scores:
         by_signer.setdefault(score.signer, []).append(score)
     for signer in sorted(by_signer, key=natural_sort_key):
-        own = by_signer[signer]
-        largest = max(own, key=lambda score: abs(score.signed_ppm - score.computed_ppm))
+        signer_scores = by_signer[signer]
+        largest = max(signer_scores, key=lambda score: abs(score.signed_ppm - score.computed_ppm))
         values = largest.signed_ppm, largest.computed_ppm
         signed, computed = map(percent, values)
         if signed == computed:
@@ -54,6 +54,6 @@ def _describe_scores(scores: Sequence[ScoreDifference]) -> Iterator[Detail]:
             f"{signer} signed {_VALUES[largest.name].format(signed)} in block {largest.height}, "
             f"but the audit computes {computed}."
         )
-        if other_heights := {score.height for score in own} - {largest.height}:
+        if other_heights := {score.height for score in signer_scores} - {largest.height}:
             sentence += f" Its scores also differ in {plural(len(other_heights), 'other block')}."
         yield Detail(sentence)

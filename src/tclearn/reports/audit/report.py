@@ -1,7 +1,7 @@
 """The text of an audit report: checks, result, convicted hospitals and limits.
 
 The content is built once, as sections of plain text, and written to a terminal or as Markdown.
-`page` lays out the same tables as a page.
+`page` lays out the same tables as HTML.
 """
 
 import re
@@ -82,7 +82,7 @@ class ReportPaths:
     """The options of the audit that its result depends on, as words of a command."""
 
     def repeat(self, *more: str) -> str:
-        """The command that repeats the audit."""
+        """Return the command that reruns the audit, with `more` options appended."""
         return command_line(["tclearn", "audit", str(self.path), *self.options, *more])
 
     def file(self, name: str) -> str:
@@ -110,7 +110,7 @@ class ReportPaths:
 
 
 def _prefer_intact(name: str | None, report: AuditReport) -> str | None:
-    """In place of a damaged replica, an intact one with its chain, and so with the same keys."""
+    """Replace a damaged replica by an intact one with the same chain, and so the same keys."""
     damaged = {damage.replica for damage in report.damaged}
     if name is None or name not in damaged:
         return name

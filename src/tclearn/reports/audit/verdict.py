@@ -51,7 +51,10 @@ def state_causes(report: AuditReport) -> str:
 
 
 def head_audit(report: AuditReport) -> str:
-    """The audit in the headline of a run's page, where "INVALID" would suggest tampering."""
+    """Summarise an audit for the headline of a run's report.
+
+    If it found only misconduct, the word "INVALID" is avoided, because it would suggest tampering.
+    """
     if not is_only_misconduct(report):
         return f"Audit: {report.judgement.value}"
     state = "intact" if is_intact(report) else "incomplete"

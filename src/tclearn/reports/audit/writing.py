@@ -1,4 +1,4 @@
-"""Writes the report of an audit to a file, as a page or as Markdown."""
+"""Writes the report of an audit to a file, as HTML or as Markdown."""
 
 from pathlib import Path
 

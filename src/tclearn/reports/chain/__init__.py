@@ -1,4 +1,6 @@
-"""The blocks of a run's replicas, as a picture and as an explorer.
+"""Draws the ledger of a run in its HTML report.
 
-`fork.py` draws the two quorums of a fork.
+`blocks` reads one replica, and `branches` merges all replicas into a tree. `picture` and `votes`
+draw the overview at the top of the report, `explorer` shows single blocks, and `fork` draws the two
+quorums of a fork. G is the shared validation set, and L a hospital's local one.
 """

@@ -1,4 +1,4 @@
-"""What the picture of a chain shows beside the ledger; only the run's other files tell it."""
+"""Additions to the picture of a chain that come from the run's other files, not its ledger."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -15,9 +15,9 @@ class OpenSlot:
     """The slot after the last block of a ledger that did not reach its end."""
 
     height: int
-    """The height that its block would have had."""
+    """The height that the slot's block would have had."""
     outcome: str
-    """What became of it, such as "never decided"."""
+    """The outcome of the slot, such as "never decided"."""
     states: Mapping[str, str]
     """The last state of each hospital in a word, such as "down", as far as the trace tells."""
 

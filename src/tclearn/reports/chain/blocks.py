@@ -22,7 +22,7 @@ from tclearn.simulation.runs.stored.walk import ChainStep, walk_sound
 
 @dataclass(frozen=True, slots=True)
 class BlockLook:
-    """How a page shows a kind of block."""
+    """The symbol, name and colour with which the HTML report shows a kind of block."""
 
     sign: str
     words: str
@@ -71,7 +71,7 @@ def read_replica(reference: Reference | None) -> ReplicaBlocks | None:
 
 
 def remark_on_choice(reference: Reference | None) -> str:
-    """Say which replica a page shows, if others would show something else."""
+    """Say which replica the report shows, if other replicas would show something else."""
     if reference is None:
         return ""
     sentences = []
@@ -104,8 +104,8 @@ def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[s
     """The hospitals that evidence blocks exclude, and the quarantined ones, with reasons."""
     excluded: dict[str, str] = {}
     quarantined: dict[str, str] = {}
-    for read in () if replica is None else replica.blocks:
-        core = read.block.core
+    for stored in () if replica is None else replica.blocks:
+        core = stored.block.core
         where = f"recorded in block {core.height}"
         match core.type, core.body:
             case RecordType.EVIDENCE, EvidenceNotice() as notice:

@@ -49,9 +49,10 @@ class ChainTree:
     drawn_slots: frozenset[int] | None = None
     """The slots that have a sequence diagram in the page; None if there is no trace."""
     poisoned: PoisonedBlocks = field(default_factory=dict)
-    """The accepted models with poison, as the run states them."""
+    """The accepted models that contain poison, according to the run's unaudited records."""
     initial_score: int | None = None
-    """The score on G of the genesis's model in millionths, as the run states it."""
+    """The initial model's score on the shared validation set G in millionths, according to the
+    run's unaudited records."""
 
     @property
     def norm(self) -> NormRule | None:
@@ -104,10 +105,12 @@ class ChainTree:
         proven = {height for fault in self.faults for height in fault.heights if height < count}
         unusual = islice(chain(sorted(proven)[: most // 4], *rarest_first), most // 2)
         splits = (height + step for height in self.split_heights for step in (0, -1))
-        chosen = dict.fromkeys((0, count - 1, *splits, *unusual))
-        room = max(1, most - len(chosen))
-        chosen |= dict.fromkeys((*(count * step // room for step in range(room)), *range(count)))
-        return sorted(islice(chosen, most))
+        heights = dict.fromkeys((0, count - 1, *splits, *unusual))
+        free_count = max(1, most - len(heights))
+        heights |= dict.fromkeys(
+            (*(count * step // free_count for step in range(free_count)), *range(count))
+        )
+        return sorted(islice(heights, most))
 
 
 def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) -> ChainTree:

@@ -1,4 +1,4 @@
-"""The ledger section of a page."""
+"""The ledger section of an HTML report."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""The picture on a page's first screen: the blocks in order, their scores and the verdicts."""
+"""The picture at the top of a run's report: the blocks in order, their scores and verdicts."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise

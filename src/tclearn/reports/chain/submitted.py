@@ -1,4 +1,4 @@
-"""What a block says about the way from its updates to its model."""
+"""Describes how a block's model was built from the submitted updates."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 
 
 def describe_submitted(candidate: ModelCandidate) -> Iterator[tuple[str, str]]:
-    """A guided step; or the costs of the updates, cheapest first, and whose were left out."""
+    """Yield labelled facts on the reference update, the ranking, and the updates left out."""
     if (step := candidate.guide) is not None:
         norm = step.guide_length_ppm / 1e6
         factor = step.factor_ppm / 1e6

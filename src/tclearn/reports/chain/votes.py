@@ -1,4 +1,7 @@
-"""The table below the picture of a chain: each hospital's verdict on each block, on G and on L."""
+"""The table below the picture of a chain: each hospital's verdict on each block.
+
+A verdict has one mark for the shared validation set G, and one for the local validation set L.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -32,7 +35,7 @@ class _Cell:
 
     signs: str = ""
     look: str | None = None
-    """The class of its style."""
+    """The CSS class of the cell."""
     title: str | None = field(default=None, compare=False)
     """The verdict in words, with its scores."""
 
@@ -52,8 +55,10 @@ def draw_votes(
     open_slot = annotations.open_slot
     states = {} if open_slot is None else open_slot.states
     for number, branch in enumerate(tree.branches, 1):
-        own = range(branch.start, len(branch.blocks))
-        blocks = [branch.blocks[height].block if height in own else None for height in heights]
+        branch_heights = range(branch.start, len(branch.blocks))
+        blocks = [
+            branch.blocks[height].block if height in branch_heights else None for height in heights
+        ]
         if not states and not any(block and block.seal.verdicts for block in blocks):
             continue
         columns = [_read_cells(tree, block) for block in blocks]
@@ -119,16 +124,16 @@ def _draw_rows(rows: Mapping[str, _Row], rows_max: int) -> Iterator[Markup]:
         yield from (_draw_row([name], row) for name, row in rows.items())
         return
 
-    alike: dict[_Row, list[str]] = {}
+    names_by_row: dict[_Row, list[str]] = {}
     for name, row in rows.items():
-        alike.setdefault(row, []).append(name)
+        names_by_row.setdefault(row, []).append(name)
 
     def rank(row: _Row) -> tuple[bool, int]:
-        return any(cell.look == "false" for cell in row.cells), len(alike[row])
+        return any(cell.look == "false" for cell in row.cells), len(names_by_row[row])
 
-    patterns = sorted(alike, key=rank, reverse=True)
-    yield from (_draw_row(alike[row], row) for row in patterns[:rows_max])
-    if omitted := sum(len(alike[row]) for row in patterns[rows_max:]):
+    patterns = sorted(names_by_row, key=rank, reverse=True)
+    yield from (_draw_row(names_by_row[row], row) for row in patterns[:rows_max])
+    if omitted := sum(len(names_by_row[row]) for row in patterns[rows_max:]):
         words = f"and {plural(omitted, 'other hospital')}; select a block to see all its verdicts"
         yield tag("tr", tag("td", words, colspan=str(len(patterns[0].cells) + 1)))
 

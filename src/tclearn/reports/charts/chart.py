@@ -1,7 +1,7 @@
 """Charts as values, independent of how they are drawn.
 
-`drawing` draws them for a page and for a paper, through `vega` or `svg_charts`.
-Colours are roles (`palette`). Texts are plain text.
+`drawing` draws them for HTML reports and for papers, through `vega` or `svg_charts`.
+A colour is given by its role, such as `accepted` (see `palette`). Texts contain no markup.
 """
 
 from collections.abc import Mapping
@@ -87,7 +87,7 @@ class LineChart:
     reference: tuple[str, float] | None = None
     """The label and the position of a dashed vertical line."""
     footnote: tuple[str, ...] = ()
-    """The sentences without which the chart misleads; its file has them too."""
+    """Caveats printed below the chart, also in its exported file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ class PanelChart:
     columns: int
     """The number of panels in a row, where there is room for them."""
     footnote: tuple[str, ...] = ()
-    """The sentences without which the chart misleads; its file has them too."""
+    """Caveats printed below the chart, also in its exported file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,7 +154,7 @@ class BarChart:
     reference: tuple[str, float] | None = None
     """The label and the value of a dashed line across horizontal bars."""
     footnote: tuple[str, ...] = ()
-    """The sentences without which the chart misleads; its file has them too."""
+    """Caveats printed below the chart, also in its exported file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,7 +181,7 @@ class HeatMap:
     notes: tuple[tuple[str, ...], ...] = ()
     """A tooltip for each cell; may be empty."""
     footnote: tuple[str, ...] = ()
-    """The sentences without which the chart misleads; its file has them too."""
+    """Caveats printed below the chart, also in its exported file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -246,7 +246,7 @@ class OverlapSide:
     own: tuple[str, ...]
     """The members that the other group does not have."""
     lack: str = ""
-    """The label of an empty seat, if the group is too small."""
+    """The label of a placeholder for missing members, if the group is too small."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -269,7 +269,7 @@ class GridCell:
 
     has_failed: bool
     contradicts_theory: bool = False
-    """Whether theory rules that outcome out."""
+    """Whether theory rules out the cell's outcome."""
     note: str = ""
     """The tooltip of the cell."""
 
@@ -279,7 +279,7 @@ class GridPanel:
     """The outcomes for one size of the coalition."""
 
     title: str
-    """What the columns count."""
+    """The heading that says what the columns count."""
     columns: tuple[str, ...]
     groups: Mapping[str, Mapping[str, tuple[GridCell | None, ...]]]
     """The rows by the heading of their group and by their name; None is a cell without runs."""
@@ -298,7 +298,7 @@ class GridChart:
     """The caption of the chart."""
     panels: tuple[GridPanel, ...]
     footnote: tuple[str, ...] = ()
-    """The sentences without which the chart misleads; its file has them too."""
+    """Caveats printed below the chart, also in its exported file."""
 
 
 VegaChart: TypeAlias = LineChart | PanelChart | BarChart | HeatMap

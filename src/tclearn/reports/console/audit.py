@@ -128,7 +128,7 @@ def _brief_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
 
 
 def _list_findings(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
-    """Spell out the findings, except those that only repeat what the first lines have said."""
+    """List the findings, except those that the opening summary has already covered."""
     located = [change for change in report.changes if change.height is not None]
     causes = {change.damage.replica: change.cause for change in located if change.cause}
     model_files = {change.finding.file for change in report.changed_models}

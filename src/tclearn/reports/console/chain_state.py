@@ -25,7 +25,7 @@ The command verifies no evidence, so it does not call a hospital convicted.
 
 
 def explain_time(output: Output, state: ChainState, bounds: DecisionBounds | None) -> Output:
-    """Add to an answer about some time which of its blocks may still have been undecided."""
+    """Add a caveat to a query by time if some of its blocks may not yet have been decided."""
     if bounds is None or not isinstance(output.data, dict):
         return output
     data = {**output.data, "decided_height": bounds.decided_height}
@@ -58,8 +58,8 @@ def members_output(state: ChainState) -> Output:
         }
         for node in sorted(state.members.nodes, key=natural_sort_key)
     ]
-    ever = {node for membership in state.memberships for node in membership.nodes}
-    former = sorted(ever - state.members.nodes.keys(), key=natural_sort_key)
+    all_members = {node for membership in state.memberships for node in membership.nodes}
+    former = sorted(all_members - state.members.nodes.keys(), key=natural_sort_key)
 
     rows = [
         (
@@ -71,9 +71,9 @@ def members_output(state: ChainState) -> Output:
         for member in members
     ]
     table = Table(("hospital", "status", "member since height", "voting key"), rows)
-    left = ["", f"former members: {', '.join(former)}"] if former else []
+    former_lines = ["", f"former members: {', '.join(former)}"] if former else []
     data = _point(state) | {"members": members, "former": former}
-    return Output([_heading(state), "", table, *left], data)
+    return Output([_heading(state), "", table, *former_lines], data)
 
 
 def _status(state: ChainState, node: NodeId) -> str:

@@ -90,7 +90,7 @@ def comparison_table(comparison: Comparison) -> Table:
 
 
 def design_table(comparison: Comparison, runs: slice = slice(None)) -> Table:
-    """Return the facts by which a design is chosen, below the few settings that differ."""
+    """Tabulate the key facts for choosing between runs, below the settings that differ."""
     settings = comparison.sections.get("scenario", ())
     lines = comparison.sections.get("design", ())
     if len(settings) <= _SETTINGS_MAX:
@@ -103,7 +103,7 @@ def design_table(comparison: Comparison, runs: slice = slice(None)) -> Table:
 
 
 def describe_failures(comparison: Comparison) -> str:
-    """Say how each run ended whose column would mislead; empty if there is none."""
+    """Say how a run ended if its numbers alone would mislead; empty if there is no such run."""
     runs_by_remark: dict[str, list[str]] = {}
     named = zip(name_runs(comparison.runs), comparison.endings, strict=False)
     forks_first = sorted(named, key=lambda pair: pair[1].ledger is not LedgerStatus.FORKED)

@@ -60,14 +60,14 @@ def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     rows = []
     for row in matrix.rows:
         cells = ["nothing"]
-        found = row.reconstruction
-        if found is not None:
+        reconstruction = row.reconstruction
+        if reconstruction is not None:
             cells = [
-                str(found.patients),
-                f"{found.attack:.3f}",
-                f"{found.class_mean:.3f}",
-                "-" if found.held_out is None else f"{found.held_out:.3f}",
-                _difference(found.above_chance),
+                str(reconstruction.patients),
+                f"{reconstruction.attack:.3f}",
+                f"{reconstruction.class_mean:.3f}",
+                "-" if reconstruction.held_out is None else f"{reconstruction.held_out:.3f}",
+                _difference(reconstruction.above_chance),
             ]
         rows.append((row.observer, *cells))
     columns = ("records", "attack", "class mean", "chance", "above chance")
@@ -83,7 +83,7 @@ def _difference(interval: tuple[float, float, float] | None) -> str:
     return "-" if interval is None else f"{interval[0]:+.3f}±{interval[2] - interval[0]:.3f}"
 
 
-def _share(opened: int, there: int) -> str:
+def _share(opened: int, total: int) -> str:
     if opened == 0:
-        return "nothing" if there else "-"
-    return f"{opened} of {there}"
+        return "nothing" if total else "-"
+    return f"{opened} of {total}"

@@ -101,13 +101,16 @@ def block_output(replica: Path, height: int, run: Path) -> Output:
     """Show one block with its verdicts; only the JSON has the raw statements."""
     entry = entry_at(replica, height)
     absent = find_absent(replica, entry.block)
-    data = _whole(entry) | {"replica": unescape(identify_replica(replica)), "absent": absent}
+    data = _block_as_json(entry) | {
+        "replica": unescape(identify_replica(replica)),
+        "absent": absent,
+    }
     return Output(_block(entry, absent, run), data)
 
 
 def json_lines(replica: Path) -> Iterator[str]:
     """Yield each block as a line of JSON."""
-    return (json.dumps(_whole(entry)) + "\n" for entry in entries(replica))
+    return (json.dumps(_block_as_json(entry)) + "\n" for entry in entries(replica))
 
 
 def csv_lines(replica: Path) -> Iterator[str]:
@@ -130,7 +133,7 @@ def verdict_lines(replica: Path) -> Iterator[str]:
             yield csv_text([(*subject, verdict.node, verdict.accept, verdict.reason, *scores)])
 
 
-def _whole(entry: Entry) -> dict[str, Any]:
+def _block_as_json(entry: Entry) -> dict[str, Any]:
     """All fields of a block, with digests and signatures in hexadecimal."""
     seal = entry.block.seal
     core = _plain(core_value(entry.block.core))

@@ -50,11 +50,14 @@ def analysis_output(
 
     Given the `probability` that one node fails, add the probabilities of a halt and of a fork.
     """
-    chances = () if probability is None else failure_probabilities(report, probability)
-    lines = [*"\n".join(describe_analysis(report)).split("\n"), *map(probability_sentence, chances)]
+    probabilities = () if probability is None else failure_probabilities(report, probability)
+    lines = [
+        *"\n".join(describe_analysis(report)).split("\n"),
+        *map(probability_sentence, probabilities),
+    ]
     if not report.complete:
         lines += [f"A solver would help: {advice}." for advice in missing_solvers()]
-    more = {"chances": list(map(asdict, chances))} if chances else {}
+    more = {"chances": list(map(asdict, probabilities))} if probabilities else {}
     return Output([*lines, *written], {**report_json(report), **more}, _status(report))
 
 
@@ -69,7 +72,7 @@ def answer_output(
 
 
 def intactness_output(answer: Intactness | None, graph: TrustGraph) -> Output:
-    """Show the nodes that stay intact beside some faulty ones."""
+    """Show the nodes that stay intact if some others are faulty."""
     if answer is None:
         sentence = "The intact nodes were not found within the time limit."
         return Output([sentence], {"complete": False}, ExitStatus.UNDECIDED)
@@ -92,7 +95,7 @@ def suggestion_output(
 
 
 def _describe_groups(groups: HospitalGroups, required: Requirements) -> Iterator[str]:
-    """Say what was taken for an organisation, unless the user gave their sizes."""
+    """Say how hospitals were grouped into organisations, unless the user gave their sizes."""
     if groups.tag is not None:
         sizes = [f"{printable(name)} ({len(nodes)})" for name, nodes in groups.members.items()]
         listed = abbreviate_names(sizes, _GROUPS_MAX)
@@ -115,24 +118,24 @@ def _suggestion_lines(suggestion: Suggestion, *, organised: bool) -> list[str]:
     return [
         f"{proposal.form}.",
         f"{_SOURCE[proposal.searched]}, the smallest quorum has {proposal.quorum} hospitals;",
-        _borne(proposal, organised=organised),
+        _describe_tolerance(proposal, organised=organised),
         "In a scenario:",
         "",
         *_yaml(proposal.quorum_set),
     ]
 
 
-def _borne(proposal: QuorumDesign, *, organised: bool) -> str:
+def _describe_tolerance(proposal: QuorumDesign, *, organised: bool) -> str:
     blocking = proposal.blocking_groups if organised else None
     splitting = proposal.splitting_groups if organised else None
-    halt = f"{_who(proposal.blocking, blocking)} can halt the rest by failing"
+    halt = f"{_count_parties(proposal.blocking, blocking)} can halt the rest by failing"
     if proposal.splitting is None:
         return f"{halt}, and no set can fork the network; fewer cannot."
-    split = f"{_who(proposal.splitting, splitting)} can fork the network by lying"
+    split = f"{_count_parties(proposal.splitting, splitting)} can fork the network by lying"
     return f"{halt}, {split}; fewer cannot."
 
 
-def _who(hospitals: int, organisations: int | None) -> str:
+def _count_parties(hospitals: int, organisations: int | None) -> str:
     some = plural(hospitals, "hospital")
     return some if organisations is None else f"{some} or {plural(organisations, 'organisation')}"
 

@@ -38,7 +38,7 @@ _VERDICTS: Mapping[int, Span] = {
     ExitStatus.FAILED: bad("differs"),
     ExitStatus.UNDECIDED: unsure("incomplete"),
 }
-_AS_FAR = {
+_PARTIAL_COMPARISON_NOTES = {
     True: "the replay stopped early (--until); later slots were not compared",
     False: "the recorded run did not finish; it was compared up to its end",
 }
@@ -119,7 +119,7 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
         lines = plural(replay.trace.line_count, "line")
         yield f"The log of events ({TRACE_FILE}) is identical in {extent} {lines}."
     if replay.replayed and not replay.whole:
-        yield _AS_FAR[replay.status in WHOLE]
+        yield _PARTIAL_COMPARISON_NOTES[replay.status in WHOLE]
 
     for each in replay.differences[:SHOWN_COUNT_MAX]:
         yield bad("difference"), f" {each}"

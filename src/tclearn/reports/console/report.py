@@ -1,4 +1,4 @@
-"""The page of a run or a study, and the summary that ``tclearn report`` prints."""
+"""Builds the HTML report of a result, and the summary that ``tclearn report`` prints."""
 
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path

@@ -29,7 +29,7 @@ _OBJECTIONS: Final = {
     RECALL_PENDING: "a rollback must be decided first",
     REQUEST_PENDING: "a request must be decided first",
 }
-"""Why hospitals keep the ledger open, by the reason in their verdicts."""
+"""Explanations of why hospitals refuse to close the ledger, by the reason in their verdicts."""
 OTHER_BRANCH: Final = "The ledger forked. The results describe another branch, with these blocks:"
 SETS_LEGEND: Final = "G is the shared validation set, L a hospital's local one, and T the test set."
 
@@ -86,7 +86,7 @@ def _describe_quorum(scenario: Scenario) -> str:
 
 
 def _explain_spare_slot(row: "RoundRow", scenario: Scenario) -> str:
-    """Say why an empty block has cost no round; nothing if it has cost one."""
+    """Say why an empty block did not use up a training round; empty if it did."""
     if row.ends_round:
         return ""
     if row.round_count >= scenario.rounds:

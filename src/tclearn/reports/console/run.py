@@ -43,7 +43,7 @@ TRACE_LINES_MAX: Final = 40
 
 _STYLES: Final = {"held": good, "violated": bad}
 _QUESTIONS: Final = {"public": "privacy"}
-"""The label under which a measurement stands, unless it keeps its own."""
+"""The measurements that are printed under another label than their own."""
 
 
 def run_output(

@@ -49,11 +49,11 @@ def _describe_separation(dataset: Dataset) -> str:
 def _remarks(scenario: Scenario, dataset: Dataset, *, has_test_set: bool) -> str:
     """The guarantees of the split, and remarks on it."""
     fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
-    gaps = (
+    subject = (
         "Missing values are imputed and features" if dataset.gaps(slice(None)).any() else "Features"
     )
     prepare = scenario.data.prepare
-    scaling = f"{gaps} are scaled by {fitted[prepare.fit]}."
+    scaling = f"{subject} are scaled by {fitted[prepare.fit]}."
     methods = set(choose_methods(dataset, prepare.normalise, scale=True))
     if methods == {"image"}:
         scaling = "Each image is scaled by its own mean and deviation."

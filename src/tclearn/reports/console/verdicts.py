@@ -21,7 +21,7 @@ _REASONS: Final[Mapping[str, str]] = {
     "own-check": "a check of the user's failed",
     "deadline": "the deadline passed",
 }
-"""What the signed reasons mean, where their names do not say it."""
+"""Explanations of the reasons in signed verdicts whose names are not self-explanatory."""
 _IN_COLUMNS: Final = frozenset({*THRESHOLDS, *THRESHOLDS.values()})
 _LEGEND: Final = "G and L are the scores on the shared and on the local validation set"
 _ABSENT: Final = (
@@ -45,13 +45,17 @@ def count_verdicts(verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | N
 def tabulate_verdicts(block: Block, absent: Sequence[NodeId] | None) -> Iterator[Part]:
     """Yield a table with a row for each member; `absent` is None if the members are unknown."""
     verdicts = sorted(block.seal.verdicts, key=lambda verdict: natural_sort_key(verdict.node))
-    false = {seal.node: why for seal in verdicts if (why := find_contradiction(seal, block.core))}
-    cells = {seal.node: _list_cells(seal, is_false=seal.node in false) for seal in verdicts}
+    contradictions = {
+        seal.node: why for seal in verdicts if (why := find_contradiction(seal, block.core))
+    }
+    cells = {
+        seal.node: _list_cells(seal, is_false=seal.node in contradictions) for seal in verdicts
+    }
     cells |= {node: (unsure("absent"), *"-----") for node in absent or ()}
     rows = [(node, *cells[node]) for node in sorted(cells, key=natural_sort_key)]
     yield Table(("verdict of", "accepts", "reason", "G", "G needed", "L", "L needed"), rows)
 
-    for node, why in false.items():
+    for node, why in contradictions.items():
         yield bad(f"! the verdict of {node} contradicts its own scores"), f": it {why}"
     yield _LEGEND
     if any(verdict.reason == "global-score" for verdict in verdicts):

@@ -1,1 +1,1 @@
-"""What `tclearn data check` shows of tables and images."""
+"""The output of `tclearn data check`: a data dictionary, and a contact sheet of images."""

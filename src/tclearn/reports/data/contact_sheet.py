@@ -1,4 +1,4 @@
-"""The page of ``tclearn data check --html``: a few images of each site and class, with their masks.
+"""The HTML output of ``tclearn data check --html``: sample images of each site and class.
 
 It shows patients, so only that command writes it: it is never part of a run or of a report.
 """
@@ -131,15 +131,15 @@ def _show_sites(check: DataCheck) -> Iterator[PageSection]:
         for key, rows in groups.items()
     }
 
-    window = _find_window(dataset, [view for own in views.values() for view in own])
+    window = _find_window(dataset, [view for group_views in views.values() for view in group_views])
     for site, name in enumerate(site_names):
         galleries = tuple(
             Gallery(
-                _title_group(dataset, label, len(own), len(groups[site, label])),
-                tuple(_draw_view(dataset, view, window) for view in own),
-                _list_colours(dataset, own),
+                _title_group(dataset, label, len(group_views), len(groups[site, label])),
+                tuple(_draw_view(dataset, view, window) for view in group_views),
+                _list_colours(dataset, group_views),
             )
-            for (where, label), own in views.items()
+            for (where, label), group_views in views.items()
             if where == site
         )
         count = plural(int((sites == site).sum()), "image")

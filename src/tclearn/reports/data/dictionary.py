@@ -210,9 +210,9 @@ def figures(dataset: Dataset) -> dict[str, Any]:
 def describe_dataset(dataset: Dataset) -> str:
     """Describe a data set in one sentence."""
     has_patients = dataset.patients is not None
-    whose = "" if has_patients else "; no patient ids, so each row counts as a patient"
+    patient_remark = "" if has_patients else "; no patient ids, so each row counts as a patient"
     repeats = repeat_count(dataset)
-    again = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
+    duplicate_remark = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
     columns = f"{len(dataset.feature_names)} features"
     if dataset.image_shape:
         channels, *sides = dataset.image_shape
@@ -221,7 +221,7 @@ def describe_dataset(dataset: Dataset) -> str:
             columns += f" with {channels} channels"
         if dataset.has_masks:
             columns += f", masks of {format_names(dataset.target_names)}"
-    return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
+    return f"{dataset.name}: {len(dataset)} rows{duplicate_remark}, {columns}{patient_remark}"
 
 
 def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:

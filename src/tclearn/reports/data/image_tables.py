@@ -54,8 +54,10 @@ def _shares_by_site(dataset: Dataset, counts: LabelCounts) -> dict[str, dict[str
     pixels = dict(zip(dataset.site_names, counts.by_site, strict=False))
     pixels[_ALL] = counts.by_site.sum(axis=0)
     return {
-        site: dict(zip(counts.names, (own / max(1, own.sum())).tolist(), strict=True))
-        for site, own in pixels.items()
+        site: dict(
+            zip(counts.names, (site_pixels / max(1, site_pixels.sum())).tolist(), strict=True)
+        )
+        for site, site_pixels in pixels.items()
     }
 
 

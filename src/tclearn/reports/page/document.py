@@ -1,4 +1,4 @@
-"""A page as one HTML file: it needs no network and no other file.
+"""Renders a `Page` as one HTML file, which needs no network and no other file.
 
 Its Content-Security-Policy blocks every request, and every script whose digest it does not name.
 Content from a run or a study is always text, never markup or script.
@@ -71,8 +71,8 @@ def render(page: Page) -> str:
     Raises:
         ReportError: Vl-convert is not installed.
     """
-    more, played = _collect_scripts(page)
-    scripts = [_file(each) for each in (SCRIPT, *more)] if page.has_scripts else []
+    extra_scripts, script_data = _collect_scripts(page)
+    scripts = [_file(each) for each in (SCRIPT, *extra_scripts)] if page.has_scripts else []
     head = (
         tag("meta", charset="utf-8"),
         tag("meta", http_equiv="Content-Security-Policy", content=_policy(page, scripts)),
@@ -88,7 +88,7 @@ def render(page: Page) -> str:
         _navigation(page) if len(page.sections) > 1 else None,
         tag("main", *map(_section, page.sections), id="content"),
         _footer(page),
-        *(_data(key, value) for key, value in played.items()),
+        *(_data(key, value) for key, value in script_data.items()),
         *(tag("script", Markup(script)) for script in scripts),
     )
     return f"{PAGE_BEGINNING}{join(*head)}</head>{tag('body', *body)}</html>\n"

@@ -12,7 +12,7 @@ class Tile:
 
     caption: str
     views: tuple[tuple[str, bytes], ...]
-    """What each view shows, and its PNG file."""
+    """The label and the PNG file of each view."""
 
 
 @dataclass(frozen=True, slots=True)

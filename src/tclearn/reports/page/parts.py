@@ -1,4 +1,4 @@
-"""A page as a value: a headline first, then sections of charts, tables and diagrams."""
+"""The content of an HTML report: a headline, then sections of charts, tables and diagrams."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -14,10 +14,10 @@ from .gallery import Gallery
 from .trust_player import TrustPart
 
 Labelled: TypeAlias = tuple[tuple[str, str], ...]
-"""Values, each after its label."""
+"""Pairs of a label and a value."""
 
 SIMULATION_LABEL: Final = f"Simulation{UNAUDITED_SIGN}: "
-"""Opens a paragraph of the first screen that the audit has not checked."""
+"""The prefix of an opening paragraph whose content the audit has not checked."""
 NOT_AUDITED: Final = "not audited"
 """The badge of a section whose values the audit of a page has not checked."""
 
@@ -27,7 +27,8 @@ class Verdict:
     """The headline of a page."""
 
     state: Literal["good", "bad", "unsure", "warning", "neutral", "none"]
-    """Its kind: as expected, unexpected, undecided, a warning, a plain result, or none at all."""
+    """The kind of headline: as expected, unexpected, undecided, a warning, a plain result, or
+    none."""
     words: str
     """The headline in a few words."""
     reason: str
@@ -48,7 +49,7 @@ class KeyNumber:
     role: Role | None = None
     """The colour of a value that is good or bad news."""
     is_stated: bool = False
-    """Whether the page's audit has not checked it, so that it gets an asterisk."""
+    """Whether the number is unaudited, so that it gets an asterisk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +106,7 @@ class PageSection:
     is_stated: bool = False
     """Whether the section has values that no ledger holds, and is marked as not audited."""
     is_folded: bool = False
-    """Whether only its title shows until the reader opens it."""
+    """Whether the section is collapsed to its title until the reader opens it."""
     answers: Labelled = ()
     """Labelled paragraphs that stand before the introduction."""
 
@@ -137,13 +138,14 @@ class Page:
     picture: ChainTree | Chart | Choice | Table | None = None
     """The figure or table of the first screen."""
     extra_charts: tuple[Chart, ...] = ()
-    """Charts that are written as files with the page's own, although it need not show them."""
+    """Further charts that ``--figures`` writes, although the page need not show them."""
     annotations: Annotations = NO_ANNOTATIONS
-    """What the picture of a chain shows beside the ledger."""
+    """Additions to the picture of the chain that do not come from the ledger."""
     fork_chart: Chart | None = None
     """The two quorums of a fork, which stand above the picture of its chain."""
     quotation: str = ""
-    """How a run describes itself. It is set apart, so that it cannot pass for a finding."""
+    """The scenario's own description. It is set as a quotation, so that nobody takes it for a
+    result."""
     stated_repeat: Labelled = ()
     """Further rows like those of `repeat`, which are marked as not audited."""
     numbers: tuple[KeyNumber, ...] = ()
@@ -151,7 +153,7 @@ class Page:
     opens_with_verdict: bool = False
     """Whether the verdict stands even above the numbers, because it overrules them."""
     has_scripts: bool = True
-    """Whether it may have scripts; a page of text and plain tables needs none."""
+    """Whether the page may have scripts; one with only text and plain tables needs none."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:

@@ -19,13 +19,16 @@ class Remedy(NamedTuple):
     """A change that lets training go on."""
 
     words: str
-    """Why the updates were too few, and what the change costs."""
+    """An explanation of why there were too few updates, and of the change's drawback."""
     settings: tuple[str, ...]
     """The change, as ``--set`` takes it; empty if no setting helps."""
 
 
 def count_absent_at_once(missing: Collection[str], faults: Iterable[Fault]) -> int:
-    """The most of the `missing` hospitals whose outages overlap; one without any always counts."""
+    """Count the most `missing` hospitals that were down at the same time.
+
+    A hospital without any known outage always counts as down.
+    """
     outages = [each for each in _list_outages(faults) if each.hospital in missing]
     unexplained = set(missing) - {outage.hospital for outage in outages}
     # The overlap is largest where some outage begins, in rounds and in time.
@@ -38,7 +41,7 @@ def count_absent_at_once(missing: Collection[str], faults: Iterable[Fault]) -> i
 
 
 def remedy_rule(scenario: Scenario, absent_count: int) -> Remedy:
-    """The mildest change after which a defence asks for no more updates than came."""
+    """The mildest change after which the defence needs no more updates than are available."""
     count = len(scenario.founders)
     tolerated = count_tolerated(count)
     if absent_count <= tolerated and (settings := tuple(_relax_defence(scenario, absent_count))):
@@ -52,23 +55,25 @@ def remedy_rule(scenario: Scenario, absent_count: int) -> Remedy:
 
 
 def remedy_sum(scenario: Scenario, absent_count: int) -> Remedy:
-    """The change after which the hospitals that came can form a masked or encrypted sum."""
+    """The change that lets the hospitals that are present form a masked or encrypted sum."""
     from tclearn.simulation.coalition.learning.combination.sum_sizes import count_encrypted_min
 
     count = len(scenario.founders)
     protection = scenario.protection
     present_count = count - absent_count
     terms_min = count_encrypted_min(scenario)
-    prices = []
+    drawbacks = []
     settings = []
     if protection is not None and protection.encrypts and present_count >= terms_min:
         if (protection.openers or 0) > present_count:
-            prices.append("fewer openers suffice, but withstand fewer colluders")
+            drawbacks.append("fewer openers suffice, but withstand fewer colluders")
             settings.append(f"protection.openers={present_count}")
         if scenario.has_guide and absent_count > count_tolerated(count):
-            prices.append("without the reference update fewer suffice, but poison does more harm")
+            drawbacks.append(
+                "without the reference update fewer suffice, but poison does more harm"
+            )
             settings += _remove_defence(scenario)
-    words = "; ".join(prices) or "a smaller sum would expose its updates, so more must take part"
+    words = "; ".join(drawbacks) or "a smaller sum would expose its updates, so more must take part"
     return Remedy(words, tuple(settings))
 
 

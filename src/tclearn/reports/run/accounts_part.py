@@ -1,4 +1,4 @@
-"""A run's accounts in its reports: the faults that acted, and what each hospital contributed."""
+"""Reports a run's diagnostics ("accounts"): the faults that acted, and each hospital's part."""
 
 from collections.abc import Iterator
 
@@ -17,7 +17,10 @@ def find_acted_faults(run: RunResult) -> dict[int, Fault]:
 
 
 def expand_acted_faults(run: RunResult) -> tuple[Fault, ...]:
-    """The faults that acted, with a split as its twins and partition; none if it is impossible."""
+    """The faults that acted, with each `split` expanded into twins and a partition.
+
+    The result is empty if a split cannot be planned.
+    """
     acted_faults = tuple(find_acted_faults(run).values())
     try:
         return expand_faults(run.scenario.model_copy(update={"faults": acted_faults})).faults

@@ -94,27 +94,30 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
 
     origins = fault_origins or range(len(run.scenario.faults))
     is_vetoed = read_obstacle(run.facts.reason) is Obstacle.VETO
-    found: list[Advice] = []
+    suggestions: list[Advice] = []
     for name, result in unexpected.items():
         if result.verdict == Status.HELD:
             why = f"the scenario expects {name} to be {result.expected}, but nothing broke it here"
-            found.append(Advice(why, ()))
+            suggestions.append(Advice(why, ()))
         elif is_vetoed and name in (Invariant.TERMINATION, Invariant.LEARNING):
-            found += _explain_by_faults(run)  # no protocol or tolerance helps against a veto
+            suggestions += _explain_by_faults(run)  # no protocol or tolerance helps against a veto
         elif name == Invariant.TERMINATION:
-            found += _explain_stop(run, origins)
+            suggestions += _explain_stop(run, origins)
         elif result.verdict == Status.VIOLATED:
-            found += _EXPLAIN.get(name, _explain_by_faults)(run)
-    found += remedies
+            suggestions += _EXPLAIN.get(name, _explain_by_faults)(run)
+    suggestions += remedies
 
-    if fault_origins is None and any(advice.numbers_faults for advice in found):
+    if fault_origins is None and any(advice.numbers_faults for advice in suggestions):
         numbering = (
             f"faults are numbered as in {run.path / SCENARIO_FILE}, where a fault of several"
             " hospitals has an entry for each; your own file may number them differently"
         )
-        found.append(Advice(numbering, ()))
+        suggestions.append(Advice(numbering, ()))
     expecting = tuple(f"expect.{name}={each.verdict}" for name, each in unexpected.items())
-    return [*dict.fromkeys(found), Advice("if you intended this result, declare it", expecting)]
+    return [
+        *dict.fromkeys(suggestions),
+        Advice("if you intended this result, declare it", expecting),
+    ]
 
 
 def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
@@ -154,7 +157,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
 
 
 def _was_advancing(run: RunResult) -> bool:
-    """Whether the time limit cut off a run that was not overdue, nor after a wasted slot."""
+    """Whether the time limit cut off a run that was still making normal progress."""
     accounts = run.facts.accounts
     if run.status != Ending.TIME_LIMIT or accounts is None:
         return False
@@ -240,7 +243,10 @@ def _list_recoveries(run: RunResult, origins: Sequence[int]) -> tuple[str, ...]:
 
 
 def _allow_new_vote(run: RunResult, *remedies: str) -> tuple[str, ...]:
-    """Under `majority`, the votes from during an outage are final, so its end may not suffice."""
+    """Add a switch to SCP to the remedies if the protocol is `majority`.
+
+    Its votes from during an outage are final, so ending the outage may not suffice.
+    """
     if remedies and run.scenario.protocol.name == "majority":
         return *remedies, "protocol.name=scp"
     return remedies
@@ -306,8 +312,8 @@ def _lost_messages(scenario: Scenario) -> Iterator[Advice]:
 
 
 def _explain_fork(run: RunResult) -> list[Advice]:
-    found = run.facts.disagreement
-    if found is not None and (found.do_intact_agree or not found.is_recorded):
+    disagreement = run.facts.disagreement
+    if disagreement is not None and (disagreement.do_intact_agree or not disagreement.is_recorded):
         why = (
             "agreement is promised only to intact hospitals;"
             " 'tclearn quorums --faulty' shows who stays intact"
@@ -377,22 +383,22 @@ def _explain_lost_rounds(run: RunResult) -> list[Advice]:
 def _explain_loss(run: RunResult, accounts: Accounts, loss: LossAccount) -> list[Advice]:
     if (remedy := _remedy_absences(run, accounts, loss)) is not None:
         return [remedy]
-    seen = describe_loss(loss)
+    symptom = describe_loss(loss)
     match loss.cause:
         case Cause.REJECTED | Cause.SPLIT_VERDICTS:
             return _explain_rejections(run, accounts, loss)
         case Cause.LATE_VERDICTS:
             return _wait_longer(run, accounts, loss, "vote_timeout")
         case Cause.NO_KEYS | Cause.UNOPENED_SUM if faulty := _explain_by_faults(run):
-            return [Advice(seen, ()), *faulty]
+            return [Advice(symptom, ()), *faulty]
         case Cause.LATE_CANDIDATE | Cause.LATE_UPDATES | Cause.NO_KEYS | Cause.UNOPENED_SUM:
             return _wait_longer(run, accounts, loss, "proposal_timeout")
         case Cause.TOO_FEW_FOR_RULE | Cause.TOO_FEW_FOR_SUM | Cause.LAGGING_LEADER | Cause.UNKNOWN:
-            return [Advice(seen, ()), *_explain_by_faults(run)]
+            return [Advice(symptom, ()), *_explain_by_faults(run)]
         case Cause.ABSENT_LEADER:
-            return [Advice(f"{seen}; more hospitals must take part", ())]
+            return [Advice(f"{symptom}; more hospitals must take part", ())]
         case Cause.NO_QUORUM | Cause.BYZANTINE_LEADER | Cause.NO_UPDATE | Cause.REFUSED_UPDATES:
-            return [Advice(seen, ())]
+            return [Advice(symptom, ())]
 
 
 def _list_absence_remedies(run: RunResult) -> list[Advice]:
@@ -427,45 +433,45 @@ def _find_byzantine(accounts: Accounts) -> set[str]:
 
 
 def _wait_longer(run: RunResult, accounts: Accounts, loss: LossAccount, key: str) -> list[Advice]:
-    seen = describe_loss(loss)
+    symptom = describe_loss(loss)
     hospitals = run.scenario.hospitals
     routes = find_broken_routes(run.scenario)
     end_us = run.facts.simulated_us or 0
     if routes is not None and routes.cuts_all(loss.hospitals or hospitals, hospitals, end_us):
-        return [Advice(seen, ()), *_dead_links(run)]  # no timeout outwaits such a link
+        return [Advice(symptom, ()), *_dead_links(run)]  # no timeout outwaits such a link
     settings = suggest_timeouts(key, accounts, find_acted_faults(run).values())
-    return [*_lost_messages(run.scenario), Advice(seen, settings)]
+    return [*_lost_messages(run.scenario), Advice(symptom, settings)]
 
 
 def _explain_rejections(run: RunResult, accounts: Accounts, loss: LossAccount) -> list[Advice]:
-    seen = describe_loss(loss)
+    symptom = describe_loss(loss)
     byzantine = _find_byzantine(accounts)
     if not byzantine.issuperset(loss.hospitals):  # no tolerance changes the verdict of a liar
         is_tolerated = find_excess(run) is None
         if is_tolerated and (averaged := [*_averaged_poison(run)]):
             return averaged
         if loss.cause is Cause.REJECTED and _rejects_only_poison(run):
-            return [Advice(f"{seen}; every rejected model was poisoned", ())]
+            return [Advice(f"{symptom}; every rejected model was poisoned", ())]
         # A leader that frames a hospital proposes a useless model, which no tolerance should pass.
         is_framed = any(isinstance(fault, Frame) for fault in find_acted_faults(run).values())
         if loss.detail in ("global-score", "local-score") and is_tolerated and not is_framed:
             return [_widen_tolerance(run, loss)]
-    return [Advice(seen, ()), *_explain_by_faults(run)]
+    return [Advice(symptom, ()), *_explain_by_faults(run)]
 
 
 def _widen_tolerance(run: RunResult, loss: LossAccount) -> Advice:
-    """Advise the tolerance `auto` against rejections for a score, unless it is in force."""
+    """Advise the `auto` tolerance if models were rejected for their score, unless it is set."""
     validation = run.scenario.validation
     key, tolerance_ppm = "validation.epsilon_local", validation.epsilon_local_ppm
     if loss.detail == "global-score":
         key, tolerance_ppm = "validation.epsilon_global", validation.epsilon_global_ppm
     is_poisoned = any(isinstance(each, Poison) for each in find_acted_faults(run).values())
     poison = "candidates were poisoned, or " if is_poisoned else ""
-    seen = f"{describe_loss(loss)}; {poison}"
+    symptom = f"{describe_loss(loss)}; {poison}"
     if tolerance_ppm is not None:
-        return Advice(f"{seen}{key} may be too tight", (f"{key}=auto",))
+        return Advice(f"{symptom}{key} may be too tight", (f"{key}=auto",))
     why = f"training lowered the score beyond its sampling error; a fixed {key} can allow that"
-    return Advice(f"{seen}{why}", ())
+    return Advice(f"{symptom}{why}", ())
 
 
 def _rejects_only_poison(run: RunResult) -> bool:

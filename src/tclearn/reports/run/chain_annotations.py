@@ -18,7 +18,7 @@ from .ending_text import list_attackers
 from .setup_part import bands
 
 _OUTCOMES: Final = {LedgerStatus.HALTED: "never decided", LedgerStatus.UNFINISHED: "time ran out"}
-"""What became of the open slot, by the status of a ledger that has one."""
+"""The outcome of the undecided last slot, by the status of the ledger."""
 
 
 def annotate_chain(

@@ -1,4 +1,4 @@
-"""Curves of predictions, so coarse that no step shows a single patient.
+"""ROC and survival curves that are coarse enough not to reveal a single patient.
 
 An exact ROC or Kaplan-Meier curve has a step for each row, from which its outcome and its rank or
 time can be read. Here a step pools `ROWS_MIN` rows or more. This is no formal guarantee of privacy.
@@ -62,9 +62,9 @@ def kaplan_meier_points(
     event_times, counts = np.unique(times[events], return_counts=True)
     factors = 1 - counts / (len(times) - ordered.searchsorted(event_times))
     yield 0.0, 1.0
-    shown = 0
+    shown_count = 0
     for time in grid.tolist():
-        gone = int(ordered.searchsorted(time, "right"))
-        if min(gone - shown, len(times) - gone) >= ROWS_MIN:
-            shown = gone
+        left_count = int(ordered.searchsorted(time, "right"))
+        if min(left_count - shown_count, len(times) - left_count) >= ROWS_MIN:
+            shown_count = left_count
             yield time, round(float(factors[event_times <= time].prod()), 2)

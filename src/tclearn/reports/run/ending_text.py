@@ -1,4 +1,4 @@
-"""The ending of a run in words, which the terminal and the page share."""
+"""Describes how a run ended, for both the terminal and the HTML report."""
 
 from collections import defaultdict
 from collections.abc import Iterator
@@ -48,22 +48,28 @@ def describe_ledger_status(ending: RunEnding) -> str:
 
 def describe_disagreement(run: RunResult) -> Iterator[str]:
     """Yield a sentence on who was misled and whether the intact hospitals agree, if any differ."""
-    found = run.facts.disagreement
-    if found is None:
+    disagreement = run.facts.disagreement
+    if disagreement is None:
         return
-    if found.is_recorded and not found.intact and not run.scenario.protocol.quorum_sets:
+    if (
+        disagreement.is_recorded
+        and not disagreement.intact
+        and not run.scenario.protocol.quorum_sets
+    ):
         return  # under one threshold for all, the two quorums of the fork say everything
 
     clauses = []
-    if found.misled:
-        verb = "was" if len(found.misled) == 1 else "were"
-        clauses.append(f"{join_hospitals(found.misled)} {verb} misled into deciding another block")
-    if found.intact is None:
+    if disagreement.misled:
+        verb = "was" if len(disagreement.misled) == 1 else "were"
+        clauses.append(
+            f"{join_hospitals(disagreement.misled)} {verb} misled into deciding another block"
+        )
+    if disagreement.intact is None:
         clauses.append("the search for the intact hospitals gave up")
-    elif found.intact:
-        verb = "agree" if found.do_intact_agree else "disagree"
-        clauses.append(f"the intact hospitals ({join_hospitals(found.intact)}) {verb}")
-        if not found.do_intact_agree:
+    elif disagreement.intact:
+        verb = "agree" if disagreement.do_intact_agree else "disagree"
+        clauses.append(f"the intact hospitals ({join_hospitals(disagreement.intact)}) {verb}")
+        if not disagreement.do_intact_agree:
             clauses.append("they are promised agreement only if all quorums intersect")
     else:
         clauses.append("no hospital is intact, so none is promised agreement")
@@ -79,7 +85,7 @@ def explain_waits(run: RunResult, ending: RunEnding) -> tuple[str, ...]:
 
 def describe_deeds(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield a clause for each kind of attack that took place."""
-    yield from describe_attacks(run.facts, ending, _find_robbed(run))
+    yield from describe_attacks(run.facts, ending, _find_stolen_key_owners(run))
     for kind, names in _group_attackers(run).items():
         if kind not in ("poison", "hide"):  # `describe_attacks` tells their outcome too
             deed = _DEEDS.get(kind, f"broke the protocol ({kind})")
@@ -95,7 +101,7 @@ def describe_convictions(run: RunResult, ending: RunEnding) -> Iterator[str]:
 
 def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield clauses that say why some attackers are not convicted."""
-    if robbed := _find_robbed(run):
+    if robbed := _find_stolen_key_owners(run):
         yield f"a thief signed poison with the key of {name_or_count(sorted(robbed), 'hospital')}"
     unconvicted = [name for name in list_attackers(run) if name not in ending.convicted]
     poisoners = [name for name in unconvicted if _only_poisons(run, name)]
@@ -107,13 +113,13 @@ def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
 
 
 def list_attackers(run: RunResult) -> list[str]:
-    """The hospitals whose attacks have acted; a thief's poison makes no hospital an attacker."""
-    victims = {name for name in _find_robbed(run) if _only_poisons(run, name)}
+    """The hospitals whose attacks acted, except those whose stolen key merely signed poison."""
+    victims = {name for name in _find_stolen_key_owners(run) if _only_poisons(run, name)}
     acting = dict.fromkeys(name for names in _group_attackers(run).values() for name in names)
     return [name for name in acting if name not in victims]
 
 
-def _find_robbed(run: RunResult) -> set[str]:
+def _find_stolen_key_owners(run: RunResult) -> set[str]:
     faults = expand_acted_faults(run)
     return {fault.hospital for fault in faults if isinstance(fault, Poison) and fault.stolen_key}
 

@@ -35,14 +35,16 @@ class Excess:
     is_in_every_quorum: bool
     """Whether every quorum needs a liar."""
     befouled: frozenset[str]
-    """Otherwise, the hospitals that are stuck and not intact, although they have an honest quorum.
-    Without any, only the defences are overtaxed."""
+    """The stuck hospitals that are befouled (not intact, in SCP's terms) although they have an
+    honest quorum. It is empty if `is_in_every_quorum`. If neither applies, only the model's
+    defences are exceeded."""
     stopped: frozenset[NodeId]
     """The other members that have crashed or fallen silent for good."""
     can_halt: bool
-    """Whether every running quorum needs one that obstructs the round in which the run stopped."""
+    """Whether every running quorum needs an attacker that obstructs the round in which the run
+    stopped."""
     can_halt_alone: bool
-    """Whether that would stay so if the stopped members returned."""
+    """Whether the attackers could halt the ledger even if the stopped members returned."""
 
 
 def find_excess(run: RunResult) -> Excess | None:
@@ -78,7 +80,7 @@ def find_excess(run: RunResult) -> Excess | None:
 def _find_stuck_befouled(
     run: RunResult, faults: Sequence[Fault], sets: QuorumSets
 ) -> frozenset[str]:
-    """The befouled hospitals among those with an honest quorum that a stalled run left last."""
+    """In a stalled run, the befouled hospitals furthest behind of those with an honest quorum."""
     accounts = run.facts.accounts
     if run.status != Ending.STALLED or accounts is None or not any(map(tampers, faults)):
         return frozenset()

@@ -36,7 +36,7 @@ class FailedFork:
     liars: frozenset[NodeId]
     poisoners: frozenset[NodeId]
     missing_counts: tuple[int, ...]
-    """The hospitals that each side lacks for a quorum."""
+    """The number of hospitals that each side lacks for a quorum."""
     is_exact: bool
     """False if the counts are lower bounds: missing hospitals may need others, or some stopped."""
 

@@ -1,4 +1,4 @@
-"""The labelled numbers with which the page of a run opens."""
+"""The labelled numbers at the top of a run's HTML report."""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ _FAILURES = frozenset({LedgerStatus.FORKED, LedgerStatus.HALTED, LedgerStatus.BL
 
 def name_test_score(facts: Summary, default_metric: str = "score") -> tuple[str, str]:
     """Return the metric of a run's score on T, and its interval in words if it has one."""
-    if facts.performance is None or not facts.performance.scores:  # a policy, or an early release
+    if facts.performance is None or not facts.performance.scores:  # not recorded, as for a policy
         return name_metric(facts.test_score_name or default_metric), ""
     score = facts.performance.scores[0]
     interval = "" if score.interval is None else f"95 % CI {describe_interval(score.interval)}"

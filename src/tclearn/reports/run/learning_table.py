@@ -1,4 +1,4 @@
-"""What a run learns, from which data, with which model."""
+"""The table that describes a run's task, data, model and training."""
 
 from collections.abc import Iterator
 
@@ -27,7 +27,7 @@ _NAMES_MAX = 6
 
 
 def learning_table(run: RunResult) -> Table:
-    """Describe the task, the data, the model and its training; older runs have no sizes."""
+    """Describe the task, data, model and training, with their sizes if the run recorded them."""
     scenario = run.scenario
     sizes = run.facts.dimensions
     rows = (

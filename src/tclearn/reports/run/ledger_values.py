@@ -1,6 +1,6 @@
-"""A run as its page reads it: what the ledger holds replaces the copies in summary and tables.
+"""Replaces the values in a run's summary and tables by those in its ledger, for the report.
 
-The page's audit covers the ledger, and anybody can edit the copies.
+The report's audit covers the ledger, whereas anybody can edit the summary and the tables.
 """
 
 from collections import Counter
@@ -149,7 +149,7 @@ def _apply_weights(
 ) -> pd.DataFrame:
     """Take the weights of the updates from the model files, and mark those that were dropped."""
     if "weight" not in updates:
-        return updates  # a run of an earlier release
+        return updates  # the stored run did not record weights
     rows = [
         {"slot": block.core.slot, "hospital": author, "weight": weight}
         for block in blocks

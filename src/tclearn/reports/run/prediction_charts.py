@@ -1,4 +1,4 @@
-"""The chart that fits a task, from the final model's predictions on T."""
+"""Charts of the final model's predictions on the test set T, chosen by the kind of task."""
 
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
@@ -78,13 +78,13 @@ def _pair_targets(table: "pd.DataFrame") -> dict[str, tuple[Numbers, Numbers]]:
 
 
 def _chart_classes(table: "pd.DataFrame") -> Iterator[Part]:
-    chances = list(_read_columns(table, "probability").items())
-    if chances and "label" in table:
+    probabilities = list(_read_columns(table, "probability").items())
+    if probabilities and "label" in table:
         labels = table["label"].to_numpy()
-        shown = chances[1:] if len(chances) == 2 else chances
+        shown = probabilities[1:] if len(probabilities) == 2 else probabilities
         yield _chart_roc({name: (labels == name, each) for name, each in shown})
-        if len(chances) == 2:
-            name, risks = chances[1]
+        if len(probabilities) == 2:
+            name, risks = probabilities[1]
             yield from _chart_risks(name, labels == name, risks)
 
 
@@ -124,7 +124,9 @@ def _chart_risks(name: str, positive: NDArray[np.bool_], risks: Numbers) -> Iter
 
 def _chart_labels(table: "pd.DataFrame") -> Iterator[Part]:
     if pairs := _pair_targets(table):
-        yield _chart_roc({name: (truth > 0, chance) for name, (truth, chance) in pairs.items()})
+        yield _chart_roc(
+            {name: (truth > 0, probability) for name, (truth, probability) in pairs.items()}
+        )
 
 
 def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Part:

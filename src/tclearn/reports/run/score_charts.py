@@ -1,4 +1,4 @@
-"""The scores of the final model on T with their intervals, beside the baselines."""
+"""Charts of the final model's scores on the test set T, with intervals and baselines."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -41,7 +41,8 @@ _AT_SITES: Final[Mapping[str, Role]] = {
     "own": "local",
     "global": "neutral",
 }
-"""If the hospitals are sites, a site's own models replace the means over all hospitals."""
+"""The baselines and their colours if the hospitals are sites: a site's own models replace the means
+over all hospitals."""
 _OWN_NAMES: Final = {"own": "own model", "own_with_global": "own model with public rows"}
 
 
@@ -53,7 +54,7 @@ def score_charts(run: RunResult) -> Iterator[Part]:
     """
     performance = run.facts.performance
     stated = run.facts.test_score or {}
-    if performance is None:  # of an earlier release, or of a dosing policy
+    if performance is None:  # it was not recorded, as for a dosing policy
         if "coalition" in stated:
             name = run.facts.test_score_name or "score"
             score = SiteScore(

@@ -1,4 +1,4 @@
-"""The grid that shows a hospital in which rounds selection left out its update."""
+"""A grid that shows in which rounds filtering or aggregation left out each hospital's update."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final

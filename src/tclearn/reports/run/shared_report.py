@@ -24,7 +24,7 @@ from .key_numbers import list_ledger_numbers
 
 
 def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
-    """Lay out the report of what `tclearn share` wrote.
+    """Lay out the report of a shared copy, which `tclearn share` wrote.
 
     Raises:
         StoreError: It has no ledger that can be audited.

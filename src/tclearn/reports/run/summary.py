@@ -22,7 +22,8 @@ from .poisoning import name_or_count
 def summarise_run(run: RunResult, ending: RunEnding) -> str:
     """Tell how a run ended, and which faults it met; empty if nothing happened.
 
-    The violated invariants stand in the page's verdict, and the convicted in its key numbers.
+    Violated invariants and convicted hospitals are left out, because the report's headline and key
+    numbers show them.
     """
     story = ". ".join(event.removesuffix(".") for event in _list_events(run, ending))
     return f"{story}." if story else ""

@@ -6,5 +6,5 @@ picture          a diagram as SVG, for a page or a paper
 viewer           the HTML around it, which `page/sequence.js` steps through
 slots            the diagrams of a run
 replications     the diagrams of a study's failed replications
-counterexample   the page of `tclearn explore --html`
+counterexample   the HTML output of `tclearn explore --html`
 """

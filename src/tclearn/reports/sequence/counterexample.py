@@ -1,4 +1,4 @@
-"""The page of ``tclearn explore --html``."""
+"""The HTML output of ``tclearn explore --html``: one case as a sequence diagram."""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -108,20 +108,22 @@ def _choose_lanes(history: History) -> tuple[str, ...]:
     """
     sides = next((step.sides for step in history.steps if step.sides), ())
     side_of = {lane: number for number, side in enumerate(sides) for lane in side}
-    chosen = set(history.lanes)
-    if len(chosen) > LANES_MAX:
-        acts: dict[str, set[str]] = {lane: set() for lane in ("", *history.lanes)}
+    shown_lanes = set(history.lanes)
+    if len(shown_lanes) > LANES_MAX:
+        labels_by_lane: dict[str, set[str]] = {lane: set() for lane in ("", *history.lanes)}
         for step in history.steps:
             if step.kind is not StepKind.SEND or not step.value:
-                acts[step.lane].add(step.label)
-        alike: dict[object, list[str]] = {}
+                labels_by_lane[step.lane].add(step.label)
+        lanes_by_behaviour: dict[object, list[str]] = {}
         for lane in history.lanes:
-            behaviour = lane in history.faulty, side_of.get(lane), frozenset(acts[lane])
-            alike.setdefault(behaviour, []).append(lane)
+            behaviour = lane in history.faulty, side_of.get(lane), frozenset(labels_by_lane[lane])
+            lanes_by_behaviour.setdefault(behaviour, []).append(lane)
         deciders = [lanes[0] for lanes in history.decisions.values()]
-        in_turn = (lane for lanes in zip_longest(*alike.values()) for lane in lanes if lane)
-        chosen = set(list(dict.fromkeys((*deciders, *in_turn)))[:LANES_CHOSEN])
-    lanes = (lane for lane in history.lanes if lane in chosen)
+        in_turn = (
+            lane for lanes in zip_longest(*lanes_by_behaviour.values()) for lane in lanes if lane
+        )
+        shown_lanes = set(list(dict.fromkeys((*deciders, *in_turn)))[:LANES_CHOSEN])
+    lanes = (lane for lane in history.lanes if lane in shown_lanes)
     return tuple(sorted(lanes, key=lambda lane: side_of.get(lane, len(sides))))
 
 

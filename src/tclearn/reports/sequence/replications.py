@@ -22,12 +22,12 @@ PROPERTIES: Final = ("agreement", "validity", "consistency", "termination")
 
 def failure_sections(study: StudyResults) -> Iterator[PageSection]:
     """Yield the section with diagrams of failed replications, for a study without training."""
-    chosen = sorted(_choose_cells(study.facts), key=lambda each: not each[2])
-    if not chosen or study.facts.fidelity != "protocol":
+    failed_cells = sorted(_choose_cells(study.facts), key=lambda each: not each[2])
+    if not failed_cells or study.facts.fidelity != "protocol":
         return
     part: Part
     try:
-        part = Diagrams(tuple(_draw_failure(study, of, cell) for of, cell, _ in chosen))
+        part = Diagrams(tuple(_draw_failure(study, of, cell) for of, cell, _ in failed_cells))
     except (ScenarioError, SimulationError, ReportError) as error:
         part = Absent("The failed replications cannot be drawn", str(error))
     words = (

@@ -66,19 +66,19 @@ def draw_slots(
     """
     reasons = _choose_notable(run, tree)
     wanted = dict.fromkeys((*reasons, *range(1, SLOTS_MAX + 1)))
-    chosen = list(islice(wanted, SLOTS_MAX))
-    lines = collect_lines(run.events(), chosen, (*asked, *chosen[:1]))
+    candidate_slots = list(islice(wanted, SLOTS_MAX))
+    lines = collect_lines(run.events(), candidate_slots, (*asked, *candidate_slots[:1]))
     if missing := [slot for slot in asked if slot not in lines.seen]:
         last = max(lines.seen, default=0)
         raise ReportError(f"the trace has no slot {missing[0]}; its slots are 1 to {last}")
     slots = RunSlots(run, lines, chain)
     diagrams: dict[int, Diagram] = {}
-    room = MARKS_MAX if others else 0
-    for slot in dict.fromkeys((*asked, *chosen)):
-        if slot in lines.by_slot and (slot in asked or room > 0 or not diagrams):
+    marks_left = MARKS_MAX if others else 0
+    for slot in dict.fromkeys((*asked, *candidate_slots)):
+        if slot in lines.by_slot and (slot in asked or marks_left > 0 or not diagrams):
             diagram = _make_slot_diagram(slot, slots.read(slot), tree, reasons.get(slot))
             diagrams[slot] = replace(diagram, notable=slot in asked or slot in reasons)
-            room -= _count_marks(diagram.history)
+            marks_left -= _count_marks(diagram.history)
     if not diagrams:
         raise ReportError("the trace of this run contains no slot")
     return Diagrams(tuple(diagrams.values()), tuple(sorted(lines.seen - diagrams.keys())))

@@ -1,5 +1,5 @@
-"""The report of a study, and its charts. It draws what `studies/presentation/` words.
+"""The HTML report of a study, and its charts. Its text comes from `studies/presentation/`.
 
-`attackers.py` draws the outcome against the share of attackers, as `reports/threshold/curve.py`
-does for a threshold.
+Start with `report`. `axes` assigns the study's axes to those of a figure, and `attackers` draws the
+outcome against the share of attackers, as `reports/threshold/curve.py` does for a threshold.
 """

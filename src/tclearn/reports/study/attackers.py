@@ -80,13 +80,13 @@ def panel_parts(results: StudyFacts) -> Iterator[Part]:
 def _choose_panel_axes(results: StudyFacts, axes: Axes) -> Axes:
     """As many axes as fit into one figure; the last, if possible the attack, gives its columns."""
     attacks = {find_failure_axis(results), *(results.fault_axes or ())}
-    chosen: Axes = []
+    panel_axes: Axes = []
     count = 1
     for name, values in sorted(axes, key=lambda axis: axis[0] not in attacks):
         if count < count * len(values) <= PANELS_MAX and not mixes_units(results, name):
-            chosen = [(name, values), *chosen]
+            panel_axes = [(name, values), *panel_axes]
             count *= len(values)
-    return chosen
+    return panel_axes
 
 
 def _draw_single(results: StudyFacts, where: Where, lines: str | None) -> Chart | None:

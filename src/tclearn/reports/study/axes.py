@@ -73,7 +73,7 @@ def counts_all_faults(cells: Sequence[CellResult]) -> bool:
 
 
 def lines_axis(axes: Axes, taken: str) -> str | None:
-    """The axis whose values become the lines of a figure; None if there is none for it."""
+    """Choose the axis whose values become a figure's lines, other than `taken`; None if none."""
     for wanted in (HOSPITALS, "protocol.name"):
         for name, values in axes:
             if name == wanted != taken and 2 <= len(values) <= LINES_MAX:
@@ -86,12 +86,12 @@ def lines_axis(axes: Axes, taken: str) -> str | None:
 
 def along_axis(axes: Axes) -> str | None:
     """The horizontal axis of a figure: the longest numeric one, or else the first."""
-    several = [(name, values) for name, values in axes if name != FAULTY and len(values) > 1]
-    numbers = [each for each in several if all(map(is_number, each[1]))]
-    chosen = max(numbers, key=lambda each: len(each[1]), default=None)
-    if chosen is None:
-        chosen = several[0] if several else None
-    return None if chosen is None else chosen[0]
+    varying = [(name, values) for name, values in axes if name != FAULTY and len(values) > 1]
+    numbers = [each for each in varying if all(map(is_number, each[1]))]
+    best = max(numbers, key=lambda each: len(each[1]), default=None)
+    if best is None:
+        best = varying[0] if varying else None
+    return None if best is None else best[0]
 
 
 def draw_selectable(
@@ -107,24 +107,24 @@ def draw_selectable(
         key: The prefix of the figures' ids.
         used: The axes that each figure shows itself.
         make: Draws the figure at a point; None if there is nothing to draw.
-        headings: What the selector shows for an axis and a value; ids keep the value.
+        headings: The selector's label for an axis and a value; ids keep the value.
     """
     others = [(name, values) for name, values in axes if name not in used]
-    single = {name: values[0] for name, values in others if len(values) == 1}
-    several = [(name, values) for name, values in others if len(values) > 1]
+    fixed = {name: values[0] for name, values in others if len(values) == 1}
+    varying = [(name, values) for name, values in others if len(values) > 1]
 
     charts: list[tuple[tuple[str, ...], Chart]] = []
     left_out = 0
-    for point in product(*(values for _, values in several)):
+    for point in product(*(values for _, values in varying)):
         if len(charts) == CHARTS_MAX:
             left_out += 1
             continue
-        where = {**single, **dict(zip((name for name, _ in several), point, strict=True))}
+        where = {**fixed, **dict(zip((name for name, _ in varying), point, strict=True))}
         chart = make(where)
         if chart is not None:
             words = tuple(map(value_words, point))
             shown = tuple(
-                headings.get((name, where[name]), value_words(where[name])) for name, _ in several
+                headings.get((name, where[name]), value_words(where[name])) for name, _ in varying
             )
             charts.append((shown, replace(chart, key=_make_key(key, words, len(charts)))))
 
@@ -134,10 +134,10 @@ def draw_selectable(
         yield charts[0][1]
     else:
         # The selector offers only the values that have a figure.
-        values_seen = (dict.fromkeys(words[i] for words, _ in charts) for i in range(len(several)))
-        names = (name for name, _ in several)
-        chosen = tuple((n, tuple(v)) for n, v in zip(names, values_seen, strict=True))
-        yield Choice(key, chosen, tuple(charts))
+        values_seen = (dict.fromkeys(words[i] for words, _ in charts) for i in range(len(varying)))
+        names = (name for name, _ in varying)
+        selectors = tuple((n, tuple(v)) for n, v in zip(names, values_seen, strict=True))
+        yield Choice(key, selectors, tuple(charts))
     if left_out:
         yield Absent(f"{left_out} more figures", "see the table of cells for their numbers")
 
@@ -176,8 +176,8 @@ def line_name(results: StudyFacts, name: str | None, value: Value | None) -> str
 
 def make_title(title: str, where: Where, results: StudyFacts) -> str:
     """A title with the values that the reader has chosen."""
-    several = {name for name, values in axes_of(results) if len(values) > 1}
-    chosen = name_point(
-        {name: value for name, value in where.items() if name in several}, results.unit, several
+    varying = {name for name, values in axes_of(results) if len(values) > 1}
+    selection = name_point(
+        {name: value for name, value in where.items() if name in varying}, results.unit, varying
     )
-    return f"{title}: {chosen}" if chosen else title
+    return f"{title}: {selection}" if selection else title

@@ -119,7 +119,7 @@ def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Pa
     if along is None or not by_measure or results.thresholds:
         return
     lines = lines_axis(axes, along)
-    chosen = [("measure", list[Value](by_measure)), *axes]
+    selectable_axes = [("measure", list[Value](by_measure)), *axes]
 
     def draw(where: Where) -> Chart | None:
         rest = {name: value for name, value in where.items() if name != "measure"}
@@ -128,7 +128,7 @@ def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Pa
     headings: dict[tuple[str, Value], str] = {
         ("measure", measure): name_measure(results, measure) for measure in measures
     }
-    yield from draw_selectable("measures", chosen, (along, lines), draw, headings)
+    yield from draw_selectable("measures", selectable_axes, (along, lines), draw, headings)
 
 
 def _draw_estimates(

@@ -1,4 +1,4 @@
-"""The learning curves of a study: the score on G after each round, with its confidence band."""
+"""The learning curves of a study: the shared validation score by round, with its band."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

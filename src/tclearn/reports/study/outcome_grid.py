@@ -1,4 +1,4 @@
-"""Rates that are all 0 or 100 %, as a grid; their curves would hide each other."""
+"""Draws rates that are all 0 or 100 % as a grid, because their curves would hide each other."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -31,10 +31,12 @@ COLUMNS_MAX: Final = 32
 
 def chart_outcomes(results: StudyFacts, where: Where, row_axis: str | None) -> GridChart | None:
     """Draw the cells at a point of a study; None unless all runs of each cell ended alike."""
-    chosen = [cell for cell in select_at(results.cells, where) if is_number(cell.axes.get(FAULTY))]
-    if not chosen or not all(_is_unanimous(results, cell) for cell in chosen):
+    selected_cells = [
+        cell for cell in select_at(results.cells, where) if is_number(cell.axes.get(FAULTY))
+    ]
+    if not selected_cells or not all(_is_unanimous(results, cell) for cell in selected_cells):
         return None
-    shown = results.restrict(chosen)
+    shown = results.restrict(selected_cells)
 
     # Each size has a panel, because one third lies at another number in each.
     by_size: dict[str, list[CellResult]] = {}

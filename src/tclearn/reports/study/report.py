@@ -148,7 +148,7 @@ def study_page(study: StudyResults) -> Page:
 
 
 def _judge(results: StudyFacts) -> Verdict:
-    """The banner states the thresholds, unless an unmet expectation is the greater news."""
+    """Return the headline: the thresholds, unless an expectation is unmet or unchecked."""
     verdict = Verdict(*word_verdict(results))
     thresholds = state_thresholds(results)
     if not thresholds or verdict.state not in ("good", "none"):

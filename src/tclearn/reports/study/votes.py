@@ -1,4 +1,4 @@
-"""The figures of a study that asks how many models liars block or pass."""
+"""The figures of a study that asks how many models Byzantine voters block or pass."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -21,7 +21,10 @@ _ABOUT: Final = (
 
 
 def chart_votes(results: StudyFacts) -> Iterator[LineChart]:
-    """Both shares against the share of liars, and then the score on T; none for other studies."""
+    """Chart the lost and adopted models, and the test score, against the share of attackers.
+
+    Nothing is yielded for a study that asks something else.
+    """
     if not all(map(_counts_votes, results.cells)):
         return
     curves = _group_curves(results.cells)

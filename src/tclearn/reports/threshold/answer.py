@@ -20,7 +20,7 @@ _EFFECTS: Final = {
 
 
 def state_answer(rows: Mapping[str, Tolerance], size: int, scores: ModelScores | None) -> str:
-    """What the ledger and the model of `size` hospitals tolerate, and which harm remains."""
+    """Say what the ledger and the model of `size` hospitals tolerate, and which harm remains."""
     model = rows["model"]
     if not model.certainty.has_number:
         return f"{state_ledger(rows, size)}; the model's threshold is unknown{state_harms(scores)}"
@@ -34,7 +34,7 @@ def state_answer(rows: Mapping[str, Tolerance], size: int, scores: ModelScores |
 
 
 def state_ledger(rows: Mapping[str, Tolerance], size: int) -> str:
-    """What the ledger of `size` hospitals tolerates, as a clause."""
+    """Say in a clause how many attackers the ledger of `size` hospitals tolerates."""
     weakest = find_weakest_of_ledger(rows)
     if weakest.breaks == 0:
         return "the ledger fails without any attacker"
@@ -71,7 +71,7 @@ def word_tolerated(row: Tolerance) -> str:
 
 
 def explain_doubt(model: Tolerance, scores: ModelScores | None) -> str:
-    """What limits the model's threshold, as a clause."""
+    """Say in a clause why the model's threshold may not be reliable."""
     match model.certainty:
         case Certainty.UNMEASURED:
             return f"the model was not measured: {explain_unmeasured(scores)}"

@@ -44,7 +44,7 @@ def word_attack(label: str) -> str:
 
 
 def label_poison(fault: Mapping[str, Any]) -> str:
-    """The label of a fault of the kind `poison`: the one that matches most of its keys."""
+    """The label of a `poison` fault: the one that matches most of its keys."""
     if "file" in fault:
         return Path(str(fault["file"])).name
     labels = [label for label, keys in POISONINGS.items() if keys.items() <= fault.items()]

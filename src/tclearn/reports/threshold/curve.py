@@ -1,4 +1,4 @@
-"""The opening figure of a threshold: the score on T against the share of malicious hospitals."""
+"""The opening figure of a threshold report: the test score against the share of attackers."""
 
 from collections.abc import Iterator
 from math import ceil
@@ -103,7 +103,7 @@ def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
 
 
 def _draw_each_attack(honest: float, scores: ModelScores, size: int) -> Iterator[Line]:
-    """The mean scores that release 0.3.0 stored."""
+    """Draw each attack's mean scores, for a stored result that has no `drops`."""
     for number, (label, by_count) in enumerate(scores.attacked.items()):
         attack = word_attack(label)
         means = dict(sorted({0: honest, **by_count}.items()))

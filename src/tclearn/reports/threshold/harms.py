@@ -1,4 +1,4 @@
-"""Words for what the tolerated attackers can still do: have a class missed, or plant a backdoor."""
+"""Describes the targeted harm that tolerated attackers can do: a missed class, or a backdoor."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -11,7 +11,7 @@ VICTIMS: Final = {
     "class": "'{}' cases missed",
     "backdoor": "attack success rate (target class '{}')",
 }
-"""What the rates of each harm count; the gap takes its label."""
+"""The description of each harm's error rate; `{}` stands for the class label."""
 _DEEDS: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
 _PLURALS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
 _REASONS: Final[Mapping[NoBackdoor, str]] = {

@@ -1,4 +1,4 @@
-"""The evidence for the row `model` of `tclearn threshold`: each drop, who pays, and the plans."""
+"""Describes the evidence for the model's threshold: the drops, who is harmed, and the plans."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,8 +15,8 @@ from .harms import describe_harms, describe_missing_harms
 NAMES_MAX: Final = 6
 """The most hospitals that a line names."""
 _NUMBERED: Final = re.compile(r"hospital-([1-9]\d*)")
-_MISS_CHANCE: Final = 0.05
-"""The accepted chance that all seeds miss a rare ruin."""
+_MISS_PROBABILITY: Final = 0.05
+"""The accepted probability that all seeds miss an attack that ruins only a few runs."""
 
 _TEST_SETS: Final = {
     "split": ", each of which draws {patients} of the {total} patients for T",
@@ -26,7 +26,7 @@ _TEST_SETS: Final = {
 
 
 def explain_unmeasured(scores: ModelScores | None) -> str:
-    """Why the row `model` has no numbers."""
+    """Say why the model's threshold was not measured."""
     if scores is None:
         return "a run without attackers accepts no model"
     return "the scenario has no test score" if scores.seeds else "no attack had finished"
@@ -48,7 +48,7 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     for drop in scores.drops:
         yield f"with {len(drop.hospitals)}", _describe_cost(drop, scores)
         yield from (("", line) for line in _describe_details(drop, scores))
-    if not scores.drops:  # release 0.3.0 stored only the mean scores
+    if not scores.drops:  # a stored result may have only the mean scores
         for count in sorted({count for each in scores.attacked.values() for count in each}):
             least = min(each[count] for each in scores.attacked.values() if count in each)
             yield f"with {count}", f"test score {percent_of_one(least)} under the worst attack"
@@ -80,7 +80,7 @@ def explain_silence(scores: ModelScores) -> Iterator[tuple[str, str]]:
 
 
 def describe_global_set(scores: ModelScores) -> Iterator[str]:
-    """Yield the size of G, on which the vote and most defences rest."""
+    """Yield the size of the shared validation set G, on which the vote and most defences rest."""
     if scores.global_patients is not None:
         patients = f"{scores.global_patients:,} patients"
         yield f"the shared validation set G has {patients}, and a smaller G may pass more poison"
@@ -131,7 +131,7 @@ def group_attackers(drop: ScoreDrop) -> dict[str, list[str]]:
 
 
 def describe_attack(drop: ScoreDrop) -> str:
-    """Who does what: ``scaled updates by hospital-1 and flipped labels by hospital-2``."""
+    """Name each attack with its hospitals, such as ``scaled updates by hospital-1``."""
     teams = group_attackers(drop)
     if drop.by_size:
         attacks = join_names([word_attack(label) for label in teams])
@@ -219,11 +219,11 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         yield "others", f"for other {whom}, {subject} {intervals}; more patients narrow this"
     yield from (("G", line) for line in describe_global_set(scores))
 
-    # The frequency at which all seeds together still miss a ruin with `_MISS_CHANCE`.
+    # The frequency at which all seeds together still miss a failure with `_MISS_PROBABILITY`.
     tolerated = [drop for drop in drops if drop.searched and drop.value <= scores.margin]
     if tolerated:
         seed_count = min(drop.seeds or scores.seeds for drop in tolerated)
-        share = percent_of_one(1 - _MISS_CHANCE ** (1 / seed_count), 0)
+        share = percent_of_one(1 - _MISS_PROBABILITY ** (1 / seed_count), 0)
         seeds = plural(seed_count, "seed")
         yield "rare", f"{seeds} may miss an attack that ruins fewer than {share} of the runs"
 

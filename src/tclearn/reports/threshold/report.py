@@ -1,4 +1,4 @@
-"""The page of `tclearn threshold`, and the files in its folder from which it is drawn again."""
+"""The HTML report of `tclearn threshold`, and the result files from which it is drawn."""
 
 import json
 from collections.abc import Iterator
@@ -57,9 +57,10 @@ from .votes import chart_votes, tabulate_counts
 
 
 def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
-    """Write the result, its picture and its page into its folder; return the last two by name.
+    """Write the result, its picture and its HTML report; return the paths of the last two.
 
-    They are None if this process cannot draw: the result is too dear to be lost for that.
+    Those paths are None if this process cannot draw charts. The result is written anyway, because
+    it is expensive to compute.
     """
     directory = ResultDirectory(result.path)
     stated = json.dumps({**result.to_json(), "advice": advise(result)}, indent=2)
@@ -225,7 +226,7 @@ def _label_measurement(facts: ToleranceFacts) -> str:
 
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
-    """The answer; it is favourable only if all holds below one third, without a serious harm."""
+    """Return the headline: good only if all holds below one third, without a serious harm."""
     rows = facts.thresholds
     size = facts.hospitals
     answer = capitalise(state_answer(rows, size, facts.scores))

@@ -270,5 +270,5 @@ def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:
 
 
 def _count_members(tolerance: Tolerance, hospital_count: int) -> int | None:
-    """The hospitals among which a row was measured; None if an earlier release did not store it."""
+    """The number of hospitals among which a row was measured; None if it was not recorded."""
     return tolerance.member_count if tolerance.members else hospital_count

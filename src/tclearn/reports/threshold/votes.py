@@ -32,7 +32,7 @@ def tabulate_counts(votes: RealVotes) -> Table:
 
 
 def chart_votes(votes: RealVotes, hospital_count: int) -> LineChart:
-    """Each share against the share of liars."""
+    """Chart the shares of lost and adopted models against the share of attackers."""
     lines = []
     for number, (name, shares) in enumerate(_name_series(votes).items()):
         points = [share for share in shares if share.models]

@@ -1,4 +1,4 @@
-"""Rows of cells that either failed or held, in panels that flow like words."""
+"""Draws a grid of cells that failed or held, in panels that wrap onto further rows."""
 
 from collections.abc import Iterator, Sequence
 from math import ceil

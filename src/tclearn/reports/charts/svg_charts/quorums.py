@@ -156,9 +156,9 @@ def _symbol(kind: NodeKind) -> Markup:
 
 
 def _draw_arrow(length: int, degrees: int) -> Markup:
-    way = f"M0,0H{length}m-6,-4l6,4l-6,4"
-    turn = f"rotate({degrees})"
-    return tag("path", d=way, transform=turn, fill="none", stroke=colour_of("neutral"))
+    path_data = f"M0,0H{length}m-6,-4l6,4l-6,4"
+    rotation = f"rotate({degrees})"
+    return tag("path", d=path_data, transform=rotation, fill="none", stroke=colour_of("neutral"))
 
 
 def _arrange(blocks: Sequence[_Block], width: float, gap: float) -> _Block:

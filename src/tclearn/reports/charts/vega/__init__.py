@@ -1,4 +1,4 @@
-"""Charts as specifications of Vega-Lite, the same for a page and for a paper.
+"""Charts as Vega-Lite specifications, the same for HTML reports and for papers.
 
 A specification is plain data: https://vega.github.io/vega-lite/docs/. Colours are those of the
 light palette; `drawing` replaces them in a page, which also has a dark one.

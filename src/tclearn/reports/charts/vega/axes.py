@@ -83,7 +83,7 @@ def wrap_text(text: str, width_px: int) -> list[str]:
 
 
 def estimate_plot_px(width_px: int, names: Sequence[Place]) -> int:
-    """The width that a vertical axis of names leaves of a chart."""
+    """Estimate the width that remains for the plot next to a vertical axis of names."""
     labels_px = 8 * max((len(str(name)) for name in names), default=0)
     return width_px - 30 - min(labels_px, LABEL_WIDTH_MAX)
 

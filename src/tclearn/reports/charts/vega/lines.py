@@ -21,17 +21,19 @@ def line_chart(
     layers = [*_bands(chart), *_reference(chart, height_px)]
     layers += chain.from_iterable(map(_intervals, chart.lines))
     for number, line in enumerate(chart.lines):
-        covers = (each for each in chart.lines[number + 1 :] if each.look != "theory")
-        above = sum((each.x, each.y) == (line.x, line.y) for each in covers)
-        layers += _line_layers(line, named, 1 + above, height_px)
+        later_lines = (each for each in chart.lines[number + 1 :] if each.look != "theory")
+        covering_count = sum((each.x, each.y) == (line.x, line.y) for each in later_lines)
+        layers += _line_layers(line, named, 1 + covering_count, height_px)
     x = quantity(chart.x, chain.from_iterable(line.x for line in all_lines))
     y = quantity(chart.y, chain.from_iterable(line.y for line in all_lines))
     x["axis"]["grid"] = False
     return {"encoding": {"x": {"field": "x", **x}, "y": {"field": "y", **y}}, "layer": layers}
 
 
-def _line_layers(line: Line, named: Sequence[Line], breadth: int, height_px: int) -> list[Spec]:
-    """Return the layers of a line; one that equal lines cover is wider, so it stays visible."""
+def _line_layers(
+    line: Line, named: Sequence[Line], width_factor: int, height_px: int
+) -> list[Spec]:
+    """Return the layers of a line. If identical lines cover it, it is wider to stay visible."""
     values = [
         {"x": x, "y": y, "name": line.name, "note": note}
         for x, y, note in zip(line.x, line.y, line.notes or [""] * len(line.x), strict=True)
@@ -43,7 +45,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int, height_px: int
 
     layers: list[Spec] = []
     if line.look != "points":
-        mark: Spec = {"type": "line", "strokeWidth": 4 * breadth - 2, "aria": False}
+        mark: Spec = {"type": "line", "strokeWidth": 4 * width_factor - 2, "aria": False}
         if line.look == "theory":
             mark |= {"strokeDash": [6, 4], "strokeWidth": 1.5}
         if line.look == "steps":
@@ -60,7 +62,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int, height_px: int
             "type": "point",
             "filled": True,
             "opacity": 1,
-            "size": 60 * max(line.size, 2 * breadth - 1) * height_px / HEIGHT_PX,
+            "size": 60 * max(line.size, 2 * width_factor - 1) * height_px / HEIGHT_PX,
         }
         layers.append({"mark": mark, "encoding": encoding})
     return [{"data": {"values": values}, **layer} for layer in layers]
