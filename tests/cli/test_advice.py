@@ -155,3 +155,31 @@ def test_an_incomplete_audit_lists_its_causes_apart_from_its_usual_limits(tmp_pa
     assert "no end block after block 4" in causes
     assert "no end block" not in limits
     assert "anchor" not in causes
+
+
+UNDECLARED = [
+    *SMALL,
+    "hospitals=7",
+    "model=logistic",
+    "training.scheme=fedavg",
+    "expect.learning=held",
+    "faults=[{kind: poison, hospital: [5, 6], attack: sign-flip, factor: 50}]",
+    "combination.rules=[multi-krum]",
+]
+
+
+@pytest.mark.parametrize("vote", [[], ["validation=none"]], ids=["rejected", "accepted"])
+def test_undeclared_poisoners_are_the_first_advice(tmp_path, vote):
+    failed = run(tmp_path, "quickstart", UNDECLARED + vote, "--json")
+    settings = one_object(failed.stdout)["advice"][0]["settings"]
+    assert settings == ["combination.declared_faulty=2"]
+    assert run(tmp_path, "quickstart", UNDECLARED + vote + settings).returncode == 0
+
+
+def test_no_declared_faulty_is_advised_that_the_rule_would_refuse(tmp_path):
+    edits = [*UNDECLARED, "combination.rules=[bulyan]", "validation=none"]
+    edits += ["faults=[{kind: poison, hospital: [5, 6], attack: a-little}]"]
+    failed = run(tmp_path, "quickstart", edits, "--json")
+    first = one_object(failed.stdout)["advice"][0]
+    assert "cannot tolerate" in first["why"]
+    assert first["settings"] == []

@@ -29,6 +29,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import DURATION_MAX_US, format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.aggregation.tolerance import list_tolerances
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries.fault_model import find_lost_keys, lying_hospitals
@@ -39,6 +40,7 @@ from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.engine.timeouts import list_outage_ends
 from tclearn.simulation.runs.measurements.timeout_advice import suggest_timeouts
 from tclearn.simulation.runs.reading.results import RunResult, find_chain
+from tclearn.simulation.runs.stored.deciding import count_excess_poisoners
 from tclearn.simulation.runs.stored.sentences import Obstacle, read_obstacle
 from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 
@@ -354,6 +356,8 @@ def _explain_accepted_poison(run: RunResult) -> list[Advice]:
 
     if excess := _state_excess(run):
         return excess
+    if undeclared := [*_undeclared_poisoners(run)]:
+        return undeclared
     if any(map(_accepts_poison, find_acted_faults(run).values())):
         return [*_averaged_poison(run), *_explain_by_faults(run)]
 
@@ -448,7 +452,7 @@ def _explain_rejections(run: RunResult, accounts: Accounts, loss: LossAccount) -
     byzantine = _find_byzantine(accounts)
     if not byzantine.issuperset(loss.hospitals):  # no tolerance changes the verdict of a liar
         is_tolerated = find_excess(run) is None
-        if is_tolerated and (averaged := [*_averaged_poison(run)]):
+        if is_tolerated and (averaged := [*_undeclared_poisoners(run)] or [*_averaged_poison(run)]):
             return averaged
         if loss.cause is Cause.REJECTED and _rejects_only_poison(run):
             return [Advice(f"{symptom}; every rejected model was poisoned", ())]
@@ -479,6 +483,25 @@ def _rejects_only_poison(run: RunResult) -> bool:
     tables = read_tables(run.path)
     rejected = {row["height"] for row in tables.rounds if row.get("cause") == Cause.REJECTED}
     return bool(rejected) and rejected <= tables.find_poisoned_blocks(RecordType.REJECTED).keys()
+
+
+def _undeclared_poisoners(run: RunResult) -> Iterator[Advice]:
+    """Yield advice if a rule got more poisoned updates in a round than it was told to expect."""
+    scenario, section = run.scenario, run.scenario.combination
+    if section is None:
+        return
+    combined = (row for row in read_tables(run.path).updates if row["fate"] != "left-out")
+    count = count_excess_poisoners(scenario, (row["slot"] for row in combined if row["poisoned"]))
+    if not count:
+        return
+
+    why = f"the aggregation got {count} poisoned updates in a round, which is more than it expects"
+    total = scenario.training.sample_size(len(scenario.hospitals))
+    tolerances = list_tolerances(section.rules, total, count, section.arguments)
+    if 2 * count < total and all(each.faulty == count for each in tolerances):
+        yield Advice(why, (f"combination.declared_faulty={count}",))
+    else:
+        yield Advice(f"{why}; its rules cannot tolerate so many among {total}", ())
 
 
 def _averaged_poison(run: RunResult) -> Iterator[Advice]:

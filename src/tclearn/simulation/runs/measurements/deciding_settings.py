@@ -4,18 +4,16 @@ Runs print each finding with its figures. Studies store its key with each replic
 line for all the cells that it concerns.
 """
 
-from collections import Counter
 from statistics import fmean, harmonic_mean
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.aggregation.tolerance import uses_faulty
 from tclearn.fl.data import Cohort
 from tclearn.formatting.humanize import plural
 
 from ...coalition.learning.training.update_log import UpdateOutcome
 from ...coalition.outcome import Outcome
-from ..stored.deciding import Deciding
+from ..stored.deciding import Deciding, count_excess_poisoners
 from .rejected_rounds import count_candidates, is_voted_down
 
 _EFFECTIVE_SHARE_MIN: Final = 0.5
@@ -37,11 +35,9 @@ def find_deciding_settings(
 def _describe_poisoners(scenario: Scenario, outcome: Outcome) -> str:
     """Say if a rule got more poisoned updates in one round than it was told to expect."""
     section = scenario.combination
-    if section is None or not any(map(uses_faulty, section.rules)):
-        return ""
     combined = (row for row in outcome.updates if row.fate is not UpdateOutcome.LEFT_OUT)
-    count = max(Counter(row.slot for row in combined if row.origin.poisoned).values(), default=0)
-    if count <= section.declared_faulty:
+    count = count_excess_poisoners(scenario, (row.slot for row in combined if row.origin.poisoned))
+    if section is None or not count:
         return ""
     poisoners = plural(count, "hospital")
     return f"{poisoners} sent poison, but combination.declared_faulty is {section.declared_faulty}"

@@ -1,6 +1,11 @@
 """The ways in which a setting can decide a result, by the names that a study's rows store."""
 
+from collections import Counter
+from collections.abc import Iterable
 from enum import StrEnum
+
+from tclearn.config.scenario import Scenario
+from tclearn.fl.aggregation.tolerance import uses_faulty
 
 
 class Deciding(StrEnum):
@@ -12,3 +17,16 @@ class Deciding(StrEnum):
     """A defence gives equal weights to hospitals of very different sizes."""
     REJECTIONS = "rejections"
     """The checks of `validation` reject most models."""
+
+
+def count_excess_poisoners(scenario: Scenario, poisoned_slots: Iterable[int]) -> int:
+    """The most poisoners of one round if they outnumber the f that a rule uses, and otherwise 0.
+
+    Args:
+        poisoned_slots: The slot of each poisoned update that reached the aggregation.
+    """
+    section = scenario.combination
+    if section is None or not any(map(uses_faulty, section.rules)):
+        return 0
+    count = max(Counter(poisoned_slots).values(), default=0)
+    return count if count > section.declared_faulty else 0
