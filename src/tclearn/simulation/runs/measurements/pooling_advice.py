@@ -64,9 +64,12 @@ def advise(
     # More rounds do not win back what averaging loses, so only the control's own progress counts.
     if longer_ppm - max(control_ppm, joint_ppm) >= half_gap_ppm:
         return f"training ends too early, since {control}: try --set rounds={rounds}"
+    leads = " and tunes its weight decay"
+    if scenario.data.local_fraction_ppm:
+        leads = ", tunes its weight decay and also trains on L"
     return (
         f"no setting is known to close the gap, since {control}; the pooled model is fitted "
-        "exactly, tunes its weight decay and also trains on L"
+        f"exactly{leads}"
     )
 
 
@@ -114,10 +117,12 @@ def _list_suspects(scenario: Scenario, coalition: Coalition) -> str:
     """Name the settings that may be to blame in a run without a control."""
     if scenario.privacy is not None:
         return "the likely cause is the coalition's settings, such as the noise of privacy"
-    defence = "" if scenario.selection is None else "selection, "
-    weights = "the equal weights, " if describe_equal_weights(scenario, coalition.cohort) else ""
-    return (
-        f"no remedy was measured for such a run; possible causes are {weights}too few rounds, "
-        f"training.learning_rate, client drift between non-IID sites, {defence}and that "
-        "pooling also trains on L"
-    )
+    causes = ["the equal weights"] if describe_equal_weights(scenario, coalition.cohort) else []
+    causes += ["too few rounds", "training.learning_rate", "client drift between non-IID sites"]
+    if scenario.selection is not None:
+        causes.append("selection")
+    if scenario.data.local_fraction_ppm:
+        causes.append("that pooling also trains on L")
+    *others, last = causes
+    listed = f"{', '.join(others)}, and {last}"
+    return f"no remedy was measured for such a run; possible causes are {listed}"
