@@ -1,4 +1,4 @@
-"""tclearn for notebooks and scripts, and the entry of the command.
+"""The Python API of tclearn, for notebooks and scripts, and the entry point of the command.
 
     import tclearn
 

@@ -2,10 +2,10 @@
 
     class Adversary:
         def __init__(self, coalition): ...      # whom it may corrupt, and how many at once
-        def step(self, event): ...              # takes an event in, returns its moves
+        def step(self, event): ...              # handles an event, returns the moves to make
 
 Events are `Start`, `Corrupted`, `Heard`, `Speaks` and `Woken`; moves are `Corrupt`, `Release`,
-`Send` and `Wake`. A lie without a memory is a function: ``lie(message, receiver, values)``.
+`Send` and `Wake`. A stateless attack is just a function: ``lie(message, receiver, values)``.
 docs/reference/protocols.md is the guide, and examples/adversary.py an example.
 """
 

@@ -1,7 +1,7 @@
 """The base exception: every error that a user, a file or a disk can cause is an `Error`.
 
-A lack of memory is a `MemoryError` instead. It says nothing about the input, so no handler of an
-`Error` may turn it into a verdict or a finding.
+Running out of memory raises `MemoryError` instead. That says nothing about the input, so code that
+catches `Error` must not mistake it for a rejected model or an audit finding.
 """
 
 import re
@@ -12,7 +12,7 @@ OUT_OF_MEMORY: Final = (
 )
 
 _FAILED_ALLOCATION: Final = re.compile(r"DefaultCPUAllocator: |std::bad_alloc|\w out of memory")
-"""The `RuntimeError`s of torch: of its allocator, of C++, and of a GPU."""
+"""Matches torch's `RuntimeError`s for a failed allocation: on the CPU, in C++, or on a GPU."""
 
 
 class Error(Exception):

@@ -9,17 +9,17 @@ class ExitStatus(IntEnum):
     OK = 0
     """The result is as expected, valid, equal or found."""
     FAILED = 1
-    """The result is shown not to be so."""
+    """The result is definitely negative: not as expected, invalid, different or not found."""
     USAGE = 2
     """An error of usage, input or output."""
     UNDECIDED = 3
     """The work is incomplete, or does not settle the question."""
     BUG = 70
-    """A fault of tclearn (EX_SOFTWARE); distinct from every verdict."""
+    """A bug in tclearn (EX_SOFTWARE), kept distinct from the statuses that report a result."""
 
 
 def choose_status(*, has_failed: bool, is_decided: bool = True) -> ExitStatus:
-    """Return the status of a result. One failure settles it, whatever else is still open."""
+    """Return the exit status of a result. A failure takes precedence over being undecided."""
     if has_failed:
         return ExitStatus.FAILED
     if not is_decided:

@@ -2,7 +2,7 @@
 
     class Protocol:
         def __init__(self, me): ...     # which hospital it is, and whom it trusts: `Me`
-        def step(self, event): ...      # takes an input in, returns what is to be done
+        def step(self, event): ...      # handles an input, returns the outputs
 
 Inputs are `Begin`, `Justified`, `Receive`, `TimerExpired` and, after a crash, `Recall`. Outputs are
 ``say(Message(…))``, `Persist`, `Externalize`, `SetTimer`, `CancelTimer` and `Reject`. `always` and
@@ -52,7 +52,7 @@ __all__ = [
 
 
 def _line() -> int:
-    """The line of the user's file that makes an output, for messages about it."""
+    """Return the line in the user's file that creates an output, for use in error messages."""
     return sys._getframe(2).f_lineno
 
 

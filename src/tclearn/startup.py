@@ -17,18 +17,18 @@ def _check_links() -> None:
     """Report a checkout whose symbolic links are missing, or were written as plain files."""
     if Path(__file__).with_name("ledger").is_dir():
         return
-    sentence = (
+    message = (
         f"{Path(__file__).parent} has lost its symbolic links; `make demo` restores them, and "
         "`pip install .` needs none"
     )
     if Path(sys.argv[0]).name in ("tclearn", "-m"):  # the command prints no traceback
-        sys.stderr.write(f"tclearn: {sentence}\n")
+        sys.stderr.write(f"tclearn: {message}\n")
         sys.exit(2)
-    raise ImportError(sentence, name=__package__)
+    raise ImportError(message, name=__package__)
 
 
 def _preset_kernels() -> None:
-    """Pin MKL before anything loads numpy."""
+    """Fix MKL's choice of numerical kernels, for reproducibility, before anything loads numpy."""
     from tclearn.fl.training import mkl  # needs the links
 
     mkl.preset()

@@ -1,4 +1,4 @@
-"""Audits, comparisons and analyses of quorums that print themselves."""
+"""Implements the API functions that analyse runs or quorums, and makes their results printable."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import fields, replace
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from tclearn.studies.results import StudyResults
 
 FINDINGS_MAX = 10
-"""The most findings of an audit that are printed; the report has all."""
+"""The maximum number of audit findings that are printed; the report object keeps them all."""
 
 _Kind = TypeVar("_Kind")
 
@@ -51,7 +51,7 @@ class PrintedAudit(Displayable, AuditReport):
         return self.exit_status == 0
 
     def parts(self) -> Iterable[Part]:
-        """The judgement, the findings, and what was not ruled out."""
+        """Return the audit result, the findings, and what the audit could not rule out."""
         rows = [("finding", str(each)) for each in self.findings[:FINDINGS_MAX]]
         if len(self.findings) > FINDINGS_MAX:
             rows.append(("", f"and {len(self.findings) - FINDINGS_MAX} more findings"))
@@ -62,7 +62,7 @@ class PrintedAudit(Displayable, AuditReport):
 
 
 class PrintedReplay(Displayable, Replay):
-    """A run compared with its repetition."""
+    """The comparison of a run with its replay, in printable form."""
 
     def __bool__(self) -> bool:
         """Whether everything was compared, and is equal."""
@@ -92,7 +92,7 @@ class PrintedArchive(Displayable, PackedRun):
 
 
 class PrintedComparison(Displayable, Comparison):
-    """Runs side by side."""
+    """A comparison of runs, in printable form."""
 
     def parts(self) -> Iterable[Part]:
         """Return what ``tclearn compare`` prints."""
@@ -135,7 +135,7 @@ def audit_directory(
 
 
 def replay_directory(run: "RunResult | str | Path", data: str | Path | None) -> PrintedReplay:
-    """Repeat a run, and compare all that it has stored."""
+    """Replay a run, and compare the result with everything that the run stored."""
     loaded = load_run(_path_of(run))  # which refuses other folders, and unpacks an archive
     return convert(PrintedReplay, replay(loaded.path, lambda *_: None, data=_optional_path(data)))
 
@@ -147,7 +147,7 @@ def report_directory(
     figures: str | Path | None,
     form: "FigureFormat",
 ) -> Path:
-    """Write the page of a result, and return its path."""
+    """Write the HTML report of a result, and return its path."""
     from tclearn.reports.writing import write_result_page
 
     with Unpacked() as unpacked:
@@ -202,5 +202,5 @@ def analyse_quorums(
 
 
 def convert(kind: type[_Kind], result: Any) -> _Kind:
-    """The same values as another class."""
+    """Copy the fields of a dataclass instance into a new instance of `kind`."""
     return kind(**{each.name: getattr(result, each.name) for each in fields(result)})

@@ -1,6 +1,6 @@
 """The types in the signatures of the public functions, each imported on first use.
 
-So `typing.get_type_hints` resolves them, although `import tclearn` loads none.
+This lets `typing.get_type_hints` resolve them, although `import tclearn` loads none of them.
 """
 
 from importlib import import_module

@@ -44,34 +44,34 @@ def run_from_source(
     roles: Mapping[str, str | None] = MappingProxyType({}),
     workers: int | None = None,
 ) -> RunResult:
-    """Run a scenario in a free folder. `tclearn.run` describes the arguments.
+    """Run a scenario in an unused folder. `tclearn.run` describes the arguments.
 
     Raises:
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     engine = EngineChoice(workers=workers)
     name = _read_name(source, "scenario")
-    with _claim(out, default_path(RUNS_FOLDER, name), has_frame=data is not None) as place:
-        document = read_python_source(source, "scenario", place)
-        if out is not None and place != out:
+    with _reserve_folder(out, default_path(RUNS_FOLDER, name), has_frame=data is not None) as folder:
+        document = read_python_source(source, "scenario", folder)
+        if out is not None and folder != out:
             write_stderr(
-                f"{quote_word(str(out))} already exists; this run is in {quote_word(str(place))}"
+                f"{quote_word(str(out))} already exists; this run is in {quote_word(str(folder))}"
             )
-        chosen = with_seed(to_cli_settings(settings, place), seed)
-        with _discarding_unused_frame(place, data):
-            scenario, notes, remarks = _load_scenario(document, chosen, data, roles, place)
+        overrides = with_seed(to_cli_settings(settings, folder), seed)
+        with _discarding_unused_frame(folder, data):
+            scenario, notes, frame_warnings = _load_scenario(document, overrides, data, roles, folder)
             with document.locating():
-                for warning in dict.fromkeys((*scenario_warnings(scenario), *remarks)):
+                for warning in dict.fromkeys((*scenario_warnings(scenario), *frame_warnings)):
                     write_stderr(warning)
             repeat = None
             if data is None and is_named(source):
                 repeat = command_line(
-                    strip_directories(repeat_command(str(source), scenario, chosen))
+                    strip_directories(repeat_command(str(source), scenario, overrides))
                 )
             with document.locating():
                 result = run(
                     scenario,
-                    place,
+                    folder,
                     stopping=_catch_signals,
                     repeat=repeat,
                     notes=notes,
@@ -109,32 +109,32 @@ def run_study_from_source(
     from .study import present_study
 
     options: dict[str, object] = {"workers": workers}
-    if isinstance(scheduler, str | Path):  # no command can name a client
+    if isinstance(scheduler, str | Path):  # a Dask client has no command-line form
         options |= {"engine": "dask", "scheduler": scheduler}
     default = default_path(STUDIES_FOLDER, _read_name(source, "study"))
-    with nullcontext(out) if out else _claim(None, default) as place:
-        document = read_python_source(source, "study", place)
-        overrides = to_cli_settings(settings, place)
+    with nullcontext(out) if out else _reserve_folder(None, default) as folder:
+        document = read_python_source(source, "study", folder)
+        overrides = to_cli_settings(settings, folder)
         if data is None:
             _warn_of_unused_roles(roles)
             planned = plan_document(document, with_seed(overrides, seed))
         else:
             from .study_frame import plan_on_frame
 
-            with _discarding_unused_frame(place, data):
-                planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, place)
+            with _discarding_unused_frame(folder, data):
+                planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, folder)
         if data is None and is_named(source):
             repeat = study_command(str(source), overrides, seed, **options)
         else:
-            repeat = study_command(str(place / STUDY_FILE), (), None, **options)
+            repeat = study_command(str(folder / STUDY_FILE), (), None, **options)
         for note in planned.notes:
             write_stderr(note)
         try:
             with stop_on_signal("stopping; finished work is saved") as stop:
                 results = run_study(
                     planned,
-                    place,
-                    resume=_is_taken(place),
+                    folder,
+                    resume=_is_occupied(folder),
                     quick=quick,
                     engine="local" if scheduler is None else "dask",
                     workers=workers,
@@ -143,7 +143,7 @@ def run_study_from_source(
                     repeat=repeat,
                 )
         except StudyInterruptedError:
-            write_stderr(f"to resume, call study() again with out={str(place)!r}")
+            write_stderr(f"to resume, call study() again with out={str(folder)!r}")
             signal.raise_signal(stop.signal() or signal.SIGINT)
             raise
     return present_study(results)
@@ -162,26 +162,26 @@ def measure_tolerance_of_source(
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
 ) -> "FaultTolerance":
-    """Measure a scenario in a free folder. `tclearn.threshold` describes the arguments."""
+    """Measure a scenario's fault thresholds. `tclearn.threshold` describes the arguments."""
     from tclearn.studies.running import STUDIES_FOLDER, StudyInterruptedError
     from tclearn.studies.threshold.measuring import measure_tolerance
 
     from .tolerance import present_tolerance
 
     name = _read_name(source, "scenario")
-    with _claim(out, STUDIES_FOLDER / f"{name}-threshold") as place:
-        document = read_python_source(source, "scenario", place)
-        overrides = with_seed(to_cli_settings(settings, place), seed)
-        with _discarding_unused_frame(place, data):
-            scenario, notes, remarks = _load_scenario(document, overrides, data, roles, place)
-        for remark in remarks:
-            write_stderr(remark)
+    with _reserve_folder(out, STUDIES_FOLDER / f"{name}-threshold") as folder:
+        document = read_python_source(source, "scenario", folder)
+        overrides = with_seed(to_cli_settings(settings, folder), seed)
+        with _discarding_unused_frame(folder, data):
+            scenario, notes, frame_warnings = _load_scenario(document, overrides, data, roles, folder)
+        for warning in frame_warnings:
+            write_stderr(warning)
         try:
             with (
                 _catch_signals() as stop,
                 measure_tolerance(
                     scenario,
-                    place,
+                    folder,
                     margin=margin,
                     seeds=seeds,
                     quick=quick,
@@ -205,9 +205,10 @@ def _load_scenario(
     settings: Sequence[str],
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
-    place: Path,
+    folder: Path,
 ) -> tuple[Scenario, tuple[str, ...], list[str]]:
-    """Return a scenario, its announced notes, and the remarks on a frame that replaces its data."""
+    """Return the scenario, the notes already printed about it, and warnings about the data
+    frame."""
     if data is None:
         _warn_of_unused_roles(roles)
         scenario = scenario_from(document, settings)
@@ -216,40 +217,43 @@ def _load_scenario(
     from tclearn.loading.frame_check import review_frame
     from tclearn.simulation.runs.writing.dataframe_input import use_frame
 
-    scenario = scenario_from(document, use_frame(document, data, place, roles, settings))
+    scenario = scenario_from(document, use_frame(document, data, folder, roles, settings))
     notes = announce_notes(document, scenario, write_stderr)
     with document.locating():
-        scenario, remarks = review_frame(scenario)
-    return scenario, notes, remarks
+        scenario, frame_warnings = review_frame(scenario)
+    return scenario, notes, frame_warnings
 
 
 @contextmanager
-def _discarding_unused_frame(place: Path, frame: "DataFrame | None") -> Iterator[None]:
-    """Remove the new copy of a frame if an error comes before any result needs it."""
+def _discarding_unused_frame(folder: Path, frame: "DataFrame | None") -> Iterator[None]:
+    """Delete the saved copy of a data frame if an error occurs before any result is written."""
     if frame is None:
         yield
         return
     from tclearn.simulation.runs.writing.dataframe_input import iter_frame_files  # loads pandas
 
-    new_file = next(file for file in iter_frame_files(place) if not os.path.lexists(file))
+    new_file = next(file for file in iter_frame_files(folder) if not os.path.lexists(file))
     try:
         yield
     except BaseException:
         with suppress(OSError):
-            if not _is_taken(place):
+            if not _is_occupied(folder):
                 new_file.unlink()
         raise
 
 
 def _warn_of_unused_roles(roles: Mapping[str, str | None]) -> None:
-    """Without a frame, the results could pass for those of another outcome or other sites."""
+    """Warn that `label`, `site` and `patient` are ignored without a data frame.
+
+    The caller might otherwise believe that the results are for those columns.
+    """
     for role, column in roles.items():
         if column is not None:
             write_stderr(f"'{role}' is ignored without a frame; give 'data', or set data.{role}")
 
 
 def _read_name(source: Source, kind: Kind) -> str:
-    """The name of the folder for a source's results, beside which code in a mapping is saved."""
+    """Return the name of the scenario or study, which names the default folder of its results."""
     tree = source if isinstance(source, Mapping) else read_python_source(source, kind).tree
     name = str(tree.get(kind))
     return name if re.match(NAME_PATTERN, name) else UNNAMED
@@ -260,25 +264,26 @@ def _catch_signals() -> AbstractContextManager[Stop]:
 
 
 @contextmanager
-def _claim(out: Path | None, default: Path, *, has_frame: bool = False) -> Iterator[Path]:
-    """Create a folder, so that no other call takes it. One that stays empty is removed again."""
+def _reserve_folder(out: Path | None, default: Path, *, has_frame: bool = False) -> Iterator[Path]:
+    """Create and yield an output folder, so that no other call uses it; remove it if it stays
+    empty."""
 
     def has_other_frame(path: Path) -> bool:
         return has_frame and os.path.lexists(f"{path}.csv")
 
-    if out is not None and out.is_dir() and not (_is_taken(out) or has_other_frame(out)):
+    if out is not None and out.is_dir() and not (_is_occupied(out) or has_other_frame(out)):
         yield out  # the caller has made it
         return
     wanted = out or default
     new_parents = [parent for parent in wanted.parents if not os.path.lexists(parent)]
-    place = ResultDirectory.next_free(wanted, has_other_frame).path
+    folder_path = ResultDirectory.next_free(wanted, has_other_frame).path
     try:
-        yield place
+        yield folder_path
     finally:
         with suppress(OSError):  # it is not empty
-            for folder in (place, *new_parents):
+            for folder in (folder_path, *new_parents):
                 folder.rmdir()
 
 
-def _is_taken(path: Path) -> bool:
+def _is_occupied(path: Path) -> bool:
     return any(path.iterdir()) if path.is_dir() else path.exists()

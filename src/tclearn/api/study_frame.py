@@ -26,26 +26,26 @@ def plan_on_frame(
     roles: Mapping[str, str | None],
     place: Path,
 ) -> StudyPlan:
-    """Store a frame beside the folder `place`, and plan a study in which all cells learn from it.
+    """Save a data frame next to the folder `place`, and plan a study whose cells all train on it.
 
     Raises:
         ScenarioError: The study is invalid, or does not fit the frame.
     """
     # As in a run, the caller's settings of data and hospitals overrule what the frame implies.
-    early = [setting for setting in settings if not _follows_frame(setting, document)]
-    late = [setting.removeprefix("scenario.") for setting in settings if setting not in early]
-    file = study_from(document, early, replaces_data=True)
+    settings_before_frame = [setting for setting in settings if not _follows_frame(setting, document)]
+    settings_after_frame = [setting.removeprefix("scenario.") for setting in settings if setting not in settings_before_frame]
+    file = study_from(document, settings_before_frame, replaces_data=True)
     _check_uses_frame(file)
     tree: dict[str, Any] = deepcopy(dict(file.scenario))
     scenario = Document(document.file, tree, folder=file.folder, notes=file.document.notes)
-    complete_document(scenario, use_frame(scenario, frame, place, roles, late))
+    complete_document(scenario, use_frame(scenario, frame, place, roles, settings_after_frame))
     study_plan = plan(replace(file, scenario=tree))
 
     # Only a checked scenario shows whether the frame marks a test set of its own.
     first = study_plan.families[0].task.scenario
-    reviewed, remarks = review_frame(first)
-    for remark in remarks:
-        write_stderr(remark)
+    reviewed, frame_warnings = review_frame(first)
+    for warning in frame_warnings:
+        write_stderr(warning)
     if reviewed.data.test == first.data.test:
         return study_plan
     tree["data"]["test"] = {column: list(values) for column, values in reviewed.data.test.items()}
@@ -60,7 +60,7 @@ def _follows_frame(setting: str, document: Document) -> bool:
 
 
 def _check_uses_frame(file: StudyFile) -> None:
-    """Refuse a study whose results would pass for those of the frame without being so."""
+    """Reject a study that would ignore the data frame, so that its results cannot mislead."""
     if file.study.fidelity == "protocol":
         raise StudyError(
             f"{file.document.file}: the fidelity 'protocol' trains no model, so it cannot use the "

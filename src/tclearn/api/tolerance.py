@@ -13,7 +13,7 @@ from .analyses import convert
 
 
 class PrintedTolerance(Displayable, FaultTolerance):
-    """The attackers that a scenario tolerates."""
+    """The numbers of attackers that a scenario tolerates, in printable form."""
 
     def parts(self, *, verbose: bool = False) -> Iterable[Part]:
         """Return what ``tclearn threshold`` prints, or prints with ``--verbose``."""
@@ -24,6 +24,6 @@ class PrintedTolerance(Displayable, FaultTolerance):
 
 
 def present_tolerance(result: FaultTolerance) -> PrintedTolerance:
-    """Write the page of a result, and return the result in a form that prints itself."""
+    """Write a result's files and HTML report, and return the result in printable form."""
     write_tolerance(result)
     return convert(PrintedTolerance, result)

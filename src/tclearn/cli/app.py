@@ -1,4 +1,4 @@
-"""The program with all its commands, in the order of the help."""
+"""The typer application with all commands registered."""
 
 from .commands import (
     audit,

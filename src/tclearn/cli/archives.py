@@ -1,4 +1,4 @@
-"""Lets commands read a run from an archive of ``tclearn pack``, without knowing of it."""
+"""Unpacks arguments that are ``tclearn pack`` archives, so that commands see only directories."""
 
 import inspect
 from collections.abc import Callable, Iterator, Mapping
@@ -13,26 +13,29 @@ from tclearn.osutil.unpacked import Unpacked, find_archive, restore_paths
 from .bar import progress_bar
 
 MAY_BE_PACKED: Final = object()
-"""Marks a parameter whose paths are only read, and may lead to or through an archive."""
+"""Marks a read-only path parameter that may name an archive, or a file inside one."""
 
 
 @contextmanager
 def open_archives(
     function: Callable[..., Output], options: Mapping[str, Any]
 ) -> Iterator[Callable[[], Output]]:
-    """Yield the call of a command. Its archives stay unpacked while the output is shown."""
+    """Unpack the archives among `options`, and yield a callable that runs the command.
+
+    The archives stay unpacked until the context exits, because the output may read them lazily.
+    """
     parameters = inspect.signature(function).parameters
-    opened = dict(options)
+    unpacked_options = dict(options)
     with Unpacked() as unpacked:
         for name, value in options.items():
             if value and MAY_BE_PACKED in getattr(parameters[name].annotation, "__metadata__", ()):
                 paths = [value] if isinstance(value, Path) else value
                 paths = [_open(unpacked, each) for each in paths]
-                opened[name] = paths[0] if isinstance(value, Path) else paths
-        if opened == options:
+                unpacked_options[name] = paths[0] if isinstance(value, Path) else paths
+        if unpacked_options == options:
             yield lambda: function(**options)
         else:
-            yield lambda: _name_archives(function(**opened))
+            yield lambda: _restore_output_paths(function(**unpacked_options))
 
 
 def _open(unpacked: Unpacked, path: Path) -> Path:
@@ -42,17 +45,17 @@ def _open(unpacked: Unpacked, path: Path) -> Path:
         return unpacked.open(path, lambda done, total: bar.step("unpacking", done, total))
 
 
-def _name_archives(output: Output) -> Output:
-    """Put the user's paths in the place of temporary ones."""
+def _restore_output_paths(output: Output) -> Output:
+    """Replace temporary paths in the output with the archive paths that the user gave."""
     parts, data = (map_text(part, restore_paths) for part in output.parts), output.data
     if data is None:
         return replace(output, parts=parts)
-    return replace(output, parts=parts, data=lambda: _restore(data() if callable(data) else data))
+    return replace(output, parts=parts, data=lambda: _restore_json_paths(data() if callable(data) else data))
 
 
-def _restore(value: object) -> object:
+def _restore_json_paths(value: object) -> object:
     if isinstance(value, dict):
-        return {_restore(key): _restore(each) for key, each in value.items()}
+        return {_restore_json_paths(key): _restore_json_paths(each) for key, each in value.items()}
     if isinstance(value, list | tuple):
-        return list(map(_restore, value))
+        return list(map(_restore_json_paths, value))
     return restore_paths(value) if isinstance(value, str) else value

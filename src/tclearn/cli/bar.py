@@ -26,34 +26,34 @@ from .output import console
 SILENCE_MAX_S: Final = 60
 """Without a terminal, the longest time between two progress lines."""
 _SPEED_PERIOD_S: Final = 86_400
-"""The steps behind the remaining time; rich's half minute may hold no round at all."""
+"""The window for estimating the remaining time; rich's default of 30 s may contain no round."""
 
 
 class Bar(Progress):
-    """The progress of running tasks."""
+    """A progress bar that prints occasional lines instead if there is no terminal."""
 
     def __init__(self, *columns: ProgressColumn, terminal: Console, hidden: bool) -> None:
-        moves = terminal.is_terminal and not hidden
+        is_animated = terminal.is_terminal and not hidden
         super().__init__(
             *columns,
             console=terminal,
             transient=True,
-            disable=not moves,
+            disable=not is_animated,
             speed_estimate_period=_SPEED_PERIOD_S,
             get_time=monotonic,
         )
         self._shows_remaining = any(isinstance(each, TimeRemainingColumn) for each in columns)
-        self._speaks = not moves and not hidden
-        self._spoke_s = monotonic()
+        self._prints_lines = not is_animated and not hidden
+        self._last_line_s = monotonic()
 
     def tell(self, line: Part) -> None:
         """Print a line or a table above the bar."""
-        if not self._shows_remaining:  # which no other line tells
-            self._spoke_s = monotonic()
+        if not self._shows_remaining:  # otherwise keep printing the remaining time
+            self._last_line_s = monotonic()
         write(self.console, line)
 
     def step(self, what: str, done: float = 0, total: float | None = None) -> None:
-        """Show the current step of work that has a single task."""
+        """Show the description and progress of the current step, on a bar with a single task."""
         if self.task_ids:
             self.update(self.task_ids[0], description=what, completed=done, total=total)
         else:
@@ -62,16 +62,16 @@ class Bar(Progress):
     def update(self, task_id: TaskID, **changes: Any) -> None:
         """Change a task as `rich.progress.Progress` does."""
         super().update(task_id, **changes)
-        self._speak(task_id)
+        self._print_line_if_due(task_id)
 
     def advance(self, task_id: TaskID, advance: float = 1) -> None:
         """Advance a task as `rich.progress.Progress` does."""
         super().advance(task_id, advance)
-        self._speak(task_id)
+        self._print_line_if_due(task_id)
 
-    def _speak(self, task_id: TaskID) -> None:
-        if self._speaks and monotonic() - self._spoke_s >= SILENCE_MAX_S:
-            self._spoke_s = monotonic()
+    def _print_line_if_due(self, task_id: TaskID) -> None:
+        if self._prints_lines and monotonic() - self._last_line_s >= SILENCE_MAX_S:
+            self._last_line_s = monotonic()
             task = next(task for task in self.tasks if task.id == task_id)
             done = "" if task.total is None else f", {task.percentage:.0f} %"
             left_s = task.time_remaining if self._shows_remaining else None
@@ -82,7 +82,7 @@ class Bar(Progress):
 def progress_bar(
     *, counted: bool = False, remaining: bool = False, on_stdout: bool = False, hidden: bool = False
 ) -> Bar:
-    """Return a context manager that shows tasks until it is left.
+    """Return a progress bar, which is visible while it is used as a context manager.
 
     Args:
         counted: Show "3/10" instead of a percentage.

@@ -23,16 +23,16 @@ from .output import reserve_stdout, show
 _Function = TypeVar("_Function", bound=Callable[..., Output])
 
 SENTENCE_MAX: Final = 200
-"""The most characters of a command's summary in the list; long ones take several lines."""
+"""The maximum length of a command's summary in the help, where it may wrap over lines."""
 _METAVARS: Final = {Path: "PATH", int: "N", str: "NAME"}
-"""By type, the word for an option's value if it has none; typer would show the Python type."""
+"""The default placeholder for an option's value, by type; typer would show the Python type."""
 
 
 class Commands(TyperGroup):
-    """Lists its commands with a whole sentence each; click would cut them off at the margin."""
+    """A command group whose help shows each summary in full; click would truncate them."""
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Write the list; that of the whole program is in groups."""
+        """Write the list of commands, grouped by topic in the top-level help."""
         names = self.list_commands(ctx)
         groups = COMMAND_GROUPS if ctx.parent is None else {"Commands": names}
         for title, members in groups.items():
@@ -56,14 +56,14 @@ class Commands(TyperGroup):
 class _Command(TyperCommand):
     def collect_usage_pieces(self, ctx: Any) -> list[str]:
         arguments = (param for param in self.params if param.param_type_name == "argument")
-        return ["[OPTIONS]", *map(_name_argument, arguments)]
+        return ["[OPTIONS]", *map(_format_argument, arguments)]
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
         sections: dict[str, list[tuple[str, str]]] = {"Arguments": [], "Options": []}
         for param in self.get_params(ctx):
             record = param.get_help_record(ctx)
             if record and param.param_type_name == "argument":
-                sections["Arguments"].append((_name_argument(param), record[1]))
+                sections["Arguments"].append((_format_argument(param), record[1]))
             elif record:
                 sections["Options"].append(record)
         for title, records in sections.items():
@@ -84,16 +84,16 @@ class _Command(TyperCommand):
             raise
 
 
-def _name_argument(argument: Any) -> str:
-    """Write an argument as manual pages do: `RUN`, `[RUN]` or `[RUN...]`."""
+def _format_argument(argument: Any) -> str:
+    """Format an argument as manual pages do: `RUN`, `[RUN]` or `[RUN...]`."""
     name: str = (argument.metavar or argument.name.upper()).strip("[].")
     if argument.nargs != 1:
         name += "..."
     return name if argument.required else f"[{name}]"
 
 
-def _name_value(parameter: inspect.Parameter) -> None:
-    """Give an option a word for its value, unless it has one."""
+def _set_default_metavar(parameter: inspect.Parameter) -> None:
+    """Give an option a placeholder for its value (a metavar), unless it has one."""
     match get_args(parameter.annotation):
         case value_type, OptionInfo(metavar=None) as option, *_:
             while inner_types := get_args(value_type):  # as of `list[Path] | None`
@@ -126,7 +126,7 @@ def command(
     Args:
         parent: The group of the command.
         examples: Command lines for the help, without the leading "tclearn".
-        name: By default that of the function.
+        name: The name of the command; by default the function's name.
         json: Add ``--json``, which prints `Output.data` instead of `Output.parts`.
         runs_code: Add ``--allow-code``.
     """
@@ -151,7 +151,7 @@ def command(
 
         parameters = [*inspect.signature(function).parameters.values(), *flags]
         for parameter in parameters:
-            _name_value(parameter)
+            _set_default_metavar(parameter)
         invoke.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # PEP 362
         parent.command(name, cls=_Command, epilog=epilog(*examples))(invoke)
         return function
@@ -166,7 +166,10 @@ def epilog(*examples: str) -> str:
 
 @contextmanager
 def _eof_is_a_bug() -> Iterator[None]:
-    """Keep typer from taking an `EOFError` for a closed prompt: its status 1 would be a verdict."""
+    """Report an `EOFError` as a bug.
+
+    Typer would treat it as a closed prompt and exit with status 1, which here means "invalid".
+    """
     try:
         yield
     except EOFError as error:

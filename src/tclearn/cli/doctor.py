@@ -1,4 +1,4 @@
-"""``tclearn doctor``: versions, signature providers, what is missing or broken, how to mend it."""
+"""``tclearn doctor``: reports versions, signature providers, and missing or broken packages."""
 
 import platform
 import re
@@ -36,16 +36,16 @@ PARTS: Final[Mapping[str, str]] = MappingProxyType(
 
 
 def examine(*, load: bool = True) -> Output:
-    """Report what is missing and, if every library is to be loaded, what is broken."""
+    """Report missing packages. With `load`, also import each one, and report those that fail."""
     needed = _packages()
     optional = {part: _packages(part) for part in PARTS}
-    everything = needed | {
+    all_versions = needed | {
         name: state for each in optional.values() for name, state in each.items()
     }
     signers = providers()
     signer, obstacle = _signer()
     broken = (
-        _find_broken_packages([name for name, state in everything.items() if state]) if load else {}
+        _find_broken_packages([name for name, state in all_versions.items() if state]) if load else {}
     )
     missing = sorted(name for name, state in needed.items() if state is None)
     # Only single features need these, so the rest of the program is ready without them.
@@ -81,15 +81,15 @@ def examine(*, load: bool = True) -> Output:
         parts += ["", f"install what is missing: {pip_install(*installable)}", *_hints(missing)]
     for part, packages in optional.items():
         if not packages.keys() <= needed.keys():
-            parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken, loaded=load)]
+            parts += ["", f"{part}, for {PARTS[part]}", _describe_optional_part(packages, broken, loaded=load)]
     for name, reason in broken.items():
-        again = pip_install("--force-reinstall", name)
-        parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
+        reinstall_command = pip_install("--force-reinstall", name)
+        parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {reinstall_command}"]
         parts += _hints([name])
     if address_limit is not None:
         parts += ["", unsure(address_limit)]
-    chosen = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
-    parts += ["", *_providers(signers), "", obstacle or chosen, ""]
+    provider_summary = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
+    parts += ["", *_providers(signers), "", obstacle or provider_summary, ""]
     verdict = "ready" if load else "installed; only versions were read, loading was not tested"
     return Output(
         [*parts, good(verdict) if healthy else bad("not ready")], data, 0 if healthy else 2
@@ -100,7 +100,7 @@ def _hints(names: Sequence[str]) -> list[str]:
     return [_TORCH_HINT] if "torch" in names else []
 
 
-def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:
+def _describe_optional_part(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:
     if missing := [name for name, state in packages.items() if state is None]:
         return unsure("  not installed"), f": {how_to_install(*missing)}"
     if broken.keys() & packages.keys():
@@ -145,7 +145,7 @@ def _find_broken_packages(names: Sequence[str]) -> dict[str, str]:
 
 
 def _packages(part: str | None = None) -> dict[str, str | None]:
-    """The packages that tclearn needs, or an optional part of it, with the installed versions."""
+    """Return the installed version, or None, of each package that tclearn or its `part` needs."""
     names = [] if part else ["tclearn"]
     for text in requires("tclearn") or []:
         wanted, _, condition = text.partition(";")
@@ -156,7 +156,7 @@ def _packages(part: str | None = None) -> dict[str, str | None]:
 
 
 def _signer() -> tuple[str | None, str]:
-    """Which library would sign a run here, or why none would."""
+    """Return the name of the library that would sign a run, or None and the reason why none can."""
     try:
         return choose(Algorithm.ML_DSA_65).name, ""
     except ProviderError as error:

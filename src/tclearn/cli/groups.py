@@ -1,4 +1,4 @@
-"""The groups and the order of commands in the help, and of the library in ``tclearn list``."""
+"""The grouping and order of commands in the help, and of scenarios and studies in the list."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -11,9 +11,9 @@ _OTHER_NAMES: Final[Mapping[str, str]] = {
     "verify": "To verify a run: tclearn audit RUN",
     "unpack": "Commands read an archive as it is, such as: tclearn audit RUN.tar.zst",
 }
-"""Hints for the commands of other tools, where the most similar name would mislead."""
+"""Hints for command names known from other tools, where "did you mean" would mislead."""
 _DATA_KEYS: Final = frozenset({"label", "site", "patient"})
-"""The roles of columns, which people type as options."""
+"""Keys of the `data` section that people often type as options, such as ``--label``."""
 
 
 def hint_for_command(words: Sequence[str]) -> str | None:
@@ -26,7 +26,7 @@ def hint_for_command(words: Sequence[str]) -> str | None:
 
 
 def hint_for_setting(words: Sequence[str], options: Sequence[str]) -> str | None:
-    """The ``--set`` for a scenario key that was typed as ``--rounds 5`` or as ``rounds=5``."""
+    """Suggest ``--set`` for a scenario key that was typed as ``--rounds 5`` or ``rounds=5``."""
     if "--set" not in options:
         return None
     keys = read_schema(SCENARIO_SCHEMA)["properties"]

@@ -1,7 +1,7 @@
-"""Libraries that are installed and cannot be loaded: for want of a shared library, for example.
+"""Detects installed libraries that fail to import, for example because a shared library is missing.
 
-That is a fault of the installation, not of the program and not of a ledger. Uses the standard
-library alone.
+Such a failure is an installation problem, and must not be reported as a bug or an invalid ledger.
+This module uses only the standard library.
 """
 
 import gc
@@ -52,31 +52,37 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "zstandard": "zstandard",
     }
 )
-"""What is loaded of each package that tclearn or a part of it needs, its compiled part included.
-liboqs-python is left out: it would build liboqs where that is missing; `crypto.keys.providers`
-looks after it."""
+"""The module to import to test each dependency, chosen so that its compiled code loads too.
+
+liboqs-python is left out, because importing it would build liboqs if that is missing.
+`crypto.keys.providers` checks it instead.
+"""
 
 REASON_MAX: Final = 200
-"""Characters of a library's own words that are shown."""
+"""The maximum number of characters shown of a library's error message."""
 
 _WITH_TORCH: Final = frozenset({"torch", "onnx", "onnxscript"})
-"""About half of the loading time. More processes would load shared dependencies repeatedly."""
+"""The modules imported in the same process as torch; they take about half of the total time.
 
-_MARK: Final = "tclearn: "
-"""Stands before our lines; libraries print what they like."""
+More than two processes would load shared dependencies repeatedly.
+"""
+
+_RESULT_PREFIX: Final = "tclearn: "
+"""The prefix that distinguishes the child process's results from what libraries print."""
 
 
 def explain_import_failure(error: BaseException) -> str | None:
-    """Say which library could not be loaded, if that is what went wrong.
+    """Return a message naming the library that failed to load, or None for any other error.
 
-    An exception comes out of an import where a module of somebody else is the last to have begun.
+    An error counts as an import failure if the traceback shows a third-party module being imported
+    after tclearn's last frame, or if it is an `ImportError` for such a module.
     """
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     names = [str(frame.f_globals.get("__name__", "")).partition(".")[0] for frame in frames]
-    own = max((index for index, name in enumerate(names) if name == "tclearn"), default=-1)
+    last_tclearn_frame = max((index for index, name in enumerate(names) if name == "tclearn"), default=-1)
     loading = [
         name
-        for name, frame in zip(names[own + 1 :], frames[own + 1 :], strict=True)
+        for name, frame in zip(names[last_tclearn_frame + 1 :], frames[last_tclearn_frame + 1 :], strict=True)
         if frame.f_code.co_name == "<module>" and not frame.f_code.co_filename.startswith("<")
     ]
     if isinstance(error, ImportError) and error.name is not None and not loading:
@@ -100,19 +106,19 @@ def find_import_failures(modules: Sequence[str]) -> dict[str, str]:
 def _try_imports(modules: Sequence[str]) -> dict[str, str]:
     """Load modules in a child process, and the remaining ones in a new child if it crashes."""
     errors: dict[str, str] = {}
-    left = list(modules)
-    while left:
+    remaining = list(modules)
+    while remaining:
         # Without -P, a file of the working directory could stand in for a library.
-        words = [sys.executable, "-P", "-m", __name__, *left]
-        done = subprocess.run(  # noqa: S603 (this module)
-            words, capture_output=True, encoding="utf-8", errors="replace", check=False
+        command = [sys.executable, "-P", "-m", __name__, *remaining]
+        process = subprocess.run(  # noqa: S603 (this module)
+            command, capture_output=True, encoding="utf-8", errors="replace", check=False
         )
-        lines = [line.partition(_MARK)[2] for line in done.stdout.splitlines()]
+        lines = [line.partition(_RESULT_PREFIX)[2] for line in process.stdout.splitlines()]
         reports = [json.loads(line) for line in lines if line]
         errors |= {name: reason for name, reason in reports if reason}
-        left = left[len(reports) :]
-        if left:
-            errors[left.pop(0)] = f"its process ended with status {done.returncode}"
+        remaining = remaining[len(reports) :]
+        if remaining:
+            errors[remaining.pop(0)] = f"its process ended with status {process.returncode}"
     return errors
 
 
@@ -122,14 +128,15 @@ def _reason(error: BaseException) -> str:
 
 
 def _load(names: Sequence[str]) -> None:
-    """Load modules and say of each, on a line, why it cannot be."""
+    """Import each module, and print a line with its name and the error, which is empty on
+    success."""
     for name in names:
         reason = ""
         try:
             import_module(name)
         except Exception as error:
             reason = _reason(error)
-        print(_MARK + json.dumps([name, reason]), flush=True)  # noqa: T201 (to the process that asked)
+        print(_RESULT_PREFIX + json.dumps([name, reason]), flush=True)  # noqa: T201 (read by the parent process)
 
 
 if __name__ == "__main__":

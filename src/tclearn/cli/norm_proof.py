@@ -31,10 +31,10 @@ from tclearn.formatting.parts import Facts, Output, Table, Text, bad, good
 Result = TypeVar("Result")
 
 LENGTH_MIN = 2
-"""The fewest values with which the forgery of an overlong update works."""
+"""The minimum vector length; the forgery that exceeds the norm bound needs two values."""
 
 REASON_CHARACTERS = 60
-"""Characters of a reason that the table shows; ``--json`` has all."""
+"""The length to which the table truncates a rejection reason; ``--json`` has it in full."""
 
 _CONTEXT = Context(
     author="hospital-1",
@@ -67,23 +67,23 @@ class Attempt:
     reason: str | None
     """The reason for rejecting it; None if it was accepted."""
     time_us: int
-    """The time of verification."""
+    """The time that verification took."""
 
 
 def demo(length: int, bound: int) -> Output:
     """Prove and verify once, then try five forgeries; status 0 if all verdicts are right."""
     params = parameters(max(length, LENGTH_MIN), bound)
     setup_us = _time_call(lambda: public_matrices(params))[1]
-    values = _values(params)
+    values = _random_update(params)
     opening, commit_us = _time_call(lambda: commit(params, values, secrets.token_bytes(32)))
     proof, prove_us = _time_call(lambda: prove(opening, _CONTEXT, secrets.token_bytes(32)))
     honest = Submission(opening.commitment, proof, _CONTEXT)
     accepted = _try_submission(params, "honest", honest)
-    cheats = [_try_submission(params, name, sent) for name, sent in _cheats(params, honest).items()]
-    right = accepted.reason is None and all(each.reason is not None for each in cheats)
+    forgeries = [_try_submission(params, name, sent) for name, sent in _forge_submissions(params, honest).items()]
+    all_correct = accepted.reason is None and all(each.reason is not None for each in forgeries)
     soundness_bits = security(params).soundness_bits
     data = {
-        "verdict": "as expected" if right else "not as expected",
+        "verdict": "as expected" if all_correct else "not as expected",
         "length": params.length,
         "bound": bound,
         "blocks": params.blocks,
@@ -102,7 +102,7 @@ def demo(length: int, bound: int) -> Output:
                 "reason": each.reason,
                 "verify_us": each.time_us,
             }
-            for each in cheats
+            for each in forgeries
         ],
     }
     title = (
@@ -124,18 +124,18 @@ def demo(length: int, bound: int) -> Output:
             _milliseconds(each.time_us),
             (each.reason or "")[:REASON_CHARACTERS],
         )
-        for each in cheats
+        for each in forgeries
     ]
     table = Table(("cheat", "result", "time", "because"), rows)
-    return Output([title, "", Facts(steps), "", table], data, choose_status(has_failed=not right))
+    return Output([title, "", Facts(steps), "", table], data, choose_status(has_failed=not all_correct))
 
 
-def _cheats(params: Params, honest: Submission) -> dict[str, Submission]:
+def _forge_submissions(params: Params, honest: Submission) -> dict[str, Submission]:
     """The forged submissions, by name."""
-    other = commit(params, _values(params), secrets.token_bytes(32))
+    other = commit(params, _random_update(params), secrets.token_bytes(32))
     later = replace(_CONTEXT, round=_CONTEXT.round + 1, parent=b"\4" * 32)
     return {
-        "an update too long by one": _too_long(params),
+        "an update too long by one": _forge_excess_norm(params),
         "replayed in the next round": replace(honest, context=later),
         "under another name": replace(honest, context=replace(_CONTEXT, author="hospital-2")),
         "with another ciphertext": replace(
@@ -145,7 +145,7 @@ def _cheats(params: Params, honest: Submission) -> dict[str, Submission]:
     }
 
 
-def _too_long(params: Params) -> Submission:
+def _forge_excess_norm(params: Params) -> Submission:
     """A proof for a squared norm of B^2 + 1, by a prover that skips its own checks."""
     values = np.zeros(params.length, np.int64)
     values[:2] = params.layers[0].bound, 1
@@ -171,7 +171,7 @@ def _try_submission(params: Params, name: str, sent: Submission) -> Attempt:
     return Attempt(name, rejection, time_us)
 
 
-def _values(params: Params) -> Ints:
+def _random_update(params: Params) -> Ints:
     """A random vector just within the bound."""
     rng = np.random.default_rng()
     values = rng.normal(size=params.length)

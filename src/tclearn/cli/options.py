@@ -29,12 +29,12 @@ def _names(library: Path, incomplete: str) -> list[str]:
 def _files(incomplete: str) -> list[str]:
     """YAML files and folders with this prefix."""
     folder, _, start = incomplete.rpartition("/")
-    place = Path(folder or ("/" if incomplete.startswith("/") else "."))
+    directory = Path(folder or ("/" if incomplete.startswith("/") else "."))
     with suppress(OSError):
-        matches = [path for path in place.iterdir() if path.name.startswith(start)]
-        before = incomplete[: len(incomplete) - len(start)]
+        matches = [path for path in directory.iterdir() if path.name.startswith(start)]
+        typed_folder = incomplete[: len(incomplete) - len(start)]
         return sorted(
-            f"{before}{path.name}{'/' if path.is_dir() else ''}"
+            f"{typed_folder}{path.name}{'/' if path.is_dir() else ''}"
             for path in matches
             if path.suffix in (".yaml", ".yml") or (path.is_dir() and path.name[0] != ".")
         )

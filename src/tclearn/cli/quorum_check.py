@@ -10,7 +10,7 @@ from tclearn.formatting.humanize import abbreviate_names
 from tclearn.osutil.signals import write_stderr
 
 _TIME_LIMIT_S = 2.0
-"""The longest wait for the answer; after it, the run starts without one."""
+"""The time limit of the check; if it is exceeded, the run starts without a warning."""
 _NAMES_MAX = 6
 
 

@@ -1,4 +1,4 @@
-"""The program's own options and help, without its commands."""
+"""The top-level options and help of ``tclearn``, without the subcommands."""
 
 from typing import Annotated
 
@@ -8,7 +8,7 @@ from .command import Commands, epilog
 
 
 def create_root_app() -> typer.Typer:
-    """Return the program without commands."""
+    """Return the typer application, with no commands registered yet."""
     return typer.Typer(
         name="tclearn",
         help="Simulate hospitals that train a model under Byzantine agreement,"

@@ -1,4 +1,4 @@
-"""Shows a run while it goes on: its decided rounds and warnings, above one bar for all its work."""
+"""Shows the progress of a run: decided rounds and warnings, printed above a single bar."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,46 +18,49 @@ if TYPE_CHECKING:  # these load torch
     from tclearn.simulation.runs.writing.time_left import TimeLeft
 
 LINE_COUNT_MAX: Final = 60
-"""Rounds printed during a run; longer runs print the rejected ones and every n-th."""
+"""The number of rounds up to which all are printed; longer runs print every n-th round and the
+rejected ones."""
 _SHARE_MAX: Final = 0.99
-"""The most that the bar shows: until it disappears, the run has results to write."""
+"""The highest fraction that the bar shows, because the run still has to write its results."""
 
 
 class RunProgress:
-    """The bar of a run. It counts all work in rounds, so that its time left covers all of it."""
+    """The progress bar of a run. All work is measured in rounds, so the time left includes it
+    all."""
 
     def __init__(self, bar: Bar, scenario: Scenario, *, verbose: bool) -> None:
         self._bar = bar
         self._scenario = scenario
         self._verbose = verbose
         self._is_introduced = False
-        self._what = "loading torch and the data"
+        self._description = "loading torch and the data"
         self._last_block = "no block yet"
         self._height = 0
         self._round_count = 0
         self._baselines_done = 0.0
-        """The share of the baselines that are trained."""
+        """The fraction of the baselines that have been trained."""
         self._baselines_length = 0.0
         """The number of rounds that take as long as the baselines."""
         self._scoring_length = 1.0
-        """The same for the scoring on T."""
+        """The number of rounds that take as long as scoring on the test set."""
         self._draw()
 
     def trial(self, done: int, total: int) -> None:
-        """Show how far the trial for the step limit is."""
+        """Show the progress of the calibration run that sets the limit on the size of a step."""
         is_over = done == total
-        self._what = "first round" if is_over else f"trial on G, round {done + 1} of {total}"
+        self._description = "first round" if is_over else f"trial on G, round {done + 1} of {total}"
         self._draw()
 
     def introduce(self) -> None:
-        """Say once what is simulated. This waits until the scenario can no longer be refused."""
+        """Print the description of the scenario once. Call this only after it has been
+        validated."""
         if not self._is_introduced:
             self._is_introduced = True
             for line in opening_lines(self._scenario):
                 self._bar.tell(line)
 
     def round(self, row: "RoundRow") -> None:
-        """Show a height that was recorded."""
+        """Show a block that was added to the ledger."""
         self.introduce()
         if row.height <= self._height:
             self._bar.tell(Paragraph(bold(OTHER_BRANCH)))
@@ -71,18 +74,18 @@ class RunProgress:
             self._bar.tell(round_line(row, self._scenario, verbose=self._verbose))
 
     def time(self, now_us: int) -> None:
-        """Show the simulated time, which also passes while no block comes."""
-        self._what = f"{self._last_block}, simulated {seconds(now_us)}"
+        """Show the simulated time, which advances even while no block is decided."""
+        self._description = f"{self._last_block}, simulated {seconds(now_us)}"
         self._draw()
 
     def baselines(self, done: int, total: int) -> None:
         """Show how many of the baselines are trained."""
-        self._what = "training the baselines" if done < total else "scoring on the test set"
+        self._description = "training the baselines" if done < total else "scoring on the test set"
         self._baselines_done = done / total
         self._draw()
 
     def foresee(self, left: "TimeLeft") -> None:
-        """Give the work after the rounds its measured share of the bar."""
+        """Size the bar's shares for baselines and scoring from their estimated durations."""
         self._baselines_length = left.baselines_s / left.round_s
         self._scoring_length = left.scoring_s / left.round_s
         self._draw()
@@ -94,14 +97,14 @@ class RunProgress:
     def _draw(self) -> None:
         total = self._scenario.rounds + self._baselines_length + self._scoring_length
         done = self._round_count + self._baselines_done * self._baselines_length
-        self._bar.step(self._what, min(done, _SHARE_MAX * total), total)
+        self._bar.step(self._description, min(done, _SHARE_MAX * total), total)
 
 
 @contextmanager
 def showing_run(scenario: Scenario, *, quiet: bool, verbose: bool = False) -> Iterator[RunProgress]:
-    """Yield the display of a run, which also follows its baselines."""
+    """Yield the progress display of a run, subscribed to its baselines and simulated time."""
     with progress_bar(remaining=True, on_stdout=True, hidden=quiet) as bar:
-        shown = RunProgress(bar, scenario, verbose=verbose)
-        with watching_baselines(shown.baselines), watching_time(shown.time):
-            yield shown
-        shown.introduce()  # a run may have decided no block
+        progress = RunProgress(bar, scenario, verbose=verbose)
+        with watching_baselines(progress.baselines), watching_time(progress.time):
+            yield progress
+        progress.introduce()  # a run may have decided no block

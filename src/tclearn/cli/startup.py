@@ -1,4 +1,7 @@
-"""A shortcut for frequent commands, because typer prepares every option of every command."""
+"""Speeds up frequent commands by registering only their module.
+
+Typer would otherwise prepare every option of every command at startup.
+"""
 
 from collections.abc import Mapping, Sequence
 from importlib import import_module
@@ -20,7 +23,7 @@ SHORTCUTS: Final[Mapping[str, str]] = {
 
 
 def build_app_for(arguments: Sequence[str]) -> typer.Typer:
-    """Return a program that treats these arguments as the whole program does."""
+    """Return a typer application that has at least the command named by `arguments`."""
     if arguments and arguments[0] in SHORTCUTS:
         part = create_root_app()
         part.add_typer(import_module(f".commands.{SHORTCUTS[arguments[0]]}", __package__).commands)

@@ -23,37 +23,38 @@ from tclearn.studies.statistics import probes_max
 from .bar import Bar
 
 LINE_COUNT_MAX = 60
-"""The most lines on finished cells and searches, with --verbose."""
+"""The maximum number of lines about finished cells and searches, with --verbose."""
 SHORT_LINE_COUNT_MAX = 10
-"""The most such lines otherwise."""
+"""The maximum number of lines about finished cells and searches, without --verbose."""
 PROVISIONAL_AFTER_S = 30
-"""A study that has run for less prints its thresholds only once, at its end."""
+"""The running time after which a study starts to print provisional thresholds."""
 EARLY_LINE_EVERY_S = 5
 """Without a terminal, the least time between two lines about an early pass."""
 
 
 class StudyProgress(Progress):
-    """Counts replications, weighted by their cost, and prints findings."""
+    """The progress of a study: counts replications, weighted by cost, and prints interim
+    results."""
 
     def __init__(
         self, plan: StudyPlan, progress: Bar, *, quick: bool = False, verbose: bool = False
     ) -> None:
-        self._owes_table = not quick
+        self._needs_early_table = not quick
         self._early_facts: StudyFacts | None = None
         """The results of the last early pass, until they are printed."""
         self._is_verbose = verbose
         self._plan = plan
         self._progress = progress
         self._task = progress.add_task("starting", total=None)
-        self._started_s = self._spoke_s = monotonic()
+        self._started_s = self._last_line_s = monotonic()
         self._passes = (*list_passes(plan, quick=quick), *([] if quick else [None]))
         self._result_count = _count_results(plan)
         self._reset(None)
 
     def _reset(self, runs_max: int | None) -> None:
         self._runs_max = runs_max
-        self._expected = {e.number: _count_expected(e, runs_max) for e in self._plan.families}
-        self._done_of: dict[int, float] = {}
+        self._expected_cost = {e.number: _estimate_family_cost(e, runs_max) for e in self._plan.families}
+        self._cost_done: dict[int, float] = {}
         self._finished_sources: Counter[int] = Counter()
         self._untested: dict[int, int] = {}
         """By family, the first probed number of faulty hospitals of which no run counts."""
@@ -61,9 +62,9 @@ class StudyProgress(Progress):
         self._replications = 0
 
     def begin_pass(self, runs_max: int | None) -> None:
-        """Start the bar anew, so that its share and its remaining time are those of this pass."""
+        """Reset the bar, so that its percentage and remaining time refer to the new pass."""
         self._reset(runs_max)
-        self._progress.reset(self._task, total=sum(self._expected.values()))
+        self._progress.reset(self._task, total=sum(self._expected_cost.values()))
 
     def _describe_pass(self) -> str:
         done = plural(self._replications, "replication")
@@ -75,15 +76,15 @@ class StudyProgress(Progress):
         """Count replications that were computed or loaded."""
         self._replications += count
         family = _read_family_number(cell)
-        before = self._done_of.get(family, 0.0)
-        after = min(before + count * _weigh(cell), self._expected[family])
-        self._done_of[family] = after
+        before = self._cost_done.get(family, 0.0)
+        after = min(before + count * _replication_cost(cell), self._expected_cost[family])
+        self._cost_done[family] = after
         self._progress.update(self._task, advance=after - before, description=self._describe_pass())
         is_silent = self._runs_max is not None and not self._progress.console.is_terminal
-        if is_silent and count and monotonic() - self._spoke_s >= EARLY_LINE_EVERY_S:
-            self._spoke_s = monotonic()
+        if is_silent and count and monotonic() - self._last_line_s >= EARLY_LINE_EVERY_S:
+            self._last_line_s = monotonic()
             self._progress.tell(self._describe_pass())
-        self._tell_early_facts()
+        self._print_early_results()
 
     def cell(self, job: Job) -> None:
         """Report a finished cell."""
@@ -91,7 +92,7 @@ class StudyProgress(Progress):
         if not self._plan.searches or cell.question.search == "every":
             rate = f"{job.successes} of {job.count} {cell.question.success}"
             counted = cell.question.kind in ("rate", "threshold")
-            self._say(name_cell(cell.axes), rate if counted else "done")
+            self._print_result(name_cell(cell.axes), rate if counted else "done")
         elif not select_tested(job.rows(), cell.question):
             self._untested.setdefault(_read_family_number(cell), cell.task.faulty)
 
@@ -103,25 +104,28 @@ class StudyProgress(Progress):
         share = self._finished_sources[family.number] / source_count
 
         # A source that has stopped early also counts with the replications that it saved.
-        before = self._done_of.get(family.number, 0.0)
-        after = max(before, share * self._expected[family.number])
-        self._done_of[family.number] = after
+        before = self._cost_done.get(family.number, 0.0)
+        after = max(before, share * self._expected_cost[family.number])
+        self._cost_done[family.number] = after
         self._progress.update(self._task, advance=after - before)
 
         if self._runs_max is None and isinstance(source, ThresholdSearch):
             untested = self._untested.get(family.number)
-            self._say(name_cell(family.axes), _describe_search(source, untested))
+            self._print_result(name_cell(family.axes), _describe_search(source, untested))
 
     def provisional(self, facts: StudyFacts) -> None:
-        """Print the thresholds of an early pass once the study is long, unless they are final."""
-        is_result = self._runs_max == self._passes[-1]
-        self._early_facts = None if is_result else facts
-        self._tell_early_facts()
+        """Print the thresholds of an early pass, once the study has run for long enough.
+
+        The last pass prints nothing here, because its thresholds are the command's result.
+        """
+        is_last_pass = self._runs_max == self._passes[-1]
+        self._early_facts = None if is_last_pass else facts
+        self._print_early_results()
 
     def _is_long(self) -> bool:
         return monotonic() - self._started_s >= PROVISIONAL_AFTER_S
 
-    def _tell_early_facts(self) -> None:
+    def _print_early_results(self) -> None:
         facts = self._early_facts
         if facts is None or not self._is_long():
             return
@@ -129,15 +133,15 @@ class StudyProgress(Progress):
         parts: list[Part]
         if self._is_verbose:
             parts = [*wrap_prose(describe_finding(facts)), threshold_table(facts, ROW_COUNT_MAX)]
-        elif self._owes_table:
+        elif self._needs_early_table:
             parts = [*show_answer(facts)]  # one early table is enough for a long wait
-            self._owes_table = False
+            self._needs_early_table = False
         else:
             return
         for part in (f"provisional, with {facts.provisional}:", *parts):
             self._progress.tell(part)
 
-    def _say(self, where: str, what: str) -> None:
+    def _print_result(self, where: str, what: str) -> None:
         self._results += 1
         if self._plan.searches and not (self._is_verbose or self._is_long()):
             return
@@ -171,20 +175,20 @@ def _read_family_number(cell: Cell) -> int:
     return int(cell.id.partition("-")[0])
 
 
-def _weigh(cell: Cell) -> float:
+def _replication_cost(cell: Cell) -> float:
     """The relative cost of a replication: about one message per pair of hospitals."""
     return float(len(cell.task.scenario.hospitals) ** 2)
 
 
-def _count_expected(family: Family, runs_max: int | None) -> float:
+def _estimate_family_cost(family: Family, runs_max: int | None) -> float:
     """The estimated cost of a family in one pass."""
     rule = choose_stopping_rule(family)
     if runs_max is not None:
         rule = limit_rule(rule, runs_max)
     counts = family.counts or (0,)
     cells = probes_max(0, len(counts) - 1) if family.bisects else len(counts)
-    each = rule.least if family.searches else rule.most
-    return float(cells * each) * len(family.task.scenario.hospitals) ** 2
+    runs_per_cell = rule.least if family.searches else rule.most
+    return float(cells * runs_per_cell) * len(family.task.scenario.hospitals) ** 2
 
 
 def _count_results(plan: StudyPlan) -> int:

@@ -8,24 +8,26 @@ from .bar import Bar
 
 
 class ThresholdProgress(ToleranceProgress):
-    """Moves the bar, and says what the ledger tolerates long before the model is measured."""
+    """Updates the bar, and prints the ledger's thresholds while the model's is still being
+    measured."""
 
     def __init__(self, bar: Bar) -> None:
         self._bar = bar
         self._task = bar.add_task("starting", total=None)
-        self._shown = ""
+        self._last_answer = ""
 
     def working(self, what: str) -> None:
         """Show the current attack."""
         self._bar.update(self._task, description=what)
 
     def advanced(self, done: float, total: float) -> None:
-        """Move the bar, from which the time left follows."""
+        """Update the bar, which estimates the remaining time."""
         self._bar.update(self._task, completed=done, total=total)
 
     def measured(self, result: FaultTolerance) -> None:
-        """Print what the ledger tolerates, unless that only confirms the last line."""
+        """Print how many attackers the ledger tolerates, if that has changed since the last
+        line."""
         answer = state_ledger(result.thresholds, len(result.scenario.hospitals))
-        if answer != self._shown:
-            self._shown = answer
+        if answer != self._last_answer:
+            self._last_answer = answer
             self._bar.tell(f"so far, {answer}")

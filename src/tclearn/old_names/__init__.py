@@ -1,7 +1,7 @@
-"""Module names of earlier releases: each still imports, with a warning that gives the new name.
+"""Keeps the module names of earlier releases importable, with a warning that gives the new name.
 
-`table` lists them, `finder` resolves them, and `startup` loads the finder for names without
-``tclearn.``.
+`table` maps old names to new ones, and `finder` is the import hook that resolves them. `startup`
+loads that hook for the oldest names, which have no ``tclearn.`` prefix.
 """
 
 from .finder import Finder, install

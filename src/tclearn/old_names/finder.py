@@ -18,9 +18,9 @@ from .table import PACKAGES, new_name
 _HOME: Final = (Path(__file__).parents[1] / "ledger").resolve().parent
 """The folder with the core packages: the root of a checkout, or the installed `tclearn`."""
 _SCENARIOS: Final = Path(__file__).with_name("scenarios") / "__init__.py"
-"""What remains of `tclearn.scenarios`, which no single package has replaced."""
+"""The stub for the former package `tclearn.scenarios`, which was split into several packages."""
 _STARTUP_FINDERS: Final = ("TclearnStartupFinder", __name__)
-"""The finder of `startup`, and its name in an editable installation that was made before 0.5.0."""
+"""The names of the `startup` finder: today's, and that of editable installs before 0.5.0."""
 
 
 class Finder:
@@ -30,7 +30,8 @@ class Finder:
     def find_spec(
         cls, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Find our module that had this name, unless the name is another package's."""
+        """Return an alias for the module that had this name, unless another package owns the
+        name."""
         if name == "tclearn.scenarios":
             return util.spec_from_file_location(name, _SCENARIOS)
         top = name.partition(".")[0]
@@ -39,9 +40,9 @@ class Finder:
                 return None
             parent = sys.modules.get(name.rpartition(".")[0])
             if parent is None or parent.__name__.partition(".")[0] != "tclearn":
-                theirs = _find_elsewhere(name, path, target)
-                if theirs is not None or getattr(parent, "__file__", None) is not None:
-                    return theirs
+                foreign_spec = _find_elsewhere(name, path, target)
+                if foreign_spec is not None or getattr(parent, "__file__", None) is not None:
+                    return foreign_spec
         elif top != "tclearn":
             return None
         new = new_name(name)
@@ -50,7 +51,10 @@ class Finder:
 
 
 class _AliasLoader:
-    """Loads a module under its new name; `importlib.abc.ExecutionLoader`, which is slow to load."""
+    """Loads a module under its new name.
+
+    Implements `importlib.abc.ExecutionLoader` without inheriting from it, which is slow to import.
+    """
 
     def __init__(self, spec: ModuleSpec) -> None:
         self._spec = spec
@@ -93,7 +97,7 @@ class _PackageWithFunctions(ModuleType):
 
 
 def install() -> None:
-    """Put the finder before all others, in place of the one of `startup`."""
+    """Put `Finder` first in `sys.meta_path`, and remove the temporary finder of `startup`."""
     others = [
         each for each in sys.meta_path if getattr(each, "__name__", "") not in _STARTUP_FINDERS
     ]
@@ -126,16 +130,16 @@ def _find_existing(module: str) -> ModuleSpec | None:
 
 
 def warn_importer(name: str, message: str) -> None:
-    """Warn once at the import statement, although parent packages are imported first."""
-    frame, asked = sys._getframe(2), name
+    """Warn at the caller's import statement, only for the module it named and not its parents."""
+    frame, requested_name = sys._getframe(2), name
     while frame.f_back is not None and (
         "importlib" in frame.f_code.co_filename
         or frame.f_globals.get("__name__") in ("site", "_tclearn_old_names", __name__)
     ):
         if frame.f_code.co_name == "_find_and_load":
-            asked = frame.f_locals["name"]
+            requested_name = frame.f_locals["name"]
         frame = frame.f_back
-    if name == asked:
+    if name == requested_name:
         warn_explicit(
             message,
             DeprecationWarning,

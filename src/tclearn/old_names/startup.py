@@ -19,7 +19,7 @@ class TclearnStartupFinder:
     def find_spec(
         name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Ask tclearn for an old name, unless another package has that name."""
+        """Import tclearn to resolve an old name, unless another package has that name."""
         if name.partition(".")[0] not in PACKAGES:
             return None
         # A checkout has folders of these names too, and only tclearn can tell whose they are.

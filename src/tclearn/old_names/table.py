@@ -438,7 +438,7 @@ MOVED: Final = {
     "studies.trial_readings": "studies.measures.trial_readings",
     "studies.work": "studies.execution.work",
 }
-"""Old and new names below `tclearn`. The modules of a package follow it, unless they are listed."""
+"""Maps old to new names below `tclearn`. Submodules move with their package unless listed."""
 
 
 def _move(name: str) -> str:

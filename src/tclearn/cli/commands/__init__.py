@@ -1,4 +1,4 @@
 """The commands. Each is one function that declares its options and returns an `Output`.
 
-Every start of the program imports these modules, so each command imports what it needs in its body.
+These modules load at startup, so each command imports its heavy dependencies in its body.
 """

@@ -98,7 +98,7 @@ def audit(
     from tclearn.reports.console.audit import audit_output
     from tclearn.simulation.runs.reading.audit_files import write_evidence
 
-    planned = plan_audit(
+    audit_plan = plan_audit(
         directory,
         level=level,
         anchor=anchor,
@@ -113,14 +113,14 @@ def audit(
     if report is not None:
         check_report_file(report)
     with progress_bar() as bar:
-        result = planned.run(bar.step)
+        result = audit_plan.run(bar.step)
     if evidence is None and report is not None and result.evidence:
         evidence = report.with_suffix(".evidence")
     files = {} if evidence is None else write_evidence(result, evidence)
-    place = ReportPaths(planned.subject, directory, files, planned.words)
+    report_paths = ReportPaths(audit_plan.subject, directory, files, audit_plan.words)
     if report is not None:
-        write_report(report, result, place)
-    output = audit_output(result, place, report, verbose=verbose)
+        write_report(report, result, report_paths)
+    output = audit_output(result, report_paths, report, verbose=verbose)
     return replace(output, notes=newer_run_note(directory))
 
 

@@ -89,12 +89,12 @@ def show(
     libraries = (STUDIES,) if study else (SCENARIOS, STUDIES)
     shipped = [each / f"{scenario}.yaml" for each in libraries if is_shipped(scenario, each)]
     notes = [f"{scenario} is also a study: tclearn show {scenario} --study"] if shipped[1:] else []
-    checked = partial(_load_valid, scenario, overrides or (), study=study)
+    load_validated = partial(_load_valid, scenario, overrides or (), study=study)
     if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
-        return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: checked()[1], notes=notes)
+        return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: load_validated()[1], notes=notes)
     from tclearn.config.parsing.yaml_loader import as_yaml
 
-    text, values = checked()
+    text, values = load_validated()
     return Output(
         [Verbatim(as_yaml(values) if resolved or overrides else text)], values, notes=notes
     )

@@ -38,7 +38,7 @@ ReplicaOption = Annotated[
 
 
 def _open_replica(run: Path, replica: str | None) -> Path:
-    """The folder of the replica that the user names, or else of the run's chain."""
+    """Return the folder of the named replica, by default the longest one that verifies."""
     from tclearn.simulation.runs.reading.chain import open_chain
     from tclearn.simulation.runs.reading.history import find_replica
 
@@ -201,8 +201,8 @@ def diff(
     pairs += list_unpaired(*targets)
     diverge = any(each.height is not None for each in pairs)
     status = choose_status(has_failed=diverge, is_decided=all(pair.compared for pair in pairs))
-    sentences = list(dict.fromkeys(each.sentence for each in pairs))
-    return Output(sentences, {"replicas": list(map(asdict, pairs))}, status)
+    messages = list(dict.fromkeys(each.sentence for each in pairs))
+    return Output(messages, {"replicas": list(map(asdict, pairs))}, status)
 
 
 @command(commands, "ledger prove runs/quickstart 5")
@@ -277,10 +277,10 @@ def verify_proof(
     from tclearn.reports.console.ledger import inclusion_output
 
     trusted = read_trusted_chain(genesis)
-    chosen = default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
+    witness_policy = default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
     payload, encoded = read_input(record), read_text_input(proof)
     try:
-        return inclusion_output(check_record(payload, parse_proof(encoded), trusted, chosen))
+        return inclusion_output(check_record(payload, parse_proof(encoded), trusted, witness_policy))
     except (CheckpointError, Violation) as error:
         data = {"verdict": "not proven", "reason": str(error)}
         return Output([(bad("not proven"), f": {error}")], data, ExitStatus.FAILED)

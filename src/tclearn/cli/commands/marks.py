@@ -71,8 +71,8 @@ def export_model(
     }
     facts = [("model", f"{path}: accepted at height {export.height}")]
     if onnx:
-        takes = "raw measurements" if export.preprocessing else "preprocessed features only"
-        facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
+        onnx_input = "raw measurements" if export.preprocessing else "preprocessed features only"
+        facts.append(("onnx", f"{data['onnx']}: takes {onnx_input}"))
     if export.frozen_caveat is not None:
         facts.append(("caveat", export.frozen_caveat))
     facts += input_facts(export.preprocessing)

@@ -121,11 +121,11 @@ def quorums_of(
     if only is not None:
         return answer_output(ask(graph, only, inputs.deadline(limit_us), failed), graph, failed)
     if faulty:
-        liars = graph.find(faulty)
-        if not liars:
+        byzantine_nodes = graph.find(faulty)
+        if not byzantine_nodes:
             raise TrustError("--faulty: expected nodes or groups, such as A,B, found none")
         return intactness_output(
-            analyse_faulty(graph, liars, inputs.deadline(limit_us), failed), graph
+            analyse_faulty(graph, byzantine_nodes, inputs.deadline(limit_us), failed), graph
         )
     report = analyse(graph, inputs.share_time_limit(limit_us), failed, groups)
     written = []

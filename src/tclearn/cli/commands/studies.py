@@ -138,8 +138,8 @@ def study(
         parts += appendix.parts if verbose else ["appendix    its tables are among the details"]
         data["appendix"] = appendix.data
     if not verbose:
-        again = ["--out", str(results.path), *(["--quick"] if quick else []), "--resume"]
-        parts.append(f"details     {repeat} {command_line(again)} --verbose")
+        resume_options = ["--out", str(results.path), *(["--quick"] if quick else []), "--resume"]
+        parts.append(f"details     {repeat} {command_line(resume_options)} --verbose")
     return Output(() if quiet else parts, data, status)
 
 
@@ -179,17 +179,17 @@ def calibrate(
         from tclearn.studies.calibration.result import to_yaml
 
         bar.step("running", total=runs)
-        count = workers or default_worker_count()
-        rates = measure.calibrate(loaded, runs, count, partial(bar.step, "running"), stop.asked)
+        worker_count = workers or default_worker_count()
+        rates = measure.calibrate(loaded, runs, worker_count, partial(bar.step, "running"), stop.asked)
     if rates is None:
         return Output(
             status=signal_status(stop.signal()), notes=["interrupted; nothing was written"]
         )
-    use = "to save     use --out FILE, for the key `calibration` of a study"
+    usage_hint = "to save     use --out FILE, for the key `calibration` of a study"
     if out is not None:
-        use = f"saved       {out}; in a study:  calibration: {out}"
+        usage_hint = f"saved       {out}; in a study:  calibration: {out}"
         try:
             write_new({out: to_yaml(rates).encode()}, parents=True)
         except StoreError as error:  # the measurement may have taken an hour: print it anyway
             return Output(calibration_parts(rates), rates.as_data(), ExitStatus.USAGE, [str(error)])
-    return Output([*calibration_parts(rates), use], rates.as_data())
+    return Output([*calibration_parts(rates), usage_hint], rates.as_data())

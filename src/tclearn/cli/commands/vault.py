@@ -1,4 +1,4 @@
-"""``tclearn vault``: one command for each step of owner, researcher and cloud."""
+"""``tclearn vault``: one command for each step that the owner, researcher or cloud takes."""
 
 from functools import partial
 from pathlib import Path
@@ -193,14 +193,14 @@ def open_result(
     if len(misread) == len(result.absent) > 0:
         raise VaultError(withheld[0])
     rows, visits = [], []
-    opened = zip(owner.percents(result), owner.classify(result), result.absent, strict=True)
-    for n, (percent, is_positive, absent) in enumerate(opened, 1):
-        shown, answer = f"{percent} %", "yes" if is_positive else "no"
+    decrypted = zip(owner.percents(result), owner.classify(result), result.absent, strict=True)
+    for n, (percent, is_positive, absent) in enumerate(decrypted, 1):
+        percent_text, answer = f"{percent} %", "yes" if is_positive else "no"
         visit = {"visit": n, "percent": percent, "absent": absent, "above_cut_off": is_positive}
         if n in misread:
-            shown = answer = "-"
+            percent_text = answer = "-"
             visit |= {"percent": None, "above_cut_off": None}
-        rows.append((str(n), shown, ", ".join(absent) or "-", answer))
+        rows.append((str(n), percent_text, ", ".join(absent) or "-", answer))
         visits.append(visit)
     header = ("visit", f"probability of {result.positive}", "columns not stored", "above cut-off")
     cut_off = f"The cut-off is {describe_threshold(result.cut_off)}."
