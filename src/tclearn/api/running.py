@@ -51,7 +51,9 @@ def run_from_source(
     """
     engine = EngineChoice(workers=workers)
     name = _read_name(source, "scenario")
-    with _reserve_folder(out, default_path(RUNS_FOLDER, name), has_frame=data is not None) as folder:
+    with _reserve_folder(
+        out, default_path(RUNS_FOLDER, name), has_frame=data is not None
+    ) as folder:
         document = read_python_source(source, "scenario", folder)
         if out is not None and folder != out:
             write_stderr(
@@ -59,7 +61,9 @@ def run_from_source(
             )
         overrides = with_seed(to_cli_settings(settings, folder), seed)
         with _discarding_unused_frame(folder, data):
-            scenario, notes, frame_warnings = _load_scenario(document, overrides, data, roles, folder)
+            scenario, notes, frame_warnings = _load_scenario(
+                document, overrides, data, roles, folder
+            )
             with document.locating():
                 for warning in dict.fromkeys((*scenario_warnings(scenario), *frame_warnings)):
                     write_stderr(warning)
@@ -173,7 +177,9 @@ def measure_tolerance_of_source(
         document = read_python_source(source, "scenario", folder)
         overrides = with_seed(to_cli_settings(settings, folder), seed)
         with _discarding_unused_frame(folder, data):
-            scenario, notes, frame_warnings = _load_scenario(document, overrides, data, roles, folder)
+            scenario, notes, frame_warnings = _load_scenario(
+                document, overrides, data, roles, folder
+            )
         for warning in frame_warnings:
             write_stderr(warning)
         try:
@@ -207,8 +213,7 @@ def _load_scenario(
     roles: Mapping[str, str | None],
     folder: Path,
 ) -> tuple[Scenario, tuple[str, ...], list[str]]:
-    """Return the scenario, the notes already printed about it, and warnings about the data
-    frame."""
+    """Return the scenario, the notes already printed about it, and warnings about the frame."""
     if data is None:
         _warn_of_unused_roles(roles)
         scenario = scenario_from(document, settings)
@@ -265,8 +270,7 @@ def _catch_signals() -> AbstractContextManager[Stop]:
 
 @contextmanager
 def _reserve_folder(out: Path | None, default: Path, *, has_frame: bool = False) -> Iterator[Path]:
-    """Create and yield an output folder, so that no other call uses it; remove it if it stays
-    empty."""
+    """Create and yield an output folder, so no other call uses it; remove it if left empty."""
 
     def has_other_frame(path: Path) -> bool:
         return has_frame and os.path.lexists(f"{path}.csv")

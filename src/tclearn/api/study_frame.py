@@ -32,8 +32,14 @@ def plan_on_frame(
         ScenarioError: The study is invalid, or does not fit the frame.
     """
     # As in a run, the caller's settings of data and hospitals overrule what the frame implies.
-    settings_before_frame = [setting for setting in settings if not _follows_frame(setting, document)]
-    settings_after_frame = [setting.removeprefix("scenario.") for setting in settings if setting not in settings_before_frame]
+    settings_before_frame = [
+        setting for setting in settings if not _follows_frame(setting, document)
+    ]
+    settings_after_frame = [
+        setting.removeprefix("scenario.")
+        for setting in settings
+        if setting not in settings_before_frame
+    ]
     file = study_from(document, settings_before_frame, replaces_data=True)
     _check_uses_frame(file)
     tree: dict[str, Any] = deepcopy(dict(file.scenario))

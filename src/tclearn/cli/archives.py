@@ -50,7 +50,9 @@ def _restore_output_paths(output: Output) -> Output:
     parts, data = (map_text(part, restore_paths) for part in output.parts), output.data
     if data is None:
         return replace(output, parts=parts)
-    return replace(output, parts=parts, data=lambda: _restore_json_paths(data() if callable(data) else data))
+    return replace(
+        output, parts=parts, data=lambda: _restore_json_paths(data() if callable(data) else data)
+    )
 
 
 def _restore_json_paths(value: object) -> object:

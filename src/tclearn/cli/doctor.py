@@ -45,7 +45,9 @@ def examine(*, load: bool = True) -> Output:
     signers = providers()
     signer, obstacle = _signer()
     broken = (
-        _find_broken_packages([name for name, state in all_versions.items() if state]) if load else {}
+        _find_broken_packages([name for name, state in all_versions.items() if state])
+        if load
+        else {}
     )
     missing = sorted(name for name, state in needed.items() if state is None)
     # Only single features need these, so the rest of the program is ready without them.
@@ -81,10 +83,18 @@ def examine(*, load: bool = True) -> Output:
         parts += ["", f"install what is missing: {pip_install(*installable)}", *_hints(missing)]
     for part, packages in optional.items():
         if not packages.keys() <= needed.keys():
-            parts += ["", f"{part}, for {PARTS[part]}", _describe_optional_part(packages, broken, loaded=load)]
+            parts += [
+                "",
+                f"{part}, for {PARTS[part]}",
+                _describe_optional_part(packages, broken, loaded=load),
+            ]
     for name, reason in broken.items():
         reinstall_command = pip_install("--force-reinstall", name)
-        parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {reinstall_command}"]
+        parts += [
+            "",
+            f"{name} cannot be loaded: {reason}",
+            f"install it again: {reinstall_command}",
+        ]
         parts += _hints([name])
     if address_limit is not None:
         parts += ["", unsure(address_limit)]
@@ -100,7 +110,9 @@ def _hints(names: Sequence[str]) -> list[str]:
     return [_TORCH_HINT] if "torch" in names else []
 
 
-def _describe_optional_part(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:
+def _describe_optional_part(
+    packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool
+) -> Text:
     if missing := [name for name, state in packages.items() if state is None]:
         return unsure("  not installed"), f": {how_to_install(*missing)}"
     if broken.keys() & packages.keys():

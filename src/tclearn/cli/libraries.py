@@ -79,10 +79,14 @@ def explain_import_failure(error: BaseException) -> str | None:
     """
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     names = [str(frame.f_globals.get("__name__", "")).partition(".")[0] for frame in frames]
-    last_tclearn_frame = max((index for index, name in enumerate(names) if name == "tclearn"), default=-1)
+    last_tclearn_frame = max(
+        (index for index, name in enumerate(names) if name == "tclearn"), default=-1
+    )
     loading = [
         name
-        for name, frame in zip(names[last_tclearn_frame + 1 :], frames[last_tclearn_frame + 1 :], strict=True)
+        for name, frame in zip(
+            names[last_tclearn_frame + 1 :], frames[last_tclearn_frame + 1 :], strict=True
+        )
         if frame.f_code.co_name == "<module>" and not frame.f_code.co_filename.startswith("<")
     ]
     if isinstance(error, ImportError) and error.name is not None and not loading:
@@ -128,8 +132,7 @@ def _reason(error: BaseException) -> str:
 
 
 def _load(names: Sequence[str]) -> None:
-    """Import each module, and print a line with its name and the error, which is empty on
-    success."""
+    """Import each module, and print a line with its name and its error, if any."""
     for name in names:
         reason = ""
         try:

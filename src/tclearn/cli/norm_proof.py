@@ -79,7 +79,10 @@ def demo(length: int, bound: int) -> Output:
     proof, prove_us = _time_call(lambda: prove(opening, _CONTEXT, secrets.token_bytes(32)))
     honest = Submission(opening.commitment, proof, _CONTEXT)
     accepted = _try_submission(params, "honest", honest)
-    forgeries = [_try_submission(params, name, sent) for name, sent in _forge_submissions(params, honest).items()]
+    forgeries = [
+        _try_submission(params, name, sent)
+        for name, sent in _forge_submissions(params, honest).items()
+    ]
     all_correct = accepted.reason is None and all(each.reason is not None for each in forgeries)
     soundness_bits = security(params).soundness_bits
     data = {
@@ -127,7 +130,9 @@ def demo(length: int, bound: int) -> Output:
         for each in forgeries
     ]
     table = Table(("cheat", "result", "time", "because"), rows)
-    return Output([title, "", Facts(steps), "", table], data, choose_status(has_failed=not all_correct))
+    return Output(
+        [title, "", Facts(steps), "", table], data, choose_status(has_failed=not all_correct)
+    )
 
 
 def _forge_submissions(params: Params, honest: Submission) -> dict[str, Submission]:

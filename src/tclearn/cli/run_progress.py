@@ -25,8 +25,7 @@ _SHARE_MAX: Final = 0.99
 
 
 class RunProgress:
-    """The progress bar of a run. All work is measured in rounds, so the time left includes it
-    all."""
+    """The progress bar of a run. It measures all work in rounds, to estimate the time left."""
 
     def __init__(self, bar: Bar, scenario: Scenario, *, verbose: bool) -> None:
         self._bar = bar
@@ -52,8 +51,7 @@ class RunProgress:
         self._draw()
 
     def introduce(self) -> None:
-        """Print the description of the scenario once. Call this only after it has been
-        validated."""
+        """Print the description of the scenario once; call this only after validating it."""
         if not self._is_introduced:
             self._is_introduced = True
             for line in opening_lines(self._scenario):

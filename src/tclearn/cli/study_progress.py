@@ -33,8 +33,7 @@ EARLY_LINE_EVERY_S = 5
 
 
 class StudyProgress(Progress):
-    """The progress of a study: counts replications, weighted by cost, and prints interim
-    results."""
+    """Counts a study's replications, weighted by their cost, and prints interim results."""
 
     def __init__(
         self, plan: StudyPlan, progress: Bar, *, quick: bool = False, verbose: bool = False
@@ -53,11 +52,13 @@ class StudyProgress(Progress):
 
     def _reset(self, runs_max: int | None) -> None:
         self._runs_max = runs_max
-        self._expected_cost = {e.number: _estimate_family_cost(e, runs_max) for e in self._plan.families}
+        self._expected_cost = {
+            e.number: _estimate_family_cost(e, runs_max) for e in self._plan.families
+        }
         self._cost_done: dict[int, float] = {}
         self._finished_sources: Counter[int] = Counter()
         self._untested: dict[int, int] = {}
-        """By family, the first probed number of faulty hospitals of which no run counts."""
+        """By family, the first number of faulty hospitals at which no run was a valid test."""
         self._results = 0
         self._replications = 0
 

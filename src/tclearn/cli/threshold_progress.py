@@ -8,8 +8,7 @@ from .bar import Bar
 
 
 class ThresholdProgress(ToleranceProgress):
-    """Updates the bar, and prints the ledger's thresholds while the model's is still being
-    measured."""
+    """Updates the bar, and prints the ledger's thresholds before the model's is known."""
 
     def __init__(self, bar: Bar) -> None:
         self._bar = bar
@@ -25,8 +24,7 @@ class ThresholdProgress(ToleranceProgress):
         self._bar.update(self._task, completed=done, total=total)
 
     def measured(self, result: FaultTolerance) -> None:
-        """Print how many attackers the ledger tolerates, if that has changed since the last
-        line."""
+        """Print how many attackers the ledger tolerates, if that has changed."""
         answer = state_ledger(result.thresholds, len(result.scenario.hospitals))
         if answer != self._last_answer:
             self._last_answer = answer

@@ -30,8 +30,7 @@ class Finder:
     def find_spec(
         cls, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Return an alias for the module that had this name, unless another package owns the
-        name."""
+        """Return an alias for the module that had this name, unless another package owns it."""
         if name == "tclearn.scenarios":
             return util.spec_from_file_location(name, _SCENARIOS)
         top = name.partition(".")[0]

@@ -1,4 +1,4 @@
-"""The facts by which a design is chosen: fault tolerance, privacy, score, time and traffic."""
+"""The key figures for choosing a design: fault tolerance, privacy, score, time and traffic."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -25,23 +25,23 @@ from .outages import count_absences_to_stop
 from .run_measurements import STEPS_MAX, RunMeasurements, find_smallest_failures
 
 Fact = tuple[str, Unit, Value]
-"""A name, a unit, and the value; None if the run does not tell."""
+"""A figure's name, unit and value. The value is None if the run does not record it."""
 
 
 def list_design_facts(
     run: RunResult, measured: RunMeasurements | None, tags: Sequence[str] = ()
 ) -> Iterator[Fact]:
-    """Yield the facts of a run; with the same `tags`, all runs have the same names in order."""
+    """Yield the key figures of a run; for equal `tags`, always the same names in order."""
     blocking, splitting = find_smallest_failures(run.scenario)
     start = None if measured is None else _read_start(run)
-    alone: dict[NodeId, str] = {node: node for node in run.scenario.founders}
+    singleton_groups: dict[NodeId, str] = {node: node for node in run.scenario.founders}
     yield "hospitals", "count", len(run.scenario.founders)
     yield "liars to fork", "count", _count_members(splitting)
     yield "crashes to halt", "count", _count_members(blocking)
     yield (
         "absences to stop training",
         "count",
-        _count_absences(run, start, alone, _count_members(blocking)),
+        _count_absences(run, start, singleton_groups, _count_members(blocking)),
     )
     for tag in tags:
         forking, stopping = _count_groups(run, start, tag)
@@ -69,7 +69,7 @@ def _count_members(smallest: Minimum) -> Value:
 
 
 def _read_start(run: RunResult) -> ChainState | None:
-    """The chain after its genesis; None if that is missing or damaged."""
+    """Return the chain state after the genesis block; None if that block is missing or damaged."""
     first = next(walk_sound(run.reference.directory), None)
     return None if first is None else first.after
 
@@ -85,7 +85,7 @@ def _count_absences(
 
 
 def _count_groups(run: RunResult, start: ChainState | None, tag: str) -> tuple[Value, Value]:
-    """The fewest groups of a tag that fork the ledger, and that stop training."""
+    """Return how many of a tag's groups it takes to fork the ledger, and to stop training."""
     graph = scenario_trust(run.scenario)
     if tag not in graph.tags:
         return None, None

@@ -1,4 +1,4 @@
-"""A report's own measurements of a run: reference replica, audit and fault tolerance.
+"""Measures a finished run for its report: ledger contents, audit result and fault tolerance.
 
 Everything is read or computed from the run directory. An unavailable value is None, and the report
 says so.
@@ -37,7 +37,7 @@ from ..ending.run_ending import RunEnding, read_ending
 from ..leakage.readers import Readers, find_readers
 
 STEPS_MAX = 200_000
-"""The step limit of each question about quorum sets, so that results are deterministic."""
+"""The limit on each quorum analysis, in steps and not in time so that results are deterministic."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,15 +50,15 @@ class LedgerCounts:
     hospital_count: int
     """Hospitals that were members at some time."""
     committed_count: int
-    """Those whose data the genesis commits to."""
+    """Members whose data the genesis block commits to."""
     signatures: Mapping[str, int]
     """Signatures in the commit certificates, by algorithm."""
     update_count: int
     """Updates aggregated in recorded candidates."""
     proven_count: int
-    """Those whose norm was proven."""
+    """Aggregated updates that came with a norm proof."""
     attested_count: int
-    """Those that their authors signed."""
+    """Aggregated updates that their contributors signed."""
     accepted_count: int
     """Accepted models."""
     contributor_count: int
@@ -66,11 +66,11 @@ class LedgerCounts:
     refusal_count: int
     """Verdicts against a candidate."""
     explained_count: int
-    """Those that give a reason."""
+    """Verdicts against a candidate that give a reason."""
     opinion_count: int
     """Experts' opinions and reviews of data."""
     local_scores: Mapping[str, int]
-    """The score of the last accepted model on each hospital's L, in millionths."""
+    """The last accepted model's score on each hospital's local validation set, in millionths."""
     considered_count: int = 0
     """Hospitals with an update that was voted on or ranked, whatever the result."""
 
@@ -80,33 +80,35 @@ class TrafficTotals:
     """The bytes sent, and the bytes that an eavesdropper can read."""
 
     size_bytes: Mapping[str, int]
-    """By stage."""
+    """The bytes sent in each stage of a round."""
     clear_bytes: Mapping[str, int]
-    """By stage."""
+    """The bytes that an eavesdropper can read in each stage."""
 
     def clear_share(self, *stages: str) -> float | None:
-        """The readable share of some stages' bytes, or of all; None if they have none."""
-        chosen = stages or tuple(self.size_bytes)
-        size = sum(self.size_bytes.get(each, 0) for each in chosen)
-        return sum(self.clear_bytes.get(each, 0) for each in chosen) / size if size else None
+        """Return the readable share of the bytes in `stages` (default: all); None if none."""
+        selected_stages = stages or tuple(self.size_bytes)
+        size = sum(self.size_bytes.get(each, 0) for each in selected_stages)
+        return (
+            sum(self.clear_bytes.get(each, 0) for each in selected_stages) / size if size else None
+        )
 
 
 @dataclass(frozen=True, slots=True)
 class RunMeasurements:
-    """The measurements behind the radar and the table of principles."""
+    """The measurements behind a report's security radar chart and its table of AI principles."""
 
     recorded: LedgerCounts | None
-    """None if no replica contains a genesis."""
+    """Counts of the ledger's contents; None if no replica contains a genesis block."""
     audit: AuditReport
-    """Levels L0 to L3."""
+    """The result of an audit at level L3."""
     ending: RunEnding
     """How the run ended, with the convictions of that audit."""
     traffic: TrafficTotals | None
-    """None if the run wrote no tables."""
+    """The bytes sent; None if the run wrote no tables."""
     tolerated_count: int | None
     """The number of arbitrary hospitals that may be faulty; None if undecided in time."""
     third_count: int
-    """The most that any protocol tolerates without synchrony: (n - 1) / 3, rounded down."""
+    """The one-third bound, (n - 1) // 3: the most faults that are tolerable without synchrony."""
     invariants: Mapping[str, Status]
     """The status of each invariant; empty if the run did not finish."""
     busy_us: int | None
@@ -114,7 +116,7 @@ class RunMeasurements:
     readers: Readers
     """Who can read a single update."""
     public_rows: PublicRows | None
-    """The rows that every hospital gets; None if the run does not say."""
+    """The data rows that every hospital receives; None if the run did not record them."""
     wire: WireBytes | None = None
     """The data that an eavesdropper read from encrypted messages; None if not measured."""
     post_quantum_transport: bool = True
@@ -122,7 +124,7 @@ class RunMeasurements:
 
     @property
     def held_count(self) -> int:
-        """Invariants that held."""
+        """The number of invariants that held."""
         return sum(status is Status.HELD for status in self.invariants.values())
 
     @property
@@ -164,7 +166,7 @@ def is_post_quantum(algorithm: str) -> bool:
 
 
 def find_smallest_failures(scenario: Scenario) -> tuple[Minimum, Minimum]:
-    """The fewest founders that halt the others by crashing, and that split them by lying."""
+    """Return the smallest sets of founders that can halt the ledger, and that can fork it."""
     fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
     blocking = minimum_blocking_set(fbas, after(STEPS_MAX), Engine.PYTHON)
     splitting = minimum_splitting_set(fbas, after(STEPS_MAX), Engine.PYTHON)
@@ -207,14 +209,14 @@ def _invariants(run: RunResult) -> Mapping[str, Status]:
 def _count_ledger(run: RunResult) -> LedgerCounts | None:
     """Count over the valid prefix of the reference replica."""
     directory = run.reference.directory
-    count = _Count()
+    count = _LedgerCounter()
     for step in walk_sound(directory):
         count.add(step.block, step.after)
     return count.result(directory.name)
 
 
-class _Count:
-    """Counts along a replica."""
+class _LedgerCounter:
+    """Accumulates `LedgerCounts` over the blocks of a replica."""
 
     def __init__(self) -> None:
         self._state: ChainState | None = None

@@ -1,4 +1,4 @@
-"""A comparison of runs that includes the facts of their designs, and six measures of security."""
+"""Extends a comparison of runs with the key figures of each design and six security scores."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -16,7 +16,7 @@ from .security_scores import score_security
 
 
 def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
-    """Compare runs; each is audited for its measures.
+    """Compare runs, auditing each one to compute its security scores.
 
     Raises:
         ReportError: There are too few or too many runs, or a table is damaged.

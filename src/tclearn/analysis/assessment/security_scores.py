@@ -17,7 +17,7 @@ Number = int | float | str
 
 @dataclass(frozen=True, slots=True)
 class SecurityScore:
-    """One measure."""
+    """One of the six security measures, with the formula and inputs that produced it."""
 
     name: str
     value: float | None
@@ -27,7 +27,7 @@ class SecurityScore:
     inputs: tuple[tuple[str, Number], ...]
     """The measured values, named as in the formula."""
     sentence: str
-    """Its meaning for this run."""
+    """An explanation of what the value means for this run."""
 
 
 def score_security(measured: RunMeasurements) -> tuple[SecurityScore, ...]:
@@ -45,18 +45,18 @@ def _quantum_resistance(measured: RunMeasurements) -> SecurityScore:
     secrecy = _long_term_security(measured)
     if secrecy.value is None:
         return _unmeasured(name, formula, "the run has no tables of its traffic")
-    sound = sum(count for each, count in recorded.signatures.items() if is_post_quantum(each))
+    safe = sum(count for each, count in recorded.signatures.items() if is_post_quantum(each))
     algorithms = ", ".join(sorted(recorded.signatures))
     sentence = (
-        f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {sound} are "
+        f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {safe} are "
         f"post-quantum; {secrecy.sentence}"
     )
     inputs = (
-        ("post-quantum signatures", sound),
+        ("post-quantum signatures", safe),
         ("signatures", total),
         ("long-term security", secrecy.value),
     )
-    return SecurityScore(name, (sound / total + secrecy.value) / 2, formula, inputs, sentence)
+    return SecurityScore(name, (safe / total + secrecy.value) / 2, formula, inputs, sentence)
 
 
 def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
@@ -90,7 +90,7 @@ def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
 
 
 def _gradient_privacy(measured: RunMeasurements) -> SecurityScore:
-    """Members are the adversary here; the channel's measures cover eavesdroppers."""
+    """Score the privacy of updates against other members; other scores cover eavesdroppers."""
     name, formula = "gradient privacy", "1 - updates that another hospital can read / updates"
     recorded = measured.recorded
     if recorded is None or measured.traffic is None:

@@ -1,5 +1,5 @@
-"""How a stored run ended, as one value that the terminal, the page and comparisons all show.
+"""The outcome of a stored run, as one value shown by the terminal, HTML reports and comparisons.
 
-Start with `RunEnding` in `run_ending.py`. It joins the run's summary, its tables and its ledger,
-and opens the ledger only where the others cannot tell.
+Start with `RunEnding` in `run_ending.py`. It combines the run's summary, tables and ledger, and
+opens the ledger only if the first two are not enough.
 """

@@ -1,6 +1,6 @@
-"""Audits a run for its ending, unless nobody in it could be convicted and it has no fork.
+"""Audits a run to determine its outcome, but only if it may have a fork or a hospital to convict.
 
-Auditing every run gives the same endings, and the relation `story` tests that.
+Skipping the other audits saves time and changes no outcome, which the `story` relation tests.
 """
 
 from tclearn.config.faults import hospital_of

@@ -11,7 +11,7 @@ from .tables import PoisonedBlocks, Row, RunTables
 
 
 class UpdateFate(StrEnum):
-    """What became of an update; each value completes "it was"."""
+    """What happened to an update. Each value completes the sentence "the update was ..."."""
 
     ACCEPTED = "accepted"
     WITHDRAWN = "accepted but rolled back"
@@ -29,22 +29,24 @@ class PoisonedUpdate:
     hospital: str
     slot: int
     round_number: int | None
-    """Its round of learning; None if the ledger does not reach its slot."""
+    """The training round of the update; None if the ledger does not reach its slot."""
     fate: UpdateFate
-    """What became of it. After a fork, that may differ by branch."""
+    """What happened to the update. After a fork, this may differ between branches."""
     is_clipped: bool
-    """Whether its author had to shorten it to the norm bound, in order to prove that bound."""
+    """Whether the attacker had to clip the update to the norm bound in order to prove that
+    bound."""
 
 
 @dataclass(frozen=True, slots=True)
 class PoisonOutcome:
-    """What became of a run's poison, as the run states it."""
+    """What happened to a run's poisoned updates, according to the run's own tables."""
 
     updates: tuple[PoisonedUpdate, ...]
     accepted_blocks: PoisonedBlocks
-    """The accepted models that hold some of it."""
+    """The accepted models that include a poisoned update."""
     weight_share: float
-    """Its share of the weights in accepted models; 0 if the rules report no weights."""
+    """The poisoned updates' share of the aggregation weight in accepted models; 0 if not
+    recorded."""
 
 
 def trace_poison(tables: RunTables, chain: ChainFacts) -> PoisonOutcome:
@@ -81,7 +83,7 @@ def _find_fate(update: Row, chain: ChainFacts, *, is_decided: bool) -> UpdateFat
 
 
 def _find_weight_share(tables: RunTables) -> float:
-    # An empty cell is NaN, and earlier releases have no such column.
+    # An empty cell is NaN, and a stored run may lack the column.
     weighted = (row for row in tables.updates if row.get("weight", 0) > 0)
     accepted = [row for row in weighted if row["fate"] == "accepted"]
     poisoned = sum(row["weight"] for row in accepted if row["poisoned"])

@@ -22,7 +22,7 @@ from .tables import RunTables, read_tables
 
 
 class LedgerStatus(StrEnum):
-    """What became of a ledger. The status of a run says only why its simulation stopped."""
+    """The final state of a ledger, unlike a run's status, which says why the simulation stopped."""
 
     COMPLETE = "complete"
     """Honest hospitals recorded the end block, though others may be left behind."""
@@ -42,7 +42,7 @@ class LedgerStatus(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class RoundCounts:
-    """The rounds of learning of a run."""
+    """How many training rounds a run planned, decided, accepted and rolled back."""
 
     planned: int
     """The rounds that the scenario asks for."""
@@ -56,25 +56,25 @@ class RoundCounts:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RunEnding:
-    """How a run ended. Views show this value, and derive none of it themselves."""
+    """The outcome of a run. Reports display this value and compute no part of it themselves."""
 
     ledger: LedgerStatus
     has_certified_fork: bool
-    """Whether replicas hold conflicting certified blocks, even if only liars hold one side."""
+    """Whether replicas hold conflicting certified blocks, even if only attackers hold one side."""
     left_behind: tuple[str, ...]
     """The honest, running hospitals that lack the end block of a complete ledger."""
     rounds: RoundCounts | None
-    """The counts of the scored branch; None if the run has stated none."""
+    """The round counts of the branch whose model was scored; None if the run recorded none."""
     poison: PoisonOutcome
     convicted: tuple[str, ...]
     """The hospitals that an audit convicts by their own signatures."""
 
 
 def read_ending(run: RunResult, audit: AuditReport | None = None) -> RunEnding:
-    """Find out how a run ended.
+    """Determine how a run ended.
 
-    Without `audit`, the ledger is audited only if the run itself states a reason for it.
-    That suits a run which this process has just made.
+    Without `audit`, the ledger is audited only if the run's own summary or tables give a reason.
+    Trusting them is appropriate for a run that this process has just produced.
     """
     tables = read_tables(run.path)
     chain = read_chain_facts(find_chain(run)) if _needs_chain(run.facts, tables) else ChainFacts()
@@ -107,8 +107,8 @@ def _needs_chain(facts: Summary, tables: RunTables) -> bool:
 def _has_fork(facts: Summary, audit: AuditReport | None) -> bool:
     if not facts.has_fork or facts.disagreement is not None or audit is None:
         return facts.has_fork
-    # Earlier releases did not tell decisions from records. A missing or shortened replica would
-    # contradict the summary, so an audit that finds nothing but liars rules a fork out.
+    # This summary does not tell decided from recorded blocks. A missing or short replica would
+    # contradict it, so an audit that finds nothing but misconduct rules out a fork.
     return not facts.replicas or not set(list_causes(audit)) <= {Cause.MISCONDUCT}
 
 
@@ -154,7 +154,7 @@ def _read_honest_heights(run: RunResult) -> dict[str, int]:
         accounts = run.facts.accounts.hospitals
         return {name: account.height for name, account in accounts.items() if not account.byzantine}
 
-    # Early releases kept no accounts.
+    # The stored run has no per-hospital diagnostics.
     liars = lying_hospitals(run.scenario.faults)
     heights = {owner_of(folder): end.height for folder, end in (run.facts.replicas or {}).items()}
     return {name: height for name, height in heights.items() if name not in liars}

@@ -1,4 +1,4 @@
-"""What a run's tables state about its blocks. No ledger shows which update was poisoned."""
+"""Reads a run's tables of rounds and updates, which alone record which updates were poisoned."""
 
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
@@ -23,7 +23,7 @@ _DECISIONS = (RecordType.ACCEPTED, RecordType.REJECTED, RecordType.END)
 
 @dataclass(frozen=True, slots=True)
 class RunTables:
-    """The rows of two tables, which are read without pandas."""
+    """The rows of a run's `rounds` and `updates` tables, read without pandas."""
 
     rounds: Sequence[Row] = ()
     """The first block that was recorded at each height, in order."""
@@ -31,12 +31,12 @@ class RunTables:
     """The submitted updates."""
 
     def find_decision(self, slot: int) -> Row | None:
-        """The block that decided on the updates of a slot; for hidden ones, a later block."""
+        """Return the block that decided on a slot's updates; for hidden updates, a later one."""
         first = bisect_left(self.rounds, slot, key=lambda row: row["height"])
         return next((row for row in self.rounds[first:] if row["type"] in _DECISIONS), None)
 
     def find_poisoned_blocks(self, outcome: RecordType) -> PoisonedBlocks:
-        """The accepted, or the rejected, models in which poison had any weight."""
+        """Return the models with this outcome in which a poisoned update had any weight."""
         blocks: dict[int, list[str]] = {}
         for update in self.updates:
             if not update["poisoned"] or update["fate"] != outcome or update.get("weight") == 0:
@@ -55,7 +55,10 @@ def read_tables(run: Path) -> RunTables:
 
 
 def list_poisoners(core: Core, poisoned: PoisonedBlocks) -> list[str]:
-    """The hospitals whose poison a block accepts. After a fork, its height alone does not tell."""
+    """Return the hospitals whose poisoned updates a block accepts.
+
+    The block's contributors are checked too, because after a fork several blocks share a height.
+    """
     if core.type is not RecordType.ACCEPTED or not isinstance(core.body, ModelCandidate):
         return []
     poisoners = poisoned.get(core.height, ())

@@ -1,6 +1,7 @@
 """Searches for counterexamples in one slot of agreement, without training, ledger or signatures.
 
-Start with `system`, and then read `searches`.
+A *liar* is a Byzantine hospital, and a *case* is one fully determined run of the slot. Start with
+`system`, and then read `searches`.
 
 system      the hospitals, quorum sets and protocol under test
 limits      when a search stops

@@ -17,7 +17,7 @@ CaseT_co = TypeVar("CaseT_co", covariant=True)
 
 @dataclass(frozen=True, slots=True)
 class Counterexample(Generic[CaseT_co]):
-    """A counterexample."""
+    """A case that violates a property, both as found and after minimisation."""
 
     violation: Violation
     """The violation in the minimised case."""
@@ -34,7 +34,7 @@ class CaseTrace:
     lines: tuple[str, ...]
     """The events, in words."""
     folded: tuple[str, ...]
-    """The same without the rounds that repeat earlier ones."""
+    """The `lines`, without the rounds that repeat earlier ones."""
     history: History
     """The events as steps, and each hospital's last state."""
     violation: Violation | None
@@ -44,9 +44,10 @@ class CaseTrace:
     length: str
     """The number of rounds or moves, with its unit."""
     culprits: Mapping[NodeId, str]
-    """The hospitals that two of their statements convict, with the reason."""
+    """The hospitals that signed two contradictory statements, each with the reason."""
     livelock: Violation | None = None
-    """The livelock in which it ends. It is also the violation, unless the protocol allows it."""
+    """The livelock that ends the case, if any; also the `violation` unless the protocol allows
+    it."""
 
     def last_states(self) -> list[str]:
         """The lines that give each hospital's state at the end."""
@@ -73,7 +74,7 @@ class CaseTrace:
 
 
 def describe_allowed_livelock(livelock: Violation) -> str:
-    """The note on a livelock of a protocol that does not promise to withstand one."""
+    """Describe a livelock of a protocol that does not promise termination during an attack."""
     return f"{livelock.reason}; this protocol promises a decision only once they fall silent"
 
 

@@ -1,4 +1,4 @@
-"""Searches for a way in which given liars halt a coalition that their silence would not halt."""
+"""Searches for an active attack that halts a coalition which mere silence would not halt."""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ from .searches import count_default_runs
 from .system import make_system
 
 _SPLITS_MAX: Final = 5
-"""The ways in which a lying leader divides the honest hospitals."""
+"""The maximum number of ways tried in which an equivocating leader divides the honest hospitals."""
 _BUILT_IN_RUNS: Final = 100
 """Runs of the livelock search for a built-in protocol, for four hospitals."""
 ONLY_ONCE_SILENT: Final = (
@@ -38,7 +38,7 @@ class HaltSearch:
 
     runs: int
     reason: str | None = None
-    """How the liars halted the coalition; None if no run did."""
+    """How the Byzantine hospitals halted the coalition; None if no run halted."""
     case: str | None = None
     """The id of the run that violated a property, for `tclearn explore --termination --case`."""
     note: str = ""
@@ -54,13 +54,13 @@ def find_halt(
     stop: Callable[[], bool] = lambda: False,
     is_brief: bool = False,
 ) -> HaltSearch:
-    """Try a lying leader, and then a livelock if the protocol promises to withstand one.
+    """Try an equivocating leader, then a livelock if the protocol promises to resist one.
 
     Nothing is played without liars, or if they block a hospital: then their silence is enough.
     A brief search is one run, with the leader's most promising lie.
 
     Raises:
-        OwnCodeError: A user's protocol failed.
+        PluginError: A custom protocol failed.
     """
     testbed = prepare_testbed(make_system(section, quorum_sets, seed), live=True)
     note = "" if testbed.terminates_under_attack else ONLY_ONCE_SILENT
@@ -97,7 +97,7 @@ def find_halt(
 
 
 def _list_two_faced_leaders(count: int, lying: Sequence[int]) -> Iterator[Setup]:
-    """A liar leads, and gives the first honest hospitals the value A and the others B."""
+    """Yield setups in which a Byzantine leader gives some honest hospitals A, and the others B."""
     honest = [index for index in range(count) if index not in lying]
     # An even split is the likeliest to leave both values without a quorum.
     sizes = sorted(range(1, len(honest)), key=lambda size: abs(2 * size - len(honest)))

@@ -10,7 +10,7 @@ from tclearn.config.schema.units import parse_duration
 from .system import ExplorationError
 
 CASES_MAX = 10**12
-"""The most cases that a limit may name."""
+"""The largest number of cases that ``--limit`` accepts."""
 
 
 @dataclass(frozen=True, slots=True)

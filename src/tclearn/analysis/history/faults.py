@@ -16,13 +16,13 @@ from .recorder import Recorder
 from .steps import BYZANTINE, SILENT
 
 _NAMES_MAX = 8
-"""The most hospitals that are named for one side."""
+"""The maximum number of hospitals named for one side of a partition."""
 
 
 def mark_faulty(
     instances: Iterable[str], faults: Sequence[Fault], round_number: int
 ) -> dict[str, str]:
-    """The instances that lie, or are silent in a round, each with that word."""
+    """Map each instance that is Byzantine, or silent in this round, to `BYZANTINE` or `SILENT`."""
     marks: dict[str, str] = dict.fromkeys(lying_hospitals(faults), BYZANTINE)
     marks.update(
         dict.fromkeys(FaultTimeline(faults).find_by_hospital(Silence, round_number), SILENT)
@@ -32,7 +32,7 @@ def mark_faulty(
 
 @dataclass(frozen=True, slots=True)
 class Circumstances:
-    """What can keep the instances of one slot from hearing each other."""
+    """The faults that can keep the instances of one slot from hearing each other."""
 
     instances: Sequence[str]
     faults: Sequence[Fault]
@@ -76,7 +76,7 @@ class Circumstances:
 
 
 def _describe_cut(own_side: Sequence[str], others: Sequence[str], since: str) -> dict[str, str]:
-    """Say why each of the others is not heard; it is the smaller side that is called cut off."""
+    """Give the reason why each of `others` is not heard, describing the smaller side as cut off."""
     cause = f"cut off since {since}"
     if len(own_side) < len(others):
         verb = "has" if len(own_side) == 1 else "have"

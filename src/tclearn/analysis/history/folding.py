@@ -6,7 +6,7 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 FOLDED_MIN: Final = 3
-"""Fewer repeated rounds in a row are shown."""
+"""The minimum number of consecutive repeated rounds that are folded into one line."""
 
 
 class TraceLine(NamedTuple):
@@ -14,7 +14,7 @@ class TraceLine(NamedTuple):
 
     text: str
     is_receipt: bool = False
-    """Whether it only says what a message brings."""
+    """Whether the line only reports a received message, and no action."""
     is_decision: bool = False
 
 

@@ -27,21 +27,22 @@ Heard = Mapping[Statement, Set[NodeId]]
 EXPLAINED_PROTOCOLS: Final = ("scp", "pbft")
 """The protocols whose rules are known here."""
 NAMES_MAX: Final = 6
-"""The most hospitals that a sentence lists."""
+"""The maximum number of hospitals listed in one explanation."""
 WAITS_MAX: Final = 3
-"""The most different waits that are described for one slot."""
+"""The maximum number of different waits described for one slot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Wait:
-    """Why a hospital cannot decide: those whom it hears contain no quorum for it."""
+    """Why a hospital cannot decide: the hospitals that it hears contain no quorum for it."""
 
     quorum_set: QuorumSet
-    """Its own."""
+    """The quorum set of the waiting hospital."""
     heard: frozenset[NodeId] = frozenset()
     """The hospitals that it has heard in the slot and can still hear, and itself."""
     through: tuple[NodeId, QuorumSet] | None = None
-    """If it hears a whole slice: a hospital on which it depends, whose slices are incomplete."""
+    """If the hospital hears a whole slice: a hospital it depends on that does not, and its quorum
+    set."""
     missing: tuple[tuple[NodeId, str], ...] = ()
     """The hospitals with which it would have a quorum, each with why it is not heard."""
     lacks_late_votes: bool = False
@@ -51,10 +52,15 @@ class Wait:
 def explain_step(
     hospital: NodeId, rules: Iterable[Rule], heard: Heard, quorum_sets: QuorumSets
 ) -> str:
-    """Word the first of the rules that a hospital's statements satisfy; empty if none is."""
+    """Describe the first rule that the statements heard satisfy; return "" if there is none."""
     own = quorum_sets[hospital]
     for rule in rules:
-        backers = {node for said, signers in heard.items() if rule.counts(said) for node in signers}
+        backers = {
+            node
+            for statement, signers in heard.items()
+            if rule.counts(statement)
+            for node in signers
+        }
         if rule.is_blocking:
             backers.discard(hospital)  # its own statement is the effect
             holds = is_v_blocking(own, backers)
@@ -155,16 +161,16 @@ def _find_quorum(nodes: Set[NodeId], heard: Heard, quorum_sets: QuorumSets) -> f
 def _follow_needs(
     hospital: NodeId, quorum: Set[NodeId], quorum_sets: QuorumSets, among: Set[NodeId]
 ) -> list[NodeId]:
-    """A hospital, those `among` some that it needs beyond a quorum, those that they need, etc."""
-    found = [hospital]
+    """List a hospital and, transitively, the nodes in `among` that it needs beyond `quorum`."""
+    needed = [hospital]
     unseen = set(among & quorum_sets.keys()) - {hospital}
-    for node in found:  # breadth first: the list grows
+    for node in needed:  # breadth first: the list grows
         if not unseen:
             break
         new = [other for other in _list_needed(quorum_sets[node], quorum) if other in unseen]
         unseen.difference_update(new)
-        found += new
-    return found
+        needed += new
+    return needed
 
 
 def _list_needed(quorum_set: QuorumSet, quorum: Set[NodeId]) -> Iterator[NodeId]:
@@ -182,14 +188,14 @@ def _describe_count(
     entries, inner_sets = quorum_set.entry_count, quorum_set.inner_sets
     needed = entries - quorum_set.threshold + 1 if is_blocking else quorum_set.threshold
     is_met = is_v_blocking if is_blocking else is_quorum_slice
-    found = sum(node in nodes for node in quorum_set.validators)
-    found += sum(is_met(inner, nodes) for inner in inner_sets)
+    satisfied_count = sum(node in nodes for node in quorum_set.validators)
+    satisfied_count += sum(is_met(inner, nodes) for inner in inner_sets)
     if not inner_sets:
-        return f"needs {needed} of {entries}, and {verb} {found}"
+        return f"needs {needed} of {entries}, and {verb} {satisfied_count}"
 
     levels = []
     for inner in inner_sets:
         names = abbreviate_names(sorted(nodes_of(inner), key=natural_sort_key), 3)
         levels.append(f"{names}: {_describe_count(inner, nodes, verb, is_blocking=is_blocking)}")
     unit = "hospitals and groups" if quorum_set.validators else "groups"
-    return f"needs {needed} of {entries} {unit}, and {verb} {found} ({'; '.join(levels)})"
+    return f"needs {needed} of {entries} {unit}, and {verb} {satisfied_count} ({'; '.join(levels)})"

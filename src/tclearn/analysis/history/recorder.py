@@ -31,7 +31,7 @@ _VERDICTS: Final = {True: StepKind.ACCEPT, False: StepKind.REJECT}
 
 
 class Recorder:
-    """Collects steps. A message is no step: it belongs to the next step of its receiver."""
+    """Collects the steps of a history. A message is attached to its receiver's next step."""
 
     def __init__(
         self,
@@ -88,7 +88,7 @@ class Recorder:
         elif kind is StepKind.RECOVER:
             self._down.discard(lane)
             self._delivered.pop(lane, None)
-            self._heard[lane] = {said: {_node_of(lane)} for said in self._own[lane]}
+            self._heard[lane] = {statement: {_node_of(lane)} for statement in self._own[lane]}
         step = Step(
             number=len(self._steps),
             kind=kind,
@@ -110,7 +110,7 @@ class Recorder:
         self._steps[-1] = replace(self._steps[-1], sides=tuple(map(tuple, sides)))
 
     def sign(self, lane: str, statement: Statement) -> Receipt:
-        """Add the step that sends a statement, unless there is one; return it as it arrives."""
+        """Add the step that sends a statement, unless it exists, and return its receipt."""
         if (known := self._origins.get((lane, statement))) is not None:
             return known
         phase, value = label_statement(statement, self.name)
@@ -150,9 +150,10 @@ class Recorder:
         self.deliver(lane, replace(receipt, forwarded=describe_forwarded(carried, self.name)))
 
     def deliver(self, lane: str, receipt: Receipt, *, is_exact: bool = True) -> None:
-        """Keep a message for the lane's next step, unless it has it since its last restart.
+        """Queue a message for the lane's next step, unless it has arrived since the last restart.
 
-        Unless it `is_exact`, the statement may have arrived altered, and explains no step.
+        If `is_exact` is False, the statement may have been altered, so it is not used to explain
+        steps.
         """
         if receipt not in (delivered := self._delivered.setdefault(lane, set())):
             delivered.add(receipt)

@@ -56,7 +56,9 @@ def list_signing_rules(
                     effect = f"accepts {name(value)} as nominated"
                     yield from _accept(effect, _nominates(value), _accepts_nominated(value))
         case Prepare() | Confirm():
-            ballots = (said for said in reversed(earlier) if isinstance(said, Prepare | Confirm))
+            ballots = (
+                message for message in reversed(earlier) if isinstance(message, Prepare | Confirm)
+            )
             yield from _list_ballot_rules(statement, next(ballots, None), name)
         case Externalized():
             yield from list_deciding_rules(statement.commit.value, [statement], name)
@@ -67,14 +69,14 @@ def list_signing_rules(
             yield Rule(
                 f"asks for view {view}",
                 "has left the earlier views",
-                lambda said: isinstance(said, ViewChange) and said.view >= view,
+                lambda message: isinstance(message, ViewChange) and message.view >= view,
                 is_blocking=True,
             )
         case NewView(view=view):
             yield Rule(
                 f"opens view {view}",
                 "has asked for it",
-                lambda said: isinstance(said, ViewChange) and said.view == view,
+                lambda message: isinstance(message, ViewChange) and message.view == view,
             )
         case _:
             pass  # it follows from a validation, a leader's statement or a timer
@@ -83,11 +85,11 @@ def list_signing_rules(
 def list_deciding_rules(value: Digest, known: Iterable[Statement], name: Namer) -> Iterator[Rule]:
     """Yield a rule for each view or ballot in which the `known` statements commit a value."""
     effect = f"decides {name(value)}"
-    for said in known:
-        if isinstance(said, ViewCommit) and said.value == value:
-            yield Rule(effect, f"has committed it in view {said.view}", partial(eq, said))
-        elif isinstance(said, Externalized) and said.commit.value == value:
-            yield Rule(effect, "has accepted its commit", _accepts_commit(said.commit))
+    for message in known:
+        if isinstance(message, ViewCommit) and message.value == value:
+            yield Rule(effect, f"has committed it in view {message.view}", partial(eq, message))
+        elif isinstance(message, Externalized) and message.commit.value == value:
+            yield Rule(effect, "has accepted its commit", _accepts_commit(message.commit))
 
 
 def _list_ballot_rules(
@@ -124,15 +126,17 @@ def _accept(effect: str, votes: _Test, accepts: _Test) -> Iterator[Rule]:
     """The two ways to accept in federated voting."""
     # The blocking set is first: a hospital that follows one may thereby complete a quorum.
     yield Rule(effect, "has accepted that", accepts, is_blocking=True)
-    yield Rule(effect, "has voted for or accepted that", lambda said: votes(said) or accepts(said))
+    yield Rule(
+        effect, "has voted for or accepted that", lambda message: votes(message) or accepts(message)
+    )
 
 
 def _nominates(value: Digest) -> _Test:
-    return lambda said: isinstance(said, Nominate) and value in said.votes
+    return lambda message: isinstance(message, Nominate) and value in message.votes
 
 
 def _accepts_nominated(value: Digest) -> _Test:
-    return lambda said: isinstance(said, Nominate) and value in said.accepted
+    return lambda message: isinstance(message, Nominate) and value in message.accepted
 
 
 def _accepts_prepared(ballot: Ballot) -> _Test:
@@ -144,11 +148,11 @@ def _accepts_commit(ballot: Ballot) -> _Test:
 
 
 def _pledges(test: Callable[[Pledge], bool]) -> _Test:
-    return lambda said: isinstance(said, BallotStatement) and test(read(said))
+    return lambda message: isinstance(message, BallotStatement) and test(read(message))
 
 
-def _prepares_in(view: int, value: Digest, said: Statement) -> bool:
+def _prepares_in(view: int, value: Digest, message: Statement) -> bool:
     # PBFT 4.2: a primary's proposal is its prepare.
-    if not isinstance(said, PrePrepare | NewView | ViewPrepare):
+    if not isinstance(message, PrePrepare | NewView | ViewPrepare):
         return False
-    return (said.view, said.value) == (view, value)
+    return (message.view, message.value) == (view, value)

@@ -25,7 +25,7 @@ from .steps import History
 
 
 class RunSlots:
-    """Reads collected slots with the faults and the quorum sets that were in force in each."""
+    """Builds the histories of a run's slots, with the faults and quorum sets in force in each."""
 
     def __init__(self, run: RunResult, lines: SlotLines, chain: Reference | None = None) -> None:
         self._lines = lines

@@ -36,7 +36,7 @@ from .traced_statements import read_digest, read_statement
 Line = Mapping[str, Any]
 
 LINES_MAX: Final = 400_000
-"""With so many lines in memory, no slot is started unless it is required."""
+"""Once this many trace lines are in memory, only the required slots are still collected."""
 QUIET_US: Final = 20_000
 """A message that arrived longer ago is not the cause of a statement."""
 _OUTAGES: Final = frozenset({"crash", "recover", "catch-up"})
@@ -64,7 +64,7 @@ def collect_lines(
     Raises:
         ReportError: A line is malformed.
     """
-    lines, heights, held = SlotLines(), Counter[str](), 0
+    lines, heights, kept_count = SlotLines(), Counter[str](), 0
     always, optional = set(required), set(wanted)
     try:
         for line in trace:
@@ -79,11 +79,11 @@ def collect_lines(
                 slot = heights[line["at"]] + 1
             elif slot not in lines.seen and type(slot) is int:
                 lines.seen.add(slot)
-                if slot in always or (slot in optional and held < LINES_MAX):
+                if slot in always or (slot in optional and kept_count < LINES_MAX):
                     lines.by_slot[slot] = []
             if slot in lines.by_slot:
                 lines.by_slot[slot].append(line)
-                held += 1
+                kept_count += 1
     except _MALFORMED:
         raise _damaged() from None
     return lines
@@ -108,12 +108,12 @@ def read_history(
     altering = lying_hospitals([fault for fault in faults if fault.stage is not None])
     reader, known = _Reader(recorder, altering), set(instances)
     try:
-        own = [line for line in lines.by_slot[slot] if line["at"] in known]
-        start_us = min((line["time_us"] for line in own), default=0)
-        outages = _select_outages(lines.outages, own, slot, start_us)
+        slot_lines = [line for line in lines.by_slot[slot] if line["at"] in known]
+        start_us = min((line["time_us"] for line in slot_lines), default=0)
+        outages = _select_outages(lines.outages, slot_lines, slot, start_us)
         recorder.now_us = start_us
-        reader.send_updates(own, known)
-        for line in sorted((*outages, *own), key=lambda line: line["time_us"]):
+        reader.send_updates(slot_lines, known)
+        for line in sorted((*outages, *slot_lines), key=lambda line: line["time_us"]):
             if type(line["time_us"]) is not int:
                 raise _damaged()
             recorder.now_us = max(start_us, line["time_us"])
@@ -177,7 +177,7 @@ class _Reader:
         """The time of the last line that is no message."""
         self._recorder = recorder
         self._altering = altering
-        """The hospitals that may send other statements than the trace has."""
+        """The hospitals whose sent statements may differ from those in the trace."""
         self._signed: dict[tuple[str, str], Receipt] = {}
         self._sent: defaultdict[tuple[str, str], list[Receipt]] = defaultdict(list)
         self._arrivals: Counter[tuple[str, str, str]] = Counter()
@@ -186,7 +186,7 @@ class _Reader:
         self._noted: set[tuple[str, str]] = set()
 
     def send_updates(self, lines: Iterable[Line], known: set[str]) -> None:
-        """Begin with the updates, of which a trace has only the arrivals."""
+        """Add a step for each update that was sent; the trace records only their arrivals."""
         senders = {
             line["from"] for line in lines if (line["event"], line.get("kind")) == _UPDATE_ARRIVES
         }

@@ -19,7 +19,7 @@ class StepKind(StrEnum):
     ACCEPT = "accept"
     """A verdict for the candidate is sent."""
     REJECT = "reject"
-    """A verdict against it is sent."""
+    """A verdict against the candidate is sent."""
     OBJECT = "object"
     """A message is refused, a hospital accused, or an alarm raised."""
     TIMEOUT = "timeout"
@@ -62,11 +62,12 @@ class Step:
     words: str
     """The action in full, as the predicate of a sentence about the lane."""
     reason: str = ""
-    """Why it acts or waits, by its quorum set; empty if that does not tell."""
+    """Why the hospital acts or waits, in terms of its quorum set; empty if that is not the
+    reason."""
     value: str = ""
-    """The letter of the value that it supports."""
+    """The letter of the value that the step supports."""
     time_us: int | None = None
-    """None in a schedule, which has no clock."""
+    """The simulated time; None in an explored schedule, which has no clock."""
     received: tuple[Receipt, ...] = ()
     """What has arrived since the lane's previous step."""
     sides: tuple[tuple[str, ...], ...] = ()
@@ -87,13 +88,13 @@ class History:
     values: Mapping[str, str]
     """By letter, the first hexadecimal digits of each value."""
     notes: tuple[str, ...] = ()
-    """What a reader must know about its source."""
+    """Caveats about the source of this history, to be shown with it."""
     waits: Mapping[str, Wait] = field(default_factory=dict)
     """The honest lanes that lack a quorum at the end, each with the reason."""
     down: frozenset[str] = frozenset()
     """The lanes that are down at the end."""
     has_ballots: bool = False
-    """Whether a lane has signed a ballot of SCP, whose notation a reader must be told."""
+    """Whether any lane signed an SCP ballot, so that a report should explain the notation."""
 
     @property
     def decisions(self) -> dict[str, list[str]]:

@@ -23,11 +23,11 @@ _BALLOTS: Final = frozenset({"ballot", "prepared", "prepared_prime", "commit"})
 _WORD: Final = re.compile(r"[\[\]]|[^\s\[\]]+")
 _DIGEST: Final = re.compile(f"[0-9a-f]{{{DIGEST_CHARACTERS}}}")
 _UNKNOWN: Final = Digest(b"")
-"""In the place of a digest that a trace does not have."""
+"""A placeholder for a digest that the trace does not record."""
 
 
 def read_digest(digits: str) -> Digest:
-    """The beginning of a digest."""
+    """Parse the shortened hexadecimal digest of a trace line."""
     return Digest(bytes.fromhex(digits))
 
 
@@ -48,7 +48,7 @@ def read_statement(line: Mapping[str, Any]) -> Statement | None:
 
 
 def _build(kind: str, slot: int, body: tuple[Any, ...]) -> Statement:
-    if body[0] == kind:  # only a message of a user's protocol names its phase
+    if body[0] == kind:  # only a message of a custom protocol names its phase
         *_, number, value, more = body
         return Message(slot, kind, number, value or None, more)
     if (cls := _CLASSES[kind]) is ViewChange:

@@ -1,4 +1,4 @@
-"""The history of a trial, which is run again while its nodes are observed."""
+"""The history of a trial (a consensus-only run), recorded by rerunning it with observed nodes."""
 
 from collections.abc import Mapping
 from functools import partial

@@ -39,9 +39,9 @@ def read_card(content: Content) -> KeyCard:
 
 @dataclass(frozen=True, slots=True)
 class HeldEpoch:
-    """An epoch, with the keys of it that an observer holds."""
+    """A key epoch, with those of its keys that an observer holds."""
 
-    said: EpochCandidate
+    record: EpochCandidate
     """The epoch's record on the chain."""
     keys: Mapping[NodeId, EpochKeys]
     """By hospital, the keys that the observer has."""
@@ -55,17 +55,19 @@ def derive_epoch_keys(
     holders: Collection[NodeId],
 ) -> Sequence[HeldEpoch]:
     """Derive the keys of the `holders` for each epoch of one chain, from the cards observed."""
-    heard = tuple(cards)
+    observed_cards = tuple(cards)
     current, held_keys = dict(secrets), []
     for epoch in epochs:
         slot, keys = epoch.since - 1, {}
         for node in sorted(set(holders) & set(epoch.members)):
-            side = KeyExchange(node, chain_id, slot, epoch.slot_count, epoch.members, current[node])
-            for card in heard:
+            exchange = KeyExchange(
+                node, chain_id, slot, epoch.slot_count, epoch.members, current[node]
+            )
+            for card in observed_cards:
                 if card.slot == slot and card.node != node:
                     with suppress(ChannelError, Violation):
-                        side.take(card)
-            agreed = agreed_keys(node, epoch, current[node], side.received)
+                        exchange.take(card)
+            agreed = agreed_keys(node, epoch, current[node], exchange.received)
             if agreed is not None:
                 keys[node] = agreed
         held_keys.append(HeldEpoch(epoch, keys))

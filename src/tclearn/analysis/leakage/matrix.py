@@ -52,15 +52,15 @@ class ObserverRow:
 
     observer: str
     updates: int
-    """Single updates of other hospitals that it recovers."""
+    """The number of other hospitals' individual updates that the observer recovers."""
     updates_of: int
-    """All updates of other hospitals."""
+    """The total number of other hospitals' updates."""
     sums: int
-    """Sums of updates."""
+    """The number of sums of updates that the observer recovers."""
     models: int
-    """Models after the first."""
+    """The number of models that the observer recovers, not counting the initial one."""
     read_ppm: int
-    """The share of the traffic that it can read, in millionths."""
+    """The share of the traffic that the observer can read, in millionths."""
     reconstruction: Reconstruction | None = None
     """The result of gradient inversion, if requested and if the observer has any update."""
 
@@ -249,7 +249,7 @@ def _observers(
 
 
 def _read_traffic(tap: Wiretap, knowledge: Knowledge, session: _Session) -> tuple[Knowledge, int]:
-    """Let an observer read, and return the share of the traffic that it can, in millionths.
+    """Let an observer read the traffic; return its knowledge and the readable share in millionths.
 
     Every observer, hospitals included, hears all traffic; only encryption hides a message.
     """

@@ -55,7 +55,7 @@ def read_epochs(replica: Path) -> Iterator[EpochCandidate]:
 
 
 def rebuild_draft(get: Callable[[Digest], bytes], block: Block) -> Draft | None:
-    """Rebuild the draft of a block without single updates; None if it has no model or sum."""
+    """Rebuild a block's proposal without individual updates; None if it has no model or sum."""
     if not isinstance(block.core.body, CollectionCandidate | ModelCandidate):
         return None
     return assemble_draft(block, get, with_updates=False)

@@ -20,7 +20,7 @@ class Algorithm(StrEnum):
 
 
 BreakYears = Mapping[Algorithm, int]
-"""The year in which each algorithm is broken; a missing one never is."""
+"""The year in which each algorithm is broken. An algorithm without an entry is never broken."""
 
 NAMES: Final[Mapping[Algorithm, str]] = {
     Algorithm.X25519: "X25519",

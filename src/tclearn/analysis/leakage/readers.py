@@ -1,6 +1,6 @@
 """Decides who, apart from its author, can read a single update of a run; see docs/privacy.md.
 
-Every output takes its statement from here. `matrix` tests it by decrypting the run's traffic.
+All outputs take their privacy claim from here. `matrix` checks it by decrypting the run's traffic.
 """
 
 from collections.abc import Iterator
@@ -50,13 +50,14 @@ class Readers:
     """Who can read an update of a run."""
 
     weakest: Reader
-    """The observer that needs least."""
+    """The least privileged observer that can read an update."""
     summary: str
     """The protection and how far it holds, in one clause."""
     colluders_min: int | None = None
     """The fewest members that read an update together, if it takes several and that is known."""
     limit: str | None = None
-    """The conditions of homomorphic encryption, in sentences; None without it."""
+    """The assumptions under which homomorphic encryption protects updates; None if it is not
+    used."""
 
     @property
     def are_hidden(self) -> bool:
@@ -72,9 +73,10 @@ class Readers:
 
 
 def find_readers(scenario: Scenario, facts: Summary, chain: Reference | None = None) -> Readers:
-    """Say who can read an update at the weakest moment of a run.
+    """Determine who can read an update at the weakest moment of a run.
 
-    Without the `chain`, plaintext counts as alone in its model, and masks get no number.
+    Without the `chain`, a plaintext update is assumed to be the only one in its model, and no
+    number of colluders is given for masked updates.
     """
     if scenario.encrypts_updates:
         return _find_decrypting(scenario, facts)
@@ -109,7 +111,7 @@ def _find_unmasking(facts: Summary, chain: Reference | None) -> Readers:
     # Colluders can fork the ledger under the weakest membership.
     count = min(count_unmasking_min(tuple(members.nodes)) for members in chain.state.memberships)
 
-    # Only a search opens sums of less than a quorum. They withstand the members beyond a quorum.
+    # Only a poisoner search unmasks sums below a quorum; they resist n - quorum colluders.
     for members, size in _list_sums(chain):
         if size < threshold_of(members):
             count = min(count, len(members.nodes) - threshold_of(members) + 1)
@@ -127,10 +129,10 @@ def _find_decrypting(scenario: Scenario, facts: Summary) -> Readers:
 
     if scenario.protection is not None and scenario.protection.aggregation == "he-single-key":
         return exposed_to(Reader.KEY_HOLDER, ": the key holder can decrypt each of them")
-    if facts.cheats is None:  # the run has not ended, or is of an early release
+    if facts.cheats is None:  # the run has not ended, or did not record it
         return exposed_to(Reader.MALICIOUS_MEMBER, ", as far as this run's summary tells")
     count = facts.cheats.colluders_max
-    if count is None:  # up to release 0.7.0
+    if count is None:  # a stored run without proofs of well-formed ciphertexts
         why = ": nothing proves that a ciphertext is well formed or holds the proven update"
         return exposed_to(Reader.MALICIOUS_MEMBER, why)
     if count == 0:

@@ -89,15 +89,15 @@ def _group_by_value(values: Mapping[str, str]) -> dict[str, list[str]]:
 
 def _make_names(texts: Iterable[str]) -> Iterable[str]:
     """Unique names of lower-case letters, digits and hyphens."""
-    taken: set[str] = {DEFAULT}
+    used_names: set[str] = {DEFAULT}
     for text in texts:
         word = re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:_NAME_MAX] or "node"
         name = word if word[0].isalpha() else f"n{word}"[:_NAME_MAX]
         first, number = name, 1
-        while name in taken:
+        while name in used_names:
             number += 1
             name = f"{first}-{number}"
-        taken.add(name)
+        used_names.add(name)
         yield name
 
 

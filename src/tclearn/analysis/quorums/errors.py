@@ -4,4 +4,4 @@ from tclearn.config.errors import ScenarioError
 
 
 class TrustError(ScenarioError):
-    """A trust graph cannot be used: one sentence with the file, the place, expected and found."""
+    """A trust graph is invalid. The message gives the file, the place, and what was expected."""

@@ -20,14 +20,14 @@ from .graph import TrustGraph
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Intactness:
-    """The nodes that stay safe and live beside some faulty ones, and what threatens the rest."""
+    """The nodes that stay safe and live despite some faulty ones, and what threatens the rest."""
 
     faulty: frozenset[NodeId]
     """The Byzantine nodes."""
     failed: frozenset[NodeId]
-    """The crashed nodes, which tell no lie. They are in none of the other sets."""
+    """The crashed nodes, which are not Byzantine. They are in none of the other sets."""
     intact: frozenset[NodeId]
-    """The nodes outside some DSet that holds all faulty ones."""
+    """The nodes outside some dispensable set (DSet) that contains all faulty nodes."""
     befouled: frozenset[NodeId]
     """All other nodes, including the faulty ones."""
     is_dset: bool

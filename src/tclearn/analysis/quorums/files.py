@@ -31,12 +31,12 @@ FILE_SIZE_MAX: Final = 16 * 2**20
 """The largest file, in bytes."""
 
 NODES_MAX: Final = 10_000
-"""The most nodes of a file."""
+"""The maximum number of nodes in a file."""
 
 _EXAMPLES_MAX: Final = 3
 
 _VALUE_MAX: Final = 200
-"""The most characters of an attribute that is kept."""
+"""The maximum length of an attribute's value; longer ones are ignored."""
 
 _ReadNode: TypeAlias = Callable[[dict[str, Any], str], tuple[NodeId, QuorumSet | None]]
 """Converts an entry and its location for messages into a node and its quorum set."""
@@ -141,11 +141,11 @@ def _name_organisations(members: list[TrustNode]) -> tuple[TrustNode, ...]:
         if domain := node.attributes.get("homeDomain"):
             owners.setdefault(domain, set()).add(node.attributes[ORGANISATION])
     hashes = {node.attributes.get("organizationId") for node in members}
-    taken = {node.attributes.get(ORGANISATION) for node in members}
+    used_names = {node.attributes.get(ORGANISATION) for node in members}
     names = {
         min(ids): domain
         for domain, ids in sorted(owners.items())
-        if len(ids) == 1 and domain not in taken
+        if len(ids) == 1 and domain not in used_names
     }
 
     def rename(node: TrustNode) -> TrustNode:

@@ -30,11 +30,11 @@ class TrustNode:
     """One node."""
 
     node: NodeId
-    """Its identity in quorum sets."""
+    """The node's identity in quorum sets."""
     name: str
-    """Its display name; by default its identity."""
+    """The node's display name; by default its identity."""
     attributes: Mapping[str, str]
-    """Its other text fields in the file, such as country and organisation."""
+    """The node's other text fields in the file, such as country and organisation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class TrustGraph:
     quorum_sets: Mapping[NodeId, QuorumSet | None]
     """The quorum set of each node; None if unknown."""
     notes: tuple[str, ...] = ()
-    """What the reader of the file assumed, a sentence each."""
+    """The assumptions that were made in reading the file, one sentence each."""
     declared_tags: tuple[str, ...] = ()
     """The tags of a scenario."""
     hospitals: tuple[NodeId, ...] = ()
@@ -165,7 +165,7 @@ class TrustGraph:
     def groups(self, attribute: str = "", *, word: str = "") -> dict[NodeId, str]:
         """The group of each node by an attribute; a node without it is its own group.
 
-        `word` is the name that the argument has in release 0.9.0.
+        `word` is an alias of `attribute`, kept for existing callers.
 
         Raises:
             TrustError: No node has the attribute.

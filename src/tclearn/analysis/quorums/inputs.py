@@ -34,10 +34,10 @@ from .stellar_config import read_stellar_config
 from .yaml_files import holds_only_protocol, holds_only_trust, read_yaml_trust
 
 HOSPITALS_MAX: Final = 200
-"""The most hospitals for which quorum sets are proposed."""
+"""The maximum number of hospitals for which quorum sets are proposed."""
 
 _NAMES_MAX: Final = 3
-"""The most later members that a remark names."""
+"""The maximum number of later-joining members that a note names."""
 
 _YAML_SUFFIXES: Final = (".yaml", ".yml")
 """The suffixes of scenario files."""

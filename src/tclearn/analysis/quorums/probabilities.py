@@ -14,7 +14,7 @@ from tclearn.consensus.quorums.analysis import SetFamily
 from .report import QuorumAnalysis
 
 STATES_MAX: Final = 1_000_000
-"""The most fault patterns that are enumerated, up to symmetry."""
+"""The maximum number of fault patterns that are enumerated, up to symmetry."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,8 @@ class FailureProbabilities:
     halted: float | None
     """The probability that no node can decide; None if there are too many patterns."""
     split: float | None
-    """The probability that Byzantine nodes can split the others; None likewise."""
+    """The probability that Byzantine nodes can fork the others; None if there are too many
+    patterns."""
     exact: bool
     """Whether all minimal sets are known; otherwise both values are lower bounds."""
 
@@ -73,7 +74,9 @@ def format_probability(probability: float | None) -> str:
 
 
 def containment_probability(family: SetFamily, each: float) -> float | None:
-    """The probability that a random set, with each node at rate `each`, contains a member.
+    """Return the probability that the faulty nodes include one of the sets in `family`.
+
+    Each node is faulty independently, with probability `each`.
 
     Returns:
         None if there are too many patterns to enumerate.
@@ -88,14 +91,14 @@ def containment_probability(family: SetFamily, each: float) -> float | None:
         return None
     # A state is the number of nodes of each class in the set. Its probability is a product over the
     # classes.
-    taken = [{one.nodes: one.count for one in orbit.choices} for orbit in family.orbits]
+    required_counts = [{one.nodes: one.count for one in orbit.choices} for orbit in family.orbits]
     states = np.indices([size + 1 for size in sizes]).reshape(len(sizes), -1)
     contained = np.zeros(states.shape[1], dtype=bool)
-    for counts in taken:
+    for counts in required_counts:
         least = np.array([[counts.get(nodes, 0)] for nodes in classes], dtype=np.int64)
         contained |= (states >= least.reshape(-1, 1)).all(axis=0)
-    likely = np.ones(states.shape[1])
+    state_probabilities = np.ones(states.shape[1])
     for size, counts_in in zip(sizes, states, strict=True):
-        chances = [comb(size, k) * each**k * (1 - each) ** (size - k) for k in range(size + 1)]
-        likely *= np.array(chances)[counts_in]
-    return float(likely[contained].sum())
+        binomial = [comb(size, k) * each**k * (1 - each) ** (size - k) for k in range(size + 1)]
+        state_probabilities *= np.array(binomial)[counts_in]
+    return float(state_probabilities[contained].sum())

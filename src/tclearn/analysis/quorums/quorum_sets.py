@@ -27,10 +27,10 @@ DEPTH_MAX: Final = 16
 """Levels of inner sets below the outermost one; real networks have 3."""
 
 ENTRIES_MAX: Final = 10_000
-"""The most entries of one quorum set, at all its levels together."""
+"""The maximum number of entries in one quorum set, over all its levels."""
 
 NAME_MAX: Final = 200
-"""The most characters of a node's identity."""
+"""The maximum length of a node's identity."""
 
 _INNER_KEYS: Final = ("innerQuorumSets", "inner_sets")
 

@@ -43,7 +43,7 @@ NewDeadline = Callable[[], Deadline]
 """Returns a deadline for one question, starting now."""
 
 QUESTION_COUNT = 11
-"""The most questions that `analyse` asks."""
+"""The maximum number of questions that `analyse` asks, which share the time limit."""
 
 _LISTED_NODES_MAX: Final = 24
 """The largest network whose splitting sets are also listed beyond its core."""
@@ -54,7 +54,7 @@ class ForkingGroups:
     """The groups of several nodes that can each split the network alone."""
 
     by_tag: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """Their names, for each tag that has such a group."""
+    """The names of the groups, for each tag that has any."""
     complete: bool = True
     """Whether every group was tried in time."""
 
@@ -95,8 +95,10 @@ class QuorumAnalysis:
     forking_groups: ForkingGroups = field(default_factory=ForkingGroups)
     """The groups of any tag that can split the satisfiable nodes alone."""
     splitting_sets_whole: SetFamily | None = None
-    """The minimal splitting sets among all satisfiable nodes; None if these are all in the core,
-    or too many. It has no part in `complete`."""
+    """The minimal splitting sets among all satisfiable nodes; `complete` does not consider them.
+
+    None if all those nodes are in the core, or if there are too many nodes.
+    """
 
     @property
     def has_quorum(self) -> bool:

@@ -75,7 +75,7 @@ def read_stellar_config(path: Path) -> TrustGraph:
 
 
 def _find_own_node(config: Mapping[str, Any], names: Mapping[NodeId, str]) -> NodeId:
-    """The listed node with the key of NODE_SEED or, as seeds get redacted, its name; or `self`."""
+    """Find the file's own node by NODE_SEED's key, or by name if it is redacted; else `self`."""
     namesakes = (node for node in sorted(names) if names[node] == _read_own_name(config))
     return _find_own_key(config, names) or next(namesakes, _SELF)
 
@@ -141,7 +141,11 @@ def _expect_key(value: object, place: str) -> NodeId:
 
 
 def _generate_set(validators: Sequence[TrustNode]) -> QuorumSet:
-    """A majority in each domain; of each quality two thirds, where the lower ones are one entry."""
+    """Generate the quorum set as stellar-core does.
+
+    Each home domain needs a majority. Each quality level needs more than two thirds of its domains
+    (all if CRITICAL), and the lower levels together count as one more entry.
+    """
     lower: tuple[QuorumSet, ...] = ()
     for quality in reversed(_QUALITIES):
         alike = [each for each in validators if each.attributes["quality"] == quality]

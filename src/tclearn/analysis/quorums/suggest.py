@@ -61,7 +61,7 @@ class QuorumDesign:
     quorum_set: QuorumSet
     """The quorum set of every hospital."""
     form: str
-    """Its structure and tolerances, in words."""
+    """The quorum set's structure and tolerances, in words."""
     quorum: int
     """Hospitals in the smallest quorum."""
     blocking: int
@@ -76,12 +76,12 @@ class QuorumDesign:
     """Whether a search found the same numbers."""
 
     def meets(self, required: Requirements) -> bool:
-        """Whether it tolerates the required faults."""
+        """Whether this design tolerates the required faults."""
         return (
             self.blocking > required.failing
             and self.blocking_groups > required.failing_groups
-            and _number(self.splitting) > required.lying
-            and _number(self.splitting_groups) > required.lying_groups
+            and _size_or_unlimited(self.splitting) > required.lying
+            and _size_or_unlimited(self.splitting_groups) > required.lying_groups
         )
 
 
@@ -163,12 +163,14 @@ def _one_level(threshold: int, everybody: tuple[NodeId, ...], sizes: Sequence[in
         quorum=form.quorum,
         blocking=form.blocking,
         splitting=form.splitting,
-        blocking_groups=_fewest(sizes, form.blocking),
-        splitting_groups=None if form.splitting is None else _fewest(sizes, form.splitting),
+        blocking_groups=_count_groups_needed(sizes, form.blocking),
+        splitting_groups=None
+        if form.splitting is None
+        else _count_groups_needed(sizes, form.splitting),
     )
 
 
-def _fewest(sizes: Sequence[int], count: int) -> int:
+def _count_groups_needed(sizes: Sequence[int], count: int) -> int:
     """The fewest groups that together have `count` members."""
     totals = accumulate(sorted(sizes, reverse=True), initial=0)
     return next(number for number, total in enumerate(totals) if total >= count)
@@ -235,15 +237,20 @@ def _confirm_by_search(
 
 def _rank_margin(proposal: QuorumDesign, required: Requirements) -> tuple[int, int, int]:
     """Rank by the margin over the requirements: smallest margin, total margin, quorum size."""
-    wishes = (
+    achieved_and_required = (
         (proposal.blocking, required.failing),
-        (min(_number(proposal.splitting), proposal.quorum), required.lying),
+        (min(_size_or_unlimited(proposal.splitting), proposal.quorum), required.lying),
         (proposal.blocking_groups, required.failing_groups),
-        (min(_number(proposal.splitting_groups), proposal.quorum), required.lying_groups),
+        (
+            min(_size_or_unlimited(proposal.splitting_groups), proposal.quorum),
+            required.lying_groups,
+        ),
     )
-    spare = [bears - wished for bears, wished in wishes if wished] or [proposal.blocking]
-    return min(spare), sum(spare), -proposal.quorum
+    margins = [achieved - needed for achieved, needed in achieved_and_required if needed] or [
+        proposal.blocking
+    ]
+    return min(margins), sum(margins), -proposal.quorum
 
 
-def _number(splitting: int | None) -> int:
+def _size_or_unlimited(splitting: int | None) -> int:
     return NO_LIMIT if splitting is None else splitting

@@ -12,7 +12,7 @@ from .faulty import Intactness
 from .report import QuorumAnalysis, QuorumAnswer
 
 SETS_MAX: Final = 5
-"""Sets of a family that are listed in words; ``--json`` has all, in orbits."""
+"""The maximum number of sets listed per family; ``--json`` has all, grouped by symmetry."""
 
 _NO_QUORUM: Final = "There is no quorum: the network cannot decide."
 _HALT: Final = "halt the rest by failing together"

@@ -51,7 +51,7 @@ def holds_only_protocol(tree: Mapping[str, Any]) -> bool:
 
 
 def read_yaml_trust(document: Document) -> TrustGraph:
-    """The trust graph in such a file. A key is a node, several nodes with commas, or `default`.
+    """Read a file of quorum sets or slices. A key is a node, comma-separated nodes, or `default`.
 
     Raises:
         TrustError: The file is not a trust graph.
@@ -109,7 +109,7 @@ def _read_entry(value: object, place: str) -> QuorumSet:
 
 
 def _refuse_unknown_keys(fields: Mapping[str, Any], place: str) -> None:
-    """A crawler's JSON has fields to skip, but in a written file each key is meant to count."""
+    """Reject unknown keys, since every key in a handwritten file is meant to count."""
     for key, value in fields.items():
         if key not in (*_FIELDS, "innerQuorumSets"):
             advice = explain("trust", key) or suggest_known(key, _FIELDS)
@@ -120,7 +120,7 @@ def _refuse_unknown_keys(fields: Mapping[str, Any], place: str) -> None:
 
 
 def _name_numbers(value: object) -> object:
-    """Turn the numbers in lists into texts, because they name nodes."""
+    """Convert the integers in lists to strings, because they are names of nodes."""
     if isinstance(value, dict):
         return {key: _name_numbers(below) for key, below in value.items()}
     if isinstance(value, list):

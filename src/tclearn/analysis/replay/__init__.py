@@ -1,12 +1,18 @@
-"""Audit levels L4 and L5: repeat every validation, and replay the whole run.
+"""Audit levels L4 and L5, which redo every validation and replay the whole run.
 
-Both start from what the genesis commits to: the scenario, the data, the versions, the first model.
-Start with `auditing.py`, which plans an audit at any level, and loads `audit.py` only from L4 on.
-`replay_run.py` does a run again and compares all that it recorded, and `timeline.py` keeps what one
-hospital knew and decided meanwhile.
+Both start from what the genesis block commits to: the scenario, the data, the versions and the
+initial model. Start with `auditing.py`, which plans an audit at any level, and loads `audit.py`
+only from L4 on. `replay_run.py` reruns a simulation and compares all that it recorded, and
+`timeline.py` collects what one hospital received and decided meanwhile.
 
-`differences.py` says what a recomputed difference means, and `distance.py` measures that of a
-retrained model. `declared.py` finds declared steps that the ledger does not show.
-`stated_results.py` and `stated_scores.py` check the results beside the ledger, and
-`result_rounding.py` measures how far another machine can move them.
+`differences.py` decides what a difference from a recomputed value means, and `distance.py` measures
+how far a retrained model is from the stored one. `declared.py` finds faults and requests of the
+scenario that the ledger does not show. `stated_results.py` and `stated_scores.py` check the results
+stored outside the ledger, and `result_rounding.py` measures how far rounding on another machine can
+move them.
+
+Terms: a *stated* value is one that the run reports and no signature proves. A *portable* run rounds
+its weights to a fixed *grid*, so that it gives the same bits on other processors. The *tally* is
+the `ReplayReportBuilder`. G, L and T are the shared validation set, a hospital's local validation
+set, and the test set.
 """

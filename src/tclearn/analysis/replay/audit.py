@@ -47,7 +47,7 @@ class ChainReplicas:
     """Core hash of the genesis."""
     genesis: Block
     replicas: list[Path] = field(default_factory=list)
-    """Their folders."""
+    """The folders of the replicas."""
 
 
 def audit_by_replay(
@@ -95,7 +95,7 @@ def audit_by_replay(
             continue
         try:
             _recompute(run, group.replicas, inputs, level, scope, builder, progress, engine)
-        except (ScenarioError, SimulationError, FlError) as error:  # own code, or unopened inputs
+        except (ScenarioError, SimulationError, FlError) as error:  # custom code, or altered inputs
             builder.leave(f"the recomputation stopped: {error}")
     return builder.report()
 
@@ -178,8 +178,8 @@ def main_group(run: Path, builder: ReplayReportBuilder) -> ChainReplicas | None:
     """The replicas that a replay is compared with; the others are reported as unchecked."""
     groups = group_by_genesis(run, builder)
     if len(groups) > 1:
-        chosen = open_chain(run).directory
-        groups.sort(key=lambda group: chosen not in group.replicas)
+        reference = open_chain(run).directory
+        groups.sort(key=lambda group: reference not in group.replicas)
     for group in groups[1:]:
         names = ", ".join(replica.name for replica in group.replicas)
         builder.leave(f"{names}: not replayed: another genesis; see tclearn audit")
@@ -221,7 +221,7 @@ def rebuild_group_inputs(
 def _tolerate_first_model(
     run: Path, genesis: Block, inputs: "RunInputs", builder: ReplayReportBuilder
 ) -> "RunInputs":
-    """The inputs without the objection to a first model that is within the tolerance."""
+    """Accept an initial model that differs from the rebuilt one only within the tolerance."""
     from .distance import measure_first_model
 
     objection = inputs.other_first_model
@@ -286,8 +286,8 @@ def add_replay_findings(
 
 
 def _lift_limits(report: AuditReport, replay: ReplayReport) -> Iterator[str]:
-    """Yield the limits of the lower levels that remain after what was really recomputed."""
-    # The replay has its own sentence on the results that are only stated.
+    """Yield the lower levels' caveats that still apply after the recomputation."""
+    # The replay has its own caveat about unverified results.
     lifted = {NOT_JUDGED, describe_stated(ALL_RESULTS)}
     if replay.counters.trainings and not replay.unchecked and not replay.tolerated:
         lifted.update(NEED_DATA)

@@ -37,7 +37,7 @@ class PlannedAudit:
     engine: EngineChoice
     """Where level L5 trains."""
     words: Sequence[str]
-    """The options that the result depends on, as words of ``tclearn audit``."""
+    """The command-line options of ``tclearn audit`` that the result depends on."""
 
     def run(self, progress: Callable[[str, int, int], None] = lambda *_: None) -> AuditReport:
         """Run the audit; `progress` receives the current task, the work done, and the total."""
@@ -134,7 +134,7 @@ def _find_copies(path: Path) -> Sequence[Path]:
 
 
 def _note_old_rules(report: AuditReport) -> Iterator[str]:
-    """An audit applies the rules that a run names, and older ones have fewer defences."""
+    """Yield a caveat if the run declares older rules, which have fewer defences."""
     rules = SEMANTICS.get(report.semantics or 0)
     if rules is None:
         return

@@ -31,7 +31,7 @@ from .fork_point import ReplicaDivergence, find_fork_point
 from .score_basis import ScoreBasis, find_score_basis, name_test_metric
 
 RUNS_MAX = 10
-"""Runs that are compared at once."""
+"""The maximum number of runs in one comparison."""
 
 Unit = Literal["text", "count", "ppm", "loss", "us", "bytes"]
 Value = str | int | float | bool | None
@@ -44,23 +44,23 @@ class ComparisonRow:
 
     name: str
     unit: Unit
-    """How its values are to be read."""
+    """The unit of the values."""
     values: tuple[Value, ...]
-    """One for each run, in their order; None where a run does not say."""
+    """The value in each run, in the order of the runs; None if a run did not record it."""
     better: Better | None = None
-    """Which direction is better, where one is."""
+    """Whether more or less is better; None if the values are not ranked."""
 
     @property
     def best(self) -> tuple[int, ...]:
-        """Numbers of the runs with the best value; none where all are equal or nothing is better.
+        """The indices of the runs with the best value; empty if all are equal or unranked.
 
-        Runs that do not say are left out.
+        Runs without a value are left out.
         """
         return self._extreme(more=self.better == "more")
 
     @property
     def worst(self) -> tuple[int, ...]:
-        """Numbers of the runs with the worst value, by the same rule."""
+        """The indices of the runs with the worst value; empty if all are equal or unranked."""
         return self._extreme(more=self.better == "less")
 
     def _extreme(self, *, more: bool) -> tuple[int, ...]:
@@ -76,7 +76,7 @@ class Comparison:
     """Runs side by side."""
 
     runs: tuple[str, ...]
-    """Their directories."""
+    """The directories of the runs."""
     sections: Mapping[str, tuple[ComparisonRow, ...]]
     """The rows, by topic."""
     parting: ReplicaDivergence | None
@@ -124,7 +124,7 @@ def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
 
 
 def _list_settings(scenario: Scenario) -> dict[str, Any]:
-    """The values by dotted key, with `auto` for the lengths that earlier releases stored for it."""
+    """Return the settings by dotted key, with `auto` for timeouts that are fitted to the run."""
     settings = dict(_flatten(resolve_scenario(scenario)))
     semantics = scenario.data.behaviour
     for prefix, section in (("", scenario), ("protocol.", scenario.protocol)):
@@ -220,7 +220,7 @@ def _rank_if_alike(row: ComparisonRow, keys: Sequence[Hashable]) -> ComparisonRo
 
 
 def _count_empty_rounds(run: RunResult) -> int | None:
-    """From the table, for runs of releases whose summary lacks the number."""
+    """Count the rounds without a candidate, from the table if the summary lacks the number."""
     if run.facts.without_candidate is not None or run.facts.rejected is None:
         return run.facts.without_candidate
     rejected = run.rounds[run.rounds["type"] == "rejected"]
@@ -241,7 +241,7 @@ def _compare_verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
 def _compare_scores(
     runs: Sequence[RunResult], bases: Sequence[ScoreBasis]
 ) -> Iterator[ComparisonRow]:
-    """Of the model accepted last, what the hospitals measured on their own L."""
+    """Compare the last model's local validation scores, and the best score on the shared set."""
     last = [_last_local(run) for run in runs]
     means = tuple(None if scores is None else int(scores.mean()) for scores in last)
     lowest = tuple(None if scores is None else int(scores.min()) for scores in last)
@@ -249,7 +249,9 @@ def _compare_scores(
         row = ComparisonRow(name, "ppm", values, "more")
         yield _rank_if_alike(row, [basis.on_local for basis in bases])
     best = (_read_tables(run, lambda run: run.rounds["global_score"].max()) for run in runs)
-    row = ComparisonRow("score on G, best candidate", "ppm", tuple(map(_whole, best)), "more")
+    row = ComparisonRow(
+        "score on G, best candidate", "ppm", tuple(map(_round_or_none, best)), "more"
+    )
     yield _rank_if_alike(row, [basis.on_global for basis in bases])
 
 
@@ -274,7 +276,7 @@ def _compare_rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
 
     def of(name: str, value: Callable[[Any], Any]) -> ComparisonRow:
         values = (None if times is None or times.empty else value(times) for times in latencies)
-        return ComparisonRow(name, "us", tuple(map(_whole, values)), "less")
+        return ComparisonRow(name, "us", tuple(map(_round_or_none, values)), "less")
 
     yield ComparisonRow(
         "heights", "count", tuple(None if times is None else len(times) for times in latencies)
@@ -332,7 +334,7 @@ def _read_tables(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
     return read(run)
 
 
-def _whole(value: Any) -> int | None:
+def _round_or_none(value: Any) -> int | None:
     return None if value is None or pd.isna(value) else round(value)
 
 

@@ -1,7 +1,7 @@
 """Names the attacks, notices and faults that a scenario declares, and its ledger does not show.
 
 An honest run can have each of these gaps: an attack may change nothing, an attacker may never have
-its turn, and a hospital may find no cause for its notice. They are therefore remarks, which change
+its turn, and a hospital may find no cause for its notice. They are therefore caveats, which change
 no status. Source: docs/spec/recomputation.md, the ledger and its scenario.
 """
 
@@ -83,7 +83,7 @@ class Declarations:
             self._without_update = [attack for attack in self._without_update if attack not in due]
 
     def describe_gaps(self, *, is_simulated: bool) -> Iterator[str]:
-        """Yield a sentence for each gap. A repeated simulation has played all faults again."""
+        """Yield a message for each gap. If `is_simulated`, the replay has checked the faults."""
         for (author, showing), heights in self._updates.items():
             if showing is Showing.HONEST or (showing is Showing.UNKNOWN and not is_simulated):
                 yield _REMARKS[showing].format(author, name_heights(heights))

@@ -48,11 +48,11 @@ _NO_CONTROL: Final = "kernels of this machine, since no other hospital's were al
 ROUNDING: Final = "rounding"
 
 Place = tuple[int, Digest]
-"""The height and core hash of a block."""
+"""Identifies a block by its height and core hash."""
 
 
 class Kind(StrEnum):
-    """Statements that are computed alike, so that one hospital's are a control for another's."""
+    """A class of statements that are computed alike, so that hospitals serve as controls."""
 
     VERDICTS = "verdicts on models"
     OTHER_VERDICTS = "verdicts on other candidates"
@@ -75,7 +75,7 @@ def innocent_causes(inputs: RunInputs) -> list[str]:
 
 
 def without_environment(inputs: RunInputs) -> RunInputs:
-    """The inputs for a difference that exceeds rounding, which no other machine excuses."""
+    """Return the inputs without the excuse of another machine, for differences beyond rounding."""
     return replace(inputs, other_environment=())
 
 
@@ -85,7 +85,7 @@ def may_round_otherwise(inputs: RunInputs) -> bool:
 
 
 def simulation_causes(inputs: RunInputs) -> list[str]:
-    """The same for a simulation, whose timing and attacks may change with any version."""
+    """The `innocent_causes` for a simulation, whose timing and attacks depend on the version."""
     return [*innocent_causes(inputs), *["other sources of tclearn"] * inputs.other_sources]
 
 
@@ -96,9 +96,9 @@ class _Differing:
     gaps: dict[int, Gap] = field(default_factory=dict)
     """The largest difference at each height."""
     findings: list[Finding] = field(default_factory=list)
-    """The first of the large ones."""
+    """The first findings for large differences."""
     public_findings: list[Finding] = field(default_factory=list)
-    """The first of those that the public files show."""
+    """The first findings for differences that the public files alone show."""
     scores: dict[int, ScoreDifference] = field(default_factory=dict)
     """By height, the score or threshold that differs by more than rounding, if one does."""
 
@@ -127,13 +127,13 @@ class Comparisons:
         """Innocent reasons for a difference, which keep it from being a finding."""
         is_portable = inputs.coalition.plan.model.is_portable
         self._score_causes = innocent_causes(without_environment(inputs) if is_portable else inputs)
-        """Those that can also explain a large difference in the score of a stored model."""
+        """The innocent reasons that can explain a large difference in a stored model's score."""
         self._sources = ["other sources of tclearn"] * inputs.other_sources
-        """It is listed among the causes, but never prevents a finding."""
+        """A different tclearn source is listed as a cause, but never prevents a finding."""
         self._reproduced: set[tuple[Kind, NodeId]] = set()
         """The signers with an equal statement of a kind; each is a control unless one differs."""
         self._differing: dict[Kind, dict[NodeId, _Differing]] = {}
-        """By kind and signer; it has no empty entry."""
+        """The differing statements, by kind and signer. No entry is empty."""
 
     @property
     def all_reproduced(self) -> bool:
@@ -169,7 +169,7 @@ class Comparisons:
     def add_difference(
         self, kind: Kind, signer: NodeId, finding: Finding, gap: Gap, score: ScoreDifference | None
     ) -> None:
-        """Note a statement that was not; `finding` is reported if it may name the signer."""
+        """Record a statement that differs; `finding` is reported if it may name the signer."""
         differing = self._differing.setdefault(kind, {}).setdefault(signer, _Differing())
         height = finding.height or 0
         differing.gaps[height] = max(gap, differing.gaps.get(height, gap))

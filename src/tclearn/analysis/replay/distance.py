@@ -30,7 +30,7 @@ def measure_distance(
     """The L2 distance between two model files, as a share of the retrained step from `base`.
 
     The step is the retrained one, because a cheat could enlarge its own. Weights, running
-    statistics and moments have unlike scales, so each is measured alone and the largest counts.
+    statistics and moments have different scales, so each is measured alone and the largest counts.
     The result is infinite if there was no step or a value is not finite. A guided step has the
     least length that its validators assume.
 
@@ -44,7 +44,7 @@ def measure_distance(
 
 
 def measure_first_model(spec: ModelSpec, rebuilt: bytes, stored: bytes) -> float:
-    """The same for a first model, whose step is the one from zero."""
+    """Measure the distance between two initial models, relative to the rebuilt one's norm."""
     zeros = {name: torch.zeros(shape) for name, shape in shapes(spec).items()}
     return measure_distance(spec, to_bytes({**zeros, **zero_moments(spec)}), rebuilt, stored)
 

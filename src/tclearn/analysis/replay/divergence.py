@@ -1,4 +1,4 @@
-"""The first field in which two cores differ, by its path, with both values in words."""
+"""Finds the first field in which two block cores (blocks without their signatures) differ."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -7,19 +7,19 @@ from tclearn.crypto.encoding import Value
 from tclearn.ledger.format.block import Core, core_value
 
 SHOWN_MAX = 80
-"""The most characters of a value that are shown."""
+"""The maximum number of characters shown of a value."""
 
 
 @dataclass(frozen=True, slots=True)
 class Divergence:
-    """One field of two cores."""
+    """A field in which two block cores differ, with both values."""
 
     field: str
-    """Its path in the encoded core, such as ``body.candidate.model.tensors``."""
+    """The field's path in the encoded core, such as ``body.candidate.model.tensors``."""
     first: str
     """The value in the first core."""
     second: str
-    """The value in the second."""
+    """The value in the second core."""
 
     def __str__(self) -> str:
         return f"{self.field} is {self.first} in the first, {self.second} in the second"

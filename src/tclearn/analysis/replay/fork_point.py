@@ -26,9 +26,9 @@ class ReplicaDivergence:
     sentence: str
     """The result in words."""
     field: Divergence | None = None
-    """The first field of the blocks there that differs."""
+    """The first differing field of the two blocks at `height`."""
     compared: bool = True
-    """Whether both could be read as far as the shorter one goes, and hold anything."""
+    """Whether both replicas have blocks, and could be read to the end of the shorter one."""
 
 
 def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[Path, Path]]:

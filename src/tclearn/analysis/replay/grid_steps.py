@@ -16,7 +16,7 @@ from tclearn.fl.precision import GRID_STEP
 from tclearn.fl.update import delta_from_bytes
 
 _STEPS_MAX: Final = 4
-"""An update, its mean and the sum with the base each round once."""
+"""The grid steps by which weights may differ: the update, mean and sum each round once."""
 
 
 def are_models_near(spec: ModelSpec, ours: bytes, theirs: bytes) -> bool:

@@ -1,4 +1,4 @@
-"""Level L4 for the building of a model: its filter, its costs, its choice and its aggregate."""
+"""Level L4 for aggregation: rebuilds a candidate model from its updates, and compares the two."""
 
 import math
 from collections.abc import Mapping
@@ -32,7 +32,7 @@ UPDATES_MISSING = "the filter, costs and rule of some models: the run lacks thei
 
 @dataclass(frozen=True, slots=True)
 class Rebuilt:
-    """What building a recorded candidate again shows."""
+    """The result of rebuilding a recorded candidate from its updates."""
 
     flaw: Flaw | None = None
     """The flaw that a validator must have found; None if none shows."""
@@ -41,11 +41,11 @@ class Rebuilt:
     is_complete: bool = True
     """False if the single updates are needed and missing. A flaw may then be hidden."""
     distance: float = math.inf
-    """If only the weights or the guide's length differ from ours, by what share of the step."""
+    """The distance to our model, as a share of the step; infinite if more than numbers differ."""
     guided_step: GuidedStep | None = None
     """The guided step as it is computed here."""
     is_near: bool = False
-    """Whether its only flaw is that weights differ from ours by a few steps of the grid."""
+    """Whether the only flaw is that the weights differ from ours by a few grid steps."""
 
 
 def rebuild(

@@ -23,12 +23,12 @@ from .signers import Signers
 from .uncompared import Uncompared
 
 ReplicaStep = tuple[str, ChainStep | BrokenBlock, Signers]
-"""The name of a replica, its block at one height, and who answers for that block's seal."""
+"""A replica's name, its block at one height, and the `Signers` accountable for that block."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recomputation:
-    """What the checks of one chain share."""
+    """The inputs and intermediate results that the L4 and L5 checks of one chain share."""
 
     run: Path
     inputs: RunInputs
@@ -39,7 +39,7 @@ class Recomputation:
     uncompared: defaultdict[Uncompared, set[int]] = field(default_factory=lambda: defaultdict(set))
     """The heights of the steps that only a simulation can compare."""
     false_proposals: dict[tuple[int, NodeId], str] = field(default_factory=dict)
-    """By height and leader, the rejected proposals that are false here too, in words."""
+    """By height and leader, a description of each rejected proposal that we also find false."""
     ends: dict[str, ChainState] = field(default_factory=dict)
     """By replica, its chain after the last sound block."""
     tolerated_models: set[int] = field(default_factory=set)
@@ -47,7 +47,7 @@ class Recomputation:
 
     @property
     def obstacle(self) -> str | None:
-        """Why a simulation need not give the recorded run, as far as is known; None if it must."""
+        """The reason why a new simulation may differ from the recorded run; None if it must not."""
         inputs = self.inputs
         if inputs.other_sources:
             return "other sources of tclearn made the run"
@@ -80,7 +80,7 @@ class Recomputation:
         gap: Gap = Gap.LARGE,
         score: ScoreDifference | None = None,
     ) -> None:
-        """Note a difference. It is the signer's only if it `answers` for the statement."""
+        """Record a difference, against `signer` only if it is accountable (`answers`)."""
         if answers:
             self.comparisons.add_difference(kind, signer, finding, gap, score)
         else:
@@ -101,7 +101,7 @@ class Recomputation:
             )
 
     def _name_false_proposals(self) -> None:
-        """Name their leaders. The vote has dealt with them, so they are no findings."""
+        """Name the leaders of false proposals in a caveat; the vote has already rejected them."""
         for (height, leader), proposal in self.false_proposals.items():
             sentence = (
                 f"By this audit's computation, {leader} proposed {proposal} at height {height}. "

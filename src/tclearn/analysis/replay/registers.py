@@ -33,10 +33,10 @@ class Registers:
         self._lists = {node: _read_list(work, node) for node in self._hospitals}
         """Each hospital's stored list of records; None if it is absent or unreadable."""
         self._opens_newest_root: dict[NodeId, bool] = {}
-        """Whether a hospital's secret opens that root on any of its replicas; absent if untried."""
+        """Whether a hospital's secret opens its newest root on any replica; absent if untried."""
 
     def find_records(self, node: NodeId, round_number: int) -> Records | None:
-        """The records that a hospital lists for a round; None if its list is of another."""
+        """Return a hospital's listed records; None if its list is for another round."""
         listed = self._lists.get(node)
         return listed.records if listed and listed.round_number == round_number else None
 
@@ -73,7 +73,7 @@ class Registers:
             )
 
     def _compare_list(self, node: NodeId) -> Iterator[str]:
-        """Yield what a hospital's list of records lacks."""
+        """Yield what was expected, for each mismatch in a hospital's list of records."""
         own = self._hospitals[node]
         listed = self._lists[node]
         if listed is None:
@@ -88,7 +88,7 @@ class Registers:
             yield "the salts that the seed gives for its round"
 
     def _compare_secrets(self, node: NodeId) -> Iterator[str]:
-        """Yield what a hospital's secrets lack."""
+        """Yield what was expected, for each mismatch in a hospital's secrets."""
         # The genesis was rebuilt from the first hospital's copy of this secret.
         if self._secrets[node].global_blocks != self._hospitals[node].global_set.salts.key:
             yield "the secret of G that the genesis commits to"

@@ -24,14 +24,14 @@ from .report import Progress, ReplayReportBuilder
 
 @dataclass(frozen=True, slots=True)
 class Repetition:
-    """A simulation that has stopped."""
+    """The result of rerunning a simulation."""
 
     directory: RunDirectory
     outcome: Outcome
     meter: WireMeter | None
-    """Its encrypted traffic, if that was measured."""
+    """The measurement of the encrypted traffic, if one was made."""
     resumed_at: tuple[int, ...] | None
-    """Those of the run's resumptions that are at barriers of this simulation."""
+    """The heights at which the run was resumed, if this simulation has resume points there."""
 
 
 def can_simulate(inputs: RunInputs, tally: ReplayReportBuilder) -> bool:
@@ -96,7 +96,7 @@ def replay_in_scratch(
 
 
 class _KilledError(Exception):
-    """Ends a simulation at a barrier, as a kill would."""
+    """Ends a simulation at a barrier (a resume point), as if its process had been killed."""
 
 
 class _Scratch(RunDirectory):

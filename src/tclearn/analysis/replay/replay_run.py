@@ -44,7 +44,7 @@ _End = tuple[int | None, str | None]
 """The height and the core hash of a replica's last sound block."""
 _NOTHING: _End = (None, None)
 _NO_LINE = "no line"
-_ENOUGH = 15
+_STOP_SIGNAL = 15
 """The signal number that stops a replay that has gone far enough."""
 
 
@@ -53,9 +53,9 @@ class ReplicaPair:
     """One replica, as recorded and as replayed."""
 
     recorded_height: int | None
-    """Of its last sound block; None where there is none."""
+    """The height of the last valid recorded block; None if there is none."""
     recorded_head: str | None
-    """Core hash of that block, in hexadecimal."""
+    """The core hash of the last valid recorded block, in hexadecimal."""
     replayed_height: int | None
     replayed_head: str | None
 
@@ -67,17 +67,17 @@ class Replay:
     status: str
     """The status that the run reports: ``finished``, ``interrupted`` …"""
     replayed: bool
-    """Whether it could be done at all."""
+    """Whether the run could be replayed at all."""
     whole: bool
-    """Whether it went to the end of the run."""
+    """Whether the replay went on to the end of the run."""
     trace: TraceComparison | None
     """The traces compared; None where there was nothing to compare."""
     stated_digest: str | None
     """The trace digest in the run's summary."""
     replayed_digest: str | None
-    """That of the replay."""
+    """The trace digest of the replay."""
     replicas: Mapping[str, ReplicaPair]
-    """By folder."""
+    """The recorded and replayed end of each replica, by the name of its folder."""
     findings: tuple[Finding, ...]
     """Where inputs, blocks, files or results differ."""
     unchecked: tuple[str, ...]
@@ -85,9 +85,9 @@ class Replay:
     comparable: bool = True
     """Whether the replay had to be equal: it had the sources, libraries and inputs of the run."""
     limits: tuple[str, ...] = ()
-    """What is only stated by the run; it does not change the exit status."""
+    """Caveats about results that were not verified; they do not change the exit status."""
     rounding_command: str | None = None
-    """The audit that accepts rounding, if that may be why the run was not reproduced."""
+    """An audit command that tolerates rounding, if rounding may explain the differences."""
 
     @property
     def differences(self) -> tuple[str, ...]:
@@ -184,7 +184,7 @@ def _replay(
             enough = timeline.complete
         else:
             enough = is_cut_short(stated) and reached > last
-        return _ENOUGH if enough else None
+        return _STOP_SIGNAL if enough else None
 
     with replay_in_scratch(inputs, show, stopped, timeline, stated=stated) as repetition:
         scratch, outcome = repetition.directory, repetition.outcome

@@ -50,7 +50,7 @@ def _describe(file: str, mismatch: Mismatch) -> str:
 
 
 def make_finding(file: str, mismatch: Mismatch) -> Finding:
-    """The finding for a value of a file beside the ledger."""
+    """Return the finding for a differing value in a result file outside the ledger."""
     expected, found = format_value(mismatch.ours), format_value(mismatch.theirs)
     # A report is passed on, and these values may be a patient's.
     if file in (PREDICTIONS_FILE, PREPROCESSING_FILE):

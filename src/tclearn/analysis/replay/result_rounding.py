@@ -36,11 +36,14 @@ from .rounding import DISTURBANCE, LAST_DIGITS_PPM, ROUNDING_MAX_PPM
 from .stated_values import Mismatch
 
 _DERIVED_FACTOR: Final = 4
-"""The end of a gain's interval has two scores and about two standard errors; a row moves each."""
+"""How many times further than a score rounding may move a value derived from scores.
+
+The end of a gain's confidence interval combines two scores and about two standard errors.
+"""
 
 
 def find_dependence(file: str, mismatch: Mismatch) -> DependsOn:
-    """What a value depends on. The other tables, and keys that we do not know, need the blocks."""
+    """Return what a result depends on; for other tables and unknown keys, that is the blocks."""
     if file == SUMMARY_FILE:
         return find_mark(Summary, mismatch.path) or DependsOn.BLOCKS
     if file == SCORES_FILE:
@@ -71,7 +74,7 @@ def _is_score(file: str, mismatch: Mismatch) -> bool:
 
 @dataclass(frozen=True)
 class ResultRounding:
-    """The reach of rounding in one run. It is measured only when a score differs."""
+    """Measures how far rounding can move a run's results, lazily, when a score differs."""
 
     inputs: RunInputs
     final_model: bytes

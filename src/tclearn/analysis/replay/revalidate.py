@@ -1,9 +1,9 @@
 """Level L4: the validation behind every recorded verdict is run again, and the two are compared.
 
-A verdict is a function of the candidate's file, G, the hospital's L and its bar, and the bar is a
-function of the chain. All hospitals are recomputed as honest, poisoners and twins included.
-`differences` decides what a difference means. Signatures, and whether the verdicts suffice, are the
-work of the levels below.
+A verdict is a function of the candidate's file, the shared validation set G, the hospital's local
+validation set L, and its acceptance threshold, which is a function of the chain. All hospitals are
+recomputed as honest, poisoners and twins included. `differences` decides what a difference means.
+The lower levels check the signatures, and whether the verdicts suffice.
 """
 
 from collections.abc import Mapping, Sequence
@@ -86,10 +86,10 @@ class _Replica:
         self._name = name
         self._cache = cache
         self._validators = cache.first_validators
-        """They have the thresholds for the next block of this replica."""
+        """Each hospital's validator, with its threshold for the next block of this replica."""
 
     def advance(self, step: ChainStep | BrokenBlock, signers: Signers) -> bool:
-        """Validate the next block; whether later ones can be validated."""
+        """Validate the next block, and return whether later ones can be validated."""
         if isinstance(step, BrokenBlock):
             return self._stop(step.height, f"the block is invalid ({step.violation.code})")
         data = self._work.inputs.coalition.data
@@ -301,12 +301,12 @@ class _Replica:
             case CollectionCandidate() if self._cache.has_false_direction(before, body):
                 return Assessment(accept=False, reason=DIRECTION_REASON)
             case CollectionCandidate():
-                return None  # what a member's packets hold is for it alone; a replay has them again
+                return None  # only a member can read its packets; a replay checks them
             case _:
                 return None  # notices: what a hospital knew of others is not on the ledger
 
     def _follow_block(self, step: ChainStep) -> bool:
-        """Follow the chain; whether the thresholds for the next candidate are known."""
+        """Update the validators after a block; return whether their thresholds are known."""
         core = step.block.core
         try:
             if core.type is RecordType.ROLL_BACK:

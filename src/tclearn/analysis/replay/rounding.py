@@ -30,7 +30,10 @@ ROUNDING_MAX_PPM: Final = 50_000
 DISTURBANCE: Final = 1e-5
 """The relative error of an output: about a hundred times the precision of float32."""
 _THRESHOLD_FACTOR: Final = 4
-"""A threshold is an earlier score less up to three standard errors, and a row moves each."""
+"""How many times further than a score rounding may move an acceptance threshold.
+
+A threshold is an earlier score minus up to three standard errors, and one row moves each.
+"""
 _REJECTIONS: Final[Mapping[Check, Reason]] = {
     "global": Reason.GLOBAL_SCORE,
     "local": Reason.LOCAL_SCORE,
@@ -42,12 +45,12 @@ class Gap(IntEnum):
     """The size of the difference between a signed value and the recomputed one."""
 
     ROUNDING = 1
-    """Rounding explains it, so a tolerance excuses it."""
+    """Rounding explains the difference, so a tolerance excuses it."""
     SMALL = 2
-    """One row or a step of the grid could cause it. It names nobody, and excuses no score."""
+    """One row or one grid step could cause the difference. It blames nobody, but is not excused."""
     LARGE = 3
     PUBLIC = 4
-    """The public files alone show it, so neither inputs nor kernels can explain it."""
+    """The public files alone show the difference, so neither inputs nor kernels explain it."""
 
 
 @dataclass(frozen=True, slots=True)

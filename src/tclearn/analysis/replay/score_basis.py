@@ -13,13 +13,13 @@ class ScoreBasis:
     """Keys that two runs share if a score has the same metric and patients; None if unknown."""
 
     on_global: Hashable = None
-    """For the scores on G."""
+    """The key for scores on the shared validation set G."""
     on_local: Hashable = None
-    """For the scores on the hospitals' L."""
+    """The key for scores on the hospitals' local validation sets L."""
     on_test: Hashable = None
-    """For the score on T."""
+    """The key for the score on the test set T."""
     of_loss: Hashable = None
-    """For the loss on G."""
+    """The key for the loss on the shared validation set G."""
 
 
 def find_score_basis(run: RunResult) -> ScoreBasis:

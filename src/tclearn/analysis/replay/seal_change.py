@@ -1,4 +1,4 @@
-"""Finds a seal that was changed in one of two replicas with the same blocks.
+"""Finds a seal (a block's signatures) that was altered in one of two otherwise equal replicas.
 
 Seals may differ without any change: each hospital keeps the verdicts and votes that had reached it,
 and signatures are randomised. But a hospital signs only one verdict for a block, and a replica's
@@ -29,7 +29,7 @@ class SealChange:
     height: int
     field: Divergence
     words: str
-    """The difference in a clause."""
+    """A description of the difference."""
 
 
 def find_seal_change(first: Path, second: Path, height_max: int) -> SealChange | None:
@@ -38,14 +38,14 @@ def find_seal_change(first: Path, second: Path, height_max: int) -> SealChange |
     for step, other in islice(zip(walk(first), walk(second), strict=False), height_max + 1):
         if not isinstance(step, ChainStep) or not isinstance(other, ChainStep):
             return None
-        is_same_record = has_same_owner and _signing(step) == _signing(other)
+        is_same_record = has_same_owner and _execution_id(step) == _execution_id(other)
         if change := next(_compare_seals(step, other, is_same_record=is_same_record), None):
             return change
     return None
 
 
-def _signing(step: ChainStep) -> object:
-    """What tells two executions of a scenario apart, also after one was resumed."""
+def _execution_id(step: ChainStep) -> object:
+    """Return what distinguishes two executions of a scenario, even after one was resumed."""
     return step.after.launch_id, step.block.seal.nonce
 
 

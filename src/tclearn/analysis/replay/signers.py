@@ -1,4 +1,4 @@
-"""Decides which statements of a seal are their signers' own, and on which chain.
+"""Decides whether a hospital is accountable for a statement in a block's signatures.
 
 A verdict or an update depends on the chain before it. A difference is therefore the signer's only
 if its signature verifies, a quorum has signed that chain, and its own replica does not diverge from
@@ -47,7 +47,7 @@ class Signers:
         self._hashes.append(step.core_hash)
 
     def answers(self, node: NodeId, kind: type[Statement]) -> bool:
-        """Whether a hospital answers for its statement of a kind in the last seal."""
+        """Whether a hospital is accountable for its statement of this kind in the last block."""
         keys, step = self._keys, self._step
         if keys is None or step is None or not self.is_on_chain(node):
             return False

@@ -1,4 +1,4 @@
-"""Checks the results that a run states beside its ledger: its summary, tables and trace.
+"""Checks the results that a run stores outside its ledger: its summary, tables and trace.
 
 A repeated simulation writes all results by the code of a run, so a new result is compared without
 being listed here, and a user's own files are never read. `stated_scores` needs no simulation.
@@ -84,7 +84,7 @@ _UNSTABLE: Final = (
 )
 NOT_FINISHED: Final = "the results were not compared: the run reports that it did not finish"
 _KEYS_MAX: Final = 10
-"""The most keys that a sentence names."""
+"""The maximum number of keys that one message names."""
 
 
 def is_cut_short(stated: Summary) -> bool:
@@ -271,7 +271,7 @@ class _ResultJudge:
 
 
 def _may_follow_from_failure(file: str, mismatch: Mismatch) -> bool:
-    """A baseline that fails loses its scores, and changes no score of another one."""
+    """Whether a failed baseline can explain a difference: it loses only its own scores."""
     if file != SUMMARY_FILE or not depends_on_baselines(file, mismatch):
         return False
     is_score = find_dependence(file, mismatch) is DependsOn.BASELINES
@@ -281,7 +281,7 @@ def _may_follow_from_failure(file: str, mismatch: Mismatch) -> bool:
 def _pass_over_absent(
     file: str, mismatches: Iterable[Mismatch], inputs: RunInputs, tally: ReplayReportBuilder
 ) -> Iterator[Mismatch]:
-    """Leave out the keys and columns that a file by another version lacks: it states nothing."""
+    """Skip the keys and columns that are absent from a file written by another version."""
     absent = []
     for mismatch in mismatches:
         if mismatch.is_absent and inputs.other_sources:

@@ -1,8 +1,8 @@
-"""Checks what a run states about its final model on T, without repeating the simulation.
+"""Checks the test scores that a run reports for its final model, without a new simulation.
 
-One pass over T gives every score by metric, class and site, and every prediction. Baselines would
-need training, and releases differ in their intervals, so those stay as stated. Source:
-docs/spec/recomputation.md, results beside the ledger.
+One pass over the test set T gives every score by metric, class and site, and every prediction.
+Baselines would need training, and releases differ in their intervals, so those are not verified.
+Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -163,7 +163,7 @@ class _FinalModel:
         return mismatch.path in self.tied_paths or self.rounding.explains(file, mismatch)
 
     def compare_summary(self, stated: Summary) -> Iterator[Mismatch]:
-        """Compare each score that a summary states; earlier releases state fewer."""
+        """Compare each score that a summary contains; a stored summary may lack some."""
         coalition = self.inputs.coalition
         rows = np.arange(len(coalition.cohort.test_set))
         if stated.test_score is not None:
@@ -236,9 +236,9 @@ class _FinalModel:
                 yield from self._beyond_last_digits(mismatches)
 
     def check_table(self, run: Path, name: str, stated: Performance | None) -> bool:
-        """Report how a table on T differs, or why it was not compared; whether it was."""
+        """Report the differences in a table of test results; return whether it was compared."""
         if is_absent(run / name):
-            return False  # early releases wrote none, and a missing table states nothing
+            return False  # a missing table makes no claim
         try:
             table = read_regular(run / name, BLOB_SIZE_MAX)
         except OSError as error:
@@ -255,7 +255,7 @@ class _FinalModel:
     ) -> Iterator[Mismatch]:
         """Compare the predictions with the model's, or the scores with those of the summary."""
         if name == SCORES_FILE:
-            # Release 0.3.0 did not repeat the scores as fractions.
+            # A stored table may lack the columns that repeat the scores as fractions.
             width = None if b"_fraction" in table.partition(b"\n")[0] else len(SCORE_COLUMNS)
             ours = csv_text(row[:width] for row in tabulate_scores(stated.scores))
             yield from compare_csv(ours.encode(), table)
@@ -267,7 +267,7 @@ class _FinalModel:
             yield from self._beyond_near_ties(mismatches)
 
     def _beyond_near_ties(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
-        """A near tie that other kernels turn changes a predicted class, or the score of a mask."""
+        """Drop differences in a predicted class or mask score that a near tie can explain."""
         may_have_turned = self.has_rounded_score and innocent_causes(self.inputs)
         for mismatch in mismatches:
             column = mismatch.column
@@ -280,7 +280,7 @@ class _FinalModel:
                 yield mismatch
 
     def _note_omitted(self, kind: str, names: Collection[str]) -> None:
-        """Leaving out a poor score states nothing false, but a reader must know."""
+        """Add a caveat for omitted scores, since leaving out a poor one could mislead."""
         if names:
             listed = abbreviate_names(sorted(map(printable, names)), _NAMES_MAX)
             self.tally.limit(f"{SUMMARY_FILE} leaves out test scores of these {kind}: {listed}.")

@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 from .divergence import SHOWN_MAX
 
 _RELATIVE_ROUNDING: Final = 1e-6
-"""Observers measure with routines that depend on the processor, even under the run's kernels."""
+"""The relative error allowed in any float: some measurements always depend on the processor."""
 
 ValuePath: TypeAlias = tuple[str | int, ...]
 """The keys and indices that lead to a value of JSON; in a table, a row's number and a column."""
@@ -20,7 +20,7 @@ ValuePath: TypeAlias = tuple[str | int, ...]
 
 @dataclass(frozen=True, slots=True)
 class Mismatch:
-    """One value that differs."""
+    """A value that differs between the recomputation (`ours`) and the stored file (`theirs`)."""
 
     path: ValuePath
     ours: object

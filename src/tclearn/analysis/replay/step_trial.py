@@ -1,4 +1,4 @@
-"""Level L5 for the step limit: repeats the founders' trial on G, and compares its result."""
+"""Level L5 for the step limit: reruns the calibration on the shared validation set G."""
 
 import math
 from functools import partial
@@ -16,7 +16,7 @@ from .differences import ROUNDING, innocent_causes
 from .report import Progress, ReplayReportBuilder
 
 _LAST_DIGIT: Final = 0.1
-"""A length has two digits, so the least rounding can change it by up to this share."""
+"""The limit has two significant digits, so rounding can change it by up to this fraction."""
 
 
 def repeat_step_trial(inputs: RunInputs, tally: ReplayReportBuilder, progress: Progress) -> None:

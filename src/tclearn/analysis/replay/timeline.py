@@ -79,7 +79,7 @@ MAIN: tuple[Kind, ...] = (
 )
 """The events that a summary shows."""
 
-_OF_TRACE: Mapping[str, Kind] = {
+_KIND_BY_TRACE_EVENT: Mapping[str, Kind] = {
     "deliver": "arrives",
     "send": "sends",
     "externalize": "decides",
@@ -96,8 +96,8 @@ _OF_TRACE: Mapping[str, Kind] = {
     "read-write": "read-write",
 }
 """Events of a trace; all others are statements that the hospital makes."""
-_STATED = ("slot", "value")
-"""Distinguishes a node's decision from its statement of the same name, which has more fields."""
+_DECISION_FIELDS = ("slot", "value")
+"""The fields of a decision's trace line; SCP's statement of the same name has more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,14 +112,14 @@ class TimelineEvent:
     """The slot that was open there, or the one decided last."""
     kind: Kind
     words: Mapping[str, TraceField]
-    """The rest: who, what, why; scores in millionths, digests by their beginnings."""
+    """The event's details, with scores in millionths and shortened digests."""
     line: int | None = None
-    """The line of the trace that says so, from 1; None where the trace does not."""
+    """The number of the event's trace line, from 1; None if the trace has none."""
 
 
 @dataclass(slots=True)
 class Timeline:
-    """Keeps the moments of a replay, of some hospitals, up to a slot; a `Follower`."""
+    """A `Follower` that collects the events of some hospitals in a replay, up to a slot."""
 
     instances: frozenset[str]
     """The instances whose events are kept."""
@@ -161,9 +161,9 @@ class Timeline:
         self._line += 1
         if instance not in self.instances:
             return
-        kind = _OF_TRACE.get(event, "says")
+        kind = _KIND_BY_TRACE_EVENT.get(event, "says")
         details = dict(words)
-        if event == "externalize" and tuple(words) != _STATED:
+        if event == "externalize" and tuple(words) != _DECISION_FIELDS:
             kind = "says"  # SCP's statement of that name
         if kind == "says":
             details = {"kind": event, **details}

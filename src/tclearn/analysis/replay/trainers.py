@@ -1,4 +1,4 @@
-"""The hospitals of a run as an auditor lets them train: from stored models, along a chain."""
+"""Retrains the updates of a run for an audit, starting each round from the stored model."""
 
 from dataclasses import dataclass
 
@@ -26,7 +26,7 @@ class Retrained:
 
     update: TrainedUpdate
     is_equal: bool
-    """Whether it is the signed update, bit for bit."""
+    """Whether the retrained update equals the signed one, bit for bit."""
     is_attack: bool = False
     """Whether the scenario declares an attack, and the signed update is not the honest one."""
 
@@ -47,11 +47,11 @@ class Trainers:
         ]
 
     def has_loop_state(self, node: NodeId, state: ChainState) -> bool:
-        """Whether a user's loop carries a state of this hospital into the round after a chain."""
+        """Whether a custom training loop carries this hospital's state into the next round."""
         return node in map(hospital_of, self._batch.states.at(state.head).current)
 
     def follow(self, replica: str, step: ChainStep) -> None:
-        """Carry the states of a user's loop over a block; replicas may be on different chains."""
+        """Advance the states of a custom training loop by a block, separately for each replica."""
         if step.before is not None:
             reader = f"replica {replica}"
             self._batch.states.follow(reader, step.before, step.block.core, step.after)

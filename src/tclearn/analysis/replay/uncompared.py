@@ -32,7 +32,7 @@ _ON_MERIT: Final = frozenset(
 )
 """The reasons of verdicts that judge a model, and not the way in which it was proposed."""
 _LISTED_MAX: Final = 10
-"""More consecutive heights are written as a range."""
+"""The longest run of consecutive heights that is listed instead of written as a range."""
 
 
 class Uncompared(StrEnum):

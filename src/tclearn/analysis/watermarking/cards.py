@@ -31,11 +31,11 @@ CARD_SUFFIX: Final = ".card.json"
 
 @dataclass(frozen=True, slots=True)
 class SuspectModel:
-    """A model read from a file."""
+    """A model read from a file of unknown origin, such as a leaked copy."""
 
     spec: ModelSpec
     weights: Weights
-    """Its parameters."""
+    """The model's parameters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,27 +115,27 @@ def verify_card(path: Path, chain: ChainState) -> Card:
         CardError: The card is forged, has a lost key, or belongs to another file or chain.
         MarkError: A file cannot be read.
     """
-    place, file = card_path(path), _read(path)
-    if path.suffix == ".onnx" and not place.exists():  # one card covers both files of an export
-        place = card_path(path.with_suffix(".safetensors"))
+    card, file = card_path(path), _read(path)
+    if path.suffix == ".onnx" and not card.exists():  # one card covers both files of an export
+        card = card_path(path.with_suffix(".safetensors"))
     try:
-        data = read_regular(place, STATEMENT_SIZE_MAX)
+        data = read_regular(card, STATEMENT_SIZE_MAX)
     except OSError as error:
         raise MarkError(
-            f"cannot read {place}, the card of the model: {error.strerror}; tclearn export-model "
+            f"cannot read {card}, the card of the model: {error.strerror}; tclearn export-model "
             "writes both"
         ) from None
     keys = list_keys(chain)
     try:
         statement = verify_statement(data, CARD_KIND, keys)
     except MarkError as error:
-        raise CardError(f"{place}: {error}") from None
+        raise CardError(f"{card}: {error}") from None
     signer, subject, predicate = statement.signer, statement.subject, statement.predicate
     # A card has no date, so a thief could have signed it after the key was replaced.
     if is_key_lost(chain, signer, statement.key):
-        raise CardError(f"{place} is signed with a key that {signer} has lost; export again")
+        raise CardError(f"{card} is signed with a key that {signer} has lost; export again")
     if predicate.get("chain") != chain.chain_id.hex():
-        raise CardError(f"{place} belongs to a model of another run")
+        raise CardError(f"{card} belongs to a model of another run")
     digest = sha256(file).hex()
     if digest not in subject.values():
         raise CardError(
@@ -143,7 +143,7 @@ def verify_card(path: Path, chain: ChainState) -> Card:
         )
     height, member = predicate.get("height"), predicate.get("member")
     if type(height) is not int or not isinstance(member, str | None):
-        raise CardError(f"{place} does not identify its model")
+        raise CardError(f"{card} does not identify its model")
     return Card(
         signer=signer,
         height=height,
@@ -154,7 +154,7 @@ def verify_card(path: Path, chain: ChainState) -> Card:
 
 
 def _is_withdrawn(height: int, tensors: object, chain: ChainState) -> bool:
-    """Whether a chain has passed a model and dropped it; it forgets the models of long ago."""
+    """Whether the chain has rolled this model back; False if it is too old to be tracked."""
     is_remembered = chain.models[0].height <= height <= chain.height
     return is_remembered and all(each.model.tensors.hex() != tensors for each in chain.models)
 

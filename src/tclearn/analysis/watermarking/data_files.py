@@ -31,7 +31,7 @@ from tclearn.fl.watermarking.tables import mark_table
 from .errors import MarkError
 
 DIGITS_MAX = 12
-"""The most decimals of a cell; further digits of a float are noise."""
+"""The maximum number of decimals of a cell; further digits of a float are noise."""
 
 Arrays = dict[str, NDArray[Any]]
 

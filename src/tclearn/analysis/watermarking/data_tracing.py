@@ -22,7 +22,7 @@ from .data_files import (
 from .errors import MarkError
 
 PROBES_MAX: Final = 1000
-"""The most images used to probe a model."""
+"""The maximum number of images used to probe a model."""
 
 
 def trace_file(

@@ -15,7 +15,7 @@ from tclearn.ledger.storage.durability import read_regular, replace_file
 from .errors import MarkError
 
 DEFAULT_BITS: Final = 256
-"""The length of a mark whose key notes none."""
+"""The watermark length in bits if the key file records none."""
 _SIZE_MAX: Final = 4096
 _BITS_LINE: Final = re.compile(rb"^bits (\d{1,6})\r?$", re.MULTILINE)
 

@@ -57,13 +57,13 @@ class Export:
     """A model that was written to a file."""
 
     height: int
-    """The block that accepted it."""
+    """The height of the block that accepted the model."""
     signer: str
-    """The member that signed its card."""
+    """The member that signed the model's card."""
     sha256: str
     """The digest of the file."""
     registration: int | None
-    """The number of its fingerprint in the register, if it has one."""
+    """The number of the copy's fingerprint in the register, if it has one."""
     preprocessing: Mapping[str, Any] | None
     """Columns, classes and scaling; None if the run has neither them nor its data."""
     frozen_caveat: str | None = None
@@ -71,7 +71,7 @@ class Export:
     cut_off: Mapping[str, Any] | None = None
     """The cut-off between two classes, chosen on G; None if there is none or it is unknown."""
     warnings: tuple[str, ...] = ()
-    """What its user must know, such as that it was recalled."""
+    """Warnings for the model's user, such as that it was rolled back."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -285,8 +285,8 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
             raise MarkError(f"{model} and the models of {run} have different architectures")
         original = from_bytes(suspect.spec, file)
         members = [name for at, name in exported if at == height]
-        likeness = align_units(original, suspect.weights)
-        matches[height] = trace(original, likeness, secret, members, len(exported))
+        aligned = align_units(original, suspect.weights)
+        matches[height] = trace(original, aligned, secret, members, len(exported))
     return matches
 
 

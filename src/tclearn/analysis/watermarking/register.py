@@ -39,7 +39,7 @@ class Registration:
     """One line of the register."""
 
     number: int
-    """Its position, from 1."""
+    """The entry's position in the register, from 1."""
     role: Role
     """A claim of ownership, or a copy exported for a member."""
     name: NodeId
@@ -113,7 +113,7 @@ def _read(run: Path, chain: ChainState) -> tuple[tuple[Registration, ...], bytes
 def _parse_registration(
     line: bytes, number: int, previous: Digest, chain: ChainState
 ) -> Registration:
-    # A key may be replaced after its entry, if the run was resumed or is of an earlier release.
+    # A key may be replaced after its entry, for example if the run was resumed.
     keys = list_keys(chain)
     statement = verify_statement(line, _KIND, keys)
     subject, predicate = statement.subject, statement.predicate

@@ -98,7 +98,7 @@ def complete_model(
 ) -> tuple[bytes, str | None]:
     """Return the file to export for some weights, and a caveat if a new module needs more.
 
-    That of a user's module is its whole `state_dict`, if the module can be constructed.
+    For a custom module, the file has its whole `state_dict`, if the module can be constructed.
 
     Raises:
         ReportError: The frozen weights are not the committed ones.

@@ -1,4 +1,4 @@
-"""Who signs for a run, and with which key: decided by the end of its chain, not by its genesis."""
+"""Chooses the member and key that sign exported models, by the final membership of a run."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -91,7 +91,9 @@ def show(
     notes = [f"{scenario} is also a study: tclearn show {scenario} --study"] if shipped[1:] else []
     load_validated = partial(_load_valid, scenario, overrides or (), study=study)
     if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
-        return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: load_validated()[1], notes=notes)
+        return Output(
+            [Verbatim(shipped[0].read_text("utf-8"))], lambda: load_validated()[1], notes=notes
+        )
     from tclearn.config.parsing.yaml_loader import as_yaml
 
     text, values = load_validated()

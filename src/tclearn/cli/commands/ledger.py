@@ -277,10 +277,14 @@ def verify_proof(
     from tclearn.reports.console.ledger import inclusion_output
 
     trusted = read_trusted_chain(genesis)
-    witness_policy = default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
+    witness_policy = (
+        default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
+    )
     payload, encoded = read_input(record), read_text_input(proof)
     try:
-        return inclusion_output(check_record(payload, parse_proof(encoded), trusted, witness_policy))
+        return inclusion_output(
+            check_record(payload, parse_proof(encoded), trusted, witness_policy)
+        )
     except (CheckpointError, Violation) as error:
         data = {"verdict": "not proven", "reason": str(error)}
         return Output([(bad("not proven"), f": {error}")], data, ExitStatus.FAILED)

@@ -180,7 +180,9 @@ def calibrate(
 
         bar.step("running", total=runs)
         worker_count = workers or default_worker_count()
-        rates = measure.calibrate(loaded, runs, worker_count, partial(bar.step, "running"), stop.asked)
+        rates = measure.calibrate(
+            loaded, runs, worker_count, partial(bar.step, "running"), stop.asked
+        )
     if rates is None:
         return Output(
             status=signal_status(stop.signal()), notes=["interrupted; nothing was written"]

@@ -24,9 +24,9 @@ _EXCHANGES: Final = (1, 1, 2, 2, 3, 3, 4, 5, 6, 8, 12)
 """The lengths of episodes, in exchanges of messages."""
 _EXCHANGES_MAX: Final = 16
 _FINAL_KINDS: Final = {"confirm": 0.2, "externalize": 0.05}
-"""The chances of lies that are told rarely, since SCP ignores a liar's PREPARE after them."""
+"""Lower probabilities for these kinds of lie, since SCP ignores a sender's PREPARE after them."""
 _STALE_TIMERS_MAX: Final = 4
-"""Timers that expire in a row at a hospital that does not react."""
+"""The maximum number of timers fired in a row at a hospital that does not react."""
 
 
 def draw_setup(hospital_count: int, faulty: int, rng: Random) -> Setup:
@@ -60,15 +60,15 @@ class _Tactics:
     shuffles: bool = False
     """Whether messages overtake each other."""
     delay: float = 0
-    """The chance that any other message is held back in an exchange."""
+    """The probability that any other message is held back in an exchange."""
     echoes: bool = False
     """Whether the liars agree with whatever the receiver says."""
     recants: bool = False
     """Whether the liars tell a receiver the other value as well, after its own."""
     lying: float = 1
-    """The chance of each kind of lie in a round."""
+    """The probability of each kind of lie in a round."""
     noise: float = 0
-    """The chance of an arbitrary move in an exchange."""
+    """The probability of an arbitrary move in an exchange."""
 
 
 class Episode:
@@ -81,7 +81,7 @@ class Episode:
         self._tactics = self._draw_tactics()
         self._lies_sent: set[Move] = set()
         self._waiting: dict[int, int] = {}
-        """Hospitals that answered a timeout with a new timer only, by their statements so far."""
+        """The number of statements signed by each hospital whose timeout only set a new timer."""
         self._lies: dict[tuple[int, Digest], list[int]] = {}
 
     def play(self) -> None:
@@ -91,9 +91,11 @@ class Episode:
         stops_at_decision = not run.decisions
         # A decision may be several rounds away, above all a second one.
         persists = self._focused and self._flip_coin(0.3 if stops_at_decision else 0.7)
-        for left in reversed(range(_EXCHANGES_MAX if persists else self._rng.choice(_EXCHANGES))):
+        for exchanges_left in reversed(
+            range(_EXCHANGES_MAX if persists else self._rng.choice(_EXCHANGES))
+        ):
             self._rng.shuffle(group)
-            reached = group if left else group[: self._rng.randint(1, len(group))]
+            reached = group if exchanges_left else group[: self._rng.randint(1, len(group))]
             reacted = False
             for move in [move for receiver in reached for move in self._exchange(receiver)]:
                 if run.apply(move):
@@ -151,7 +153,7 @@ class Episode:
     def _prepare(self, group: list[int]) -> None:
         """Begin with a restart, newly justified values or timeouts, or with none of them."""
         run, opening = self._run, not self._run.moves
-        # A user's protocol need not handle `Recall`.
+        # A custom protocol need not handle `Recall`.
         if self._flip_coin(0.03) and not is_plugin(run.testbed.system.protocol):
             run.apply(Move(group[0], Action.RESTART))
         if self._focused or self._flip_coin(0.6):
@@ -233,7 +235,7 @@ class Episode:
         return values.pop() if len(values) == 1 and values <= set(value_digests()) else None
 
     def _draw_lies(self, current: int, target: Digest) -> Iterator[int]:
-        """At most one lie of each kind."""
+        """Draw the numbers of lies that support `target` in a round, at most one of each kind."""
         lies = self._run.lies
         for kind, numbers in lies.supporting(current, target).items():
             if self._flip_coin(self._tactics.lying * _FINAL_KINDS.get(kind, 1)):
@@ -242,7 +244,7 @@ class Episode:
                 yield numbers[0] if abstains and self._focused else number
 
     def _draw_noise(self, receiver: int) -> Iterator[Move]:
-        """Any lie of an earlier or a later round, and a duplicate or copy of any message."""
+        """Draw a random lie of any nearby round, and a duplicate or copy of a random message."""
         run, rng = self._run, self._rng
         current = rng.randint(0, run.replicas[receiver].round + 2)
         if lies := run.lies.of_round(current):

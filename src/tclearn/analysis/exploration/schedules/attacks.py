@@ -1,4 +1,4 @@
-"""Plays one run of the guided search, and reports what it has reached in plain values."""
+"""Plays one run of the guided search, and returns its coverage as values that can be pickled."""
 
 from collections import Counter
 from collections.abc import Hashable, Iterable
@@ -20,27 +20,27 @@ from .slicing import slice_schedule
 from .witness import minimise_error
 
 State = tuple[frozenset[tuple[int, Milestone]], tuple[Digest, ...], int]
-"""The milestones that honest hospitals have reached in each round, their decisions, and
-`_count_exposure`."""
+"""A protocol state, for coverage: the milestones that honest hospitals have reached in each round,
+their decisions, and the exposure (see `_count_exposure`)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Attack:
-    """A run: a schedule, random episodes after it, and a healed network."""
+    """The plan of one run: replay a schedule, add random episodes, and then heal the network."""
 
     start: Schedule
     episodes: int
     seed: int
-    """Of the episodes."""
+    """The seed from which the episodes are drawn."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Discovery:
-    """The end of an episode that may have reached something new."""
+    """The state after an episode, if it may add to the search's coverage."""
 
     state: State
     transitions: frozenset[Hashable]
-    """Those that its player had not reported before."""
+    """The state transitions that this `AttackPlayer` had not reported before."""
     round: int
     """The highest round of an honest hospital."""
     reversals: int
@@ -57,9 +57,10 @@ class AttackResult:
     """The schedule that shows the violation."""
     discoveries: tuple[Discovery, ...]
     transitions: frozenset[Hashable]
-    """Those of the healed network that its player had not reported before."""
+    """The previously unreported state transitions that occurred after the network healed."""
     history: Hashable
-    """Equal for runs in which honest hospitals signed and decided the same."""
+    """A fingerprint that is equal for runs in which honest hospitals signed and decided the
+    same."""
     round: int
     """The highest round of an honest hospital."""
     blocked: bool
@@ -69,7 +70,7 @@ class AttackResult:
 
 
 class AttackPlayer:
-    """Plays attacks in the order of their search, and omits what it has reported before."""
+    """Plays the attacks of one search in order, and reports each state and transition only once."""
 
     def __init__(self, testbed: Testbed) -> None:
         self._testbed = testbed
@@ -80,7 +81,7 @@ class AttackPlayer:
         """Play an attack.
 
         Raises:
-            OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
+            PluginError: A custom protocol failed; with the shortest schedule in which it does.
         """
         run = Execution(self._testbed, attack.start.setup)
         rng = Random(attack.seed)  # noqa: S311 (no secret)
@@ -96,8 +97,8 @@ class AttackPlayer:
                 if run.over:
                     break
             run.heal()
-            if (plainer := run.without_double_votes()) is not None:
-                retry = execute(self._testbed, plainer)
+            if (without_double_votes := run.without_double_votes()) is not None:
+                retry = execute(self._testbed, without_double_votes)
                 run = run if retry.violation is None else retry
         except PluginError as error:
             raise minimise_error(self._testbed, run.schedule(), error) from None
@@ -115,7 +116,7 @@ class AttackPlayer:
         )
 
     def _slice(self, run: Execution) -> Execution:
-        """Go back to the first decision with only its causes."""
+        """Replay a run up to its first decision, with only the moves that caused it."""
         sliced = slice_schedule(run)
         if len(sliced.moves) == len(run.moves):
             return run
@@ -145,7 +146,10 @@ class AttackPlayer:
 
 
 def _count_exposure(run: Execution) -> int:
-    """The most stages of the decided value that one undecided hospital has reached in one round."""
+    """Measure how much the undecided hospitals know of the decided value.
+
+    This is the largest number of that value's stages that one of them has reached in one round.
+    """
     counts = Counter(
         (index, number)
         for index, replica in run.replicas.items()
@@ -157,7 +161,7 @@ def _count_exposure(run: Execution) -> int:
 
 
 def count_reversals(replicas: Iterable[Replica]) -> int:
-    """How often a stage returns to a value that a rival had replaced in an earlier round."""
+    """Count how often a protocol stage switched value across rounds, beyond its first switch."""
     gained = {
         (after.round, *milestone)
         for replica in replicas

@@ -23,21 +23,24 @@ Milestone = tuple[str, Digest]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Features:
-    """A statement, analysed. Equal statements share one object, which is compared by identity."""
+    """The round, values and milestones of a statement.
+
+    Equal statements share one `Features` object, so these are compared by identity.
+    """
 
     statement: Statement
     round: int
-    """Its view, ballot counter or round; 0 if it has none."""
+    """The statement's view, ballot counter or round; 0 if it has none."""
     values: frozenset[Digest]
-    """The values that it supports."""
+    """The values that the statement supports."""
     milestones: frozenset[Milestone]
-    """How far these values have come at its signer."""
+    """The protocol stages that these values have reached at the signer."""
     key: int
     """A hash of the statement that is equal in all processes."""
     _contradictions: dict["Features", str | None] = field(default_factory=dict)
 
     def contradicts(self, earlier: "Features") -> str | None:
-        """Why no honest hospital signs both statements, or None."""
+        """Return the reason why no honest hospital signs both statements, or None if one may."""
         if earlier not in self._contradictions:
             self._contradictions[earlier] = contradiction(earlier.statement, self.statement)
         return self._contradictions[earlier]

@@ -25,10 +25,10 @@ from .execution import Testbed
 from .features import Milestone
 from .schedule import Schedule
 
-_TOURNAMENT: Final = 6
-"""Niches that are drawn for a run; the one with the most weight per visit is continued."""
-_FRESH: Final = 0.3
-"""The share of runs that start from a new setup."""
+_TOURNAMENT_SIZE: Final = 6
+"""The number of niches drawn for a run; the one with the most weight per visit is continued."""
+_NEW_SETUP_SHARE: Final = 0.3
+"""The fraction of runs that start from a new setup instead of the corpus."""
 _EPISODES: Final = 3
 """Episodes that a run adds."""
 _ROUND_KEPT_MAX: Final = 3
@@ -39,7 +39,7 @@ _CORPUS_SIZE_MAX: Final = 50_000
 _BATCH: Final = 4
 """Runs that a worker plays at once."""
 _AHEAD_MAX: Final = 16
-"""The most batches that are drawn before an earlier one has added to the corpus."""
+"""The maximum number of batches drawn while an earlier batch's results are still pending."""
 
 
 @dataclass(slots=True)
@@ -52,7 +52,7 @@ class Coverage:
     novel: int = 0
     """Runs that reached a new state or transition."""
     last_novel: int = 0
-    """The number of the last of them."""
+    """The number of the last run that reached a new state or transition."""
     states: int = 0
     transitions: int = 0
     later_rounds: int = 0
@@ -65,7 +65,7 @@ class Coverage:
 
 @dataclass(slots=True)
 class _Niche:
-    """The schedules that reach the same round, milestones, reversals, decisions and exposure."""
+    """Corpus schedules with the same round, milestones, reversals, decisions and exposure."""
 
     weight: float
     schedules: list[Schedule] = field(default_factory=list)
@@ -78,7 +78,7 @@ class GuidedSearch:
     def __init__(self, testbed: Testbed, faulty: int, seed: int) -> None:
         self.coverage = Coverage()
         self.marks = NO_MARKS
-        """Those of all runs."""
+        """The observations about a custom protocol, over all runs."""
         self._testbed = testbed
         self._faulty = min(faulty, len(testbed.hospitals) - 1)
         self._rng = Random(stream_seed(seed, "guided"))  # noqa: S311 (no secret)
@@ -94,7 +94,7 @@ class GuidedSearch:
         """Play run after run, without end.
 
         Raises:
-            OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
+            PluginError: A custom protocol failed; with the shortest schedule in which it does.
         """
         player = AttackPlayer(self._testbed)
         with closing(workers.map(player, self._draw_batches(), _count_ahead)) as results:
@@ -115,34 +115,34 @@ class GuidedSearch:
 
     def _draw_start(self) -> Schedule:
         rng = self._rng
-        if not self._corpus or rng.random() < _FRESH:
+        if not self._corpus or rng.random() < _NEW_SETUP_SHARE:
             return Schedule(draw_setup(len(self._testbed.hospitals), self._faulty, rng))
         # Later rounds have far more states, so the round is drawn first.
-        rivals = rng.choices(rng.choice(list(self._corpus.values())), k=_TOURNAMENT)
+        rivals = rng.choices(rng.choice(list(self._corpus.values())), k=_TOURNAMENT_SIZE)
         niche = max(rivals, key=lambda each: each.weight / (1 + each.visits))
         niche.visits += 1
         return min(rng.choices(niche.schedules, k=3), key=lambda each: len(each.moves))
 
-    def _keep(self, found: Discovery) -> None:
+    def _keep(self, discovery: Discovery) -> None:
         """Add a schedule to the corpus if it reached something new and can still go wrong."""
-        if found.state in self._states and found.transitions <= self._transitions:
+        if discovery.state in self._states and discovery.transitions <= self._transitions:
             return
-        self._states.add(found.state)
-        self._transitions |= found.transitions
-        schedule, (reached, decisions, exposure) = found.schedule, found.state
+        self._states.add(discovery.state)
+        self._transitions |= discovery.transitions
+        schedule, (reached, decisions, exposure) = discovery.schedule, discovery.state
         if (
             schedule is None
-            or found.round > _ROUND_KEPT_MAX + bool(found.reversals)
+            or discovery.round > _ROUND_KEPT_MAX + bool(discovery.reversals)
             or len(self._states) > _CORPUS_SIZE_MAX
         ):
             return
         milestones = frozenset(stage for _, stage in reached)
         progress = None if schedule.setup.judged else milestones
-        key = (found.round, len(decisions), found.reversals, progress, exposure)
+        key = (discovery.round, len(decisions), discovery.reversals, progress, exposure)
         if key not in self._niches:
-            weight = _rate_niche(milestones, len(decisions), found.reversals, exposure)
+            weight = _rate_niche(milestones, len(decisions), discovery.reversals, exposure)
             self._niches[key] = _Niche(weight)
-            self._corpus.setdefault(found.round, []).append(self._niches[key])
+            self._corpus.setdefault(discovery.round, []).append(self._niches[key])
         niche = self._niches[key]
         niche.schedules.append(schedule)
         # Further episodes often lead out of a stall, so some states are healed as they are.
@@ -168,7 +168,7 @@ class GuidedSearch:
 
 
 def _count_ahead(finished: int) -> int:
-    """The first runs change the corpus most, so few batches are drawn ahead of them."""
+    """Return how many batches to draw in advance: few at first, while the corpus changes most."""
     return min(_AHEAD_MAX, 1 + finished // 4)
 
 
@@ -180,7 +180,10 @@ def scale_run_count(runs: int, hospital_count: int, *, power: int) -> int:
 def _rate_niche(
     milestones: frozenset[Milestone], decided: int, reversals: int, exposure: int
 ) -> float:
-    """A fork needs a second value that advances, and a decision that left few traces."""
+    """Weight a niche by how close it is to a fork.
+
+    A fork needs a second value that makes progress, and a decision that few hospitals know about.
+    """
     progress = sorted(Counter(value for _, value in milestones).values())
     rival = progress[-2] if len(progress) > 1 else 0
     secrecy = (8 if decided == 1 else 2) * (2 / max(2, exposure)) ** 2 if decided else 1

@@ -1,8 +1,8 @@
-"""Draws the moves with which a lying leader keeps a livelock going in a user's protocol.
+"""Draws the moves with which a Byzantine leader sustains a livelock in a custom protocol.
 
-A silent leader gives the others a whole round to learn of the highest lock. To prevent that, it
-proposes a stale value, and completes a quorum for it just before the deadline. What only leaders
-say is learned from the run: these are the phases that have a single signer in each round.
+A silent leader gives the others a whole round to learn of the highest lock. To prevent that, the
+leader proposes a stale value, and completes a quorum for it just before the deadline. The phases in
+which only a leader speaks are inferred from the run: they have one signer in each round.
 """
 
 from collections import Counter
@@ -20,7 +20,7 @@ _RECENT_ROUNDS: Final = 3
 
 
 def propose_stale(run: TimelyRun, rng: Random) -> None:
-    """Open the round for all hospitals, with a claim that an honest one has made recently."""
+    """Send everyone a leader's first message, with content from a recent honest message."""
     phases = _find_leader_phases(run)[:1]
     claims = {(each.value, each.more) for signed in _list_recent(run) for each in signed}
     _tell(run, run.replicas, lambda e: e.phase in phases and (e.value, e.more) in claims, rng)
@@ -39,7 +39,7 @@ def announce_late(run: TimelyRun, rng: Random) -> None:
 def _tell(
     run: TimelyRun, receivers: Iterable[int], fits: Callable[[OwnStatement], bool], rng: Random
 ) -> None:
-    """Deliver one of the current round's lies that fit, if there is one."""
+    """Deliver a random lie of the current round that satisfies `fits`, if there is one."""
     if run.decisions or not run.plugins:
         return
     numbers = [
@@ -56,15 +56,15 @@ def _tell(
 def _find_leader_phases(run: TimelyRun) -> list[str]:
     """The phases of a leader in their order; none if an honest hospital leads this round."""
     signers: Counter[tuple[str, int]] = Counter()
-    places: dict[str, int] = {}
+    positions: dict[str, int] = {}
     for signed in _list_recent(run):
         earlier: Counter[int] = Counter()
         for each in signed:
             signers[each.phase, each.round] += 1
-            places[each.phase] = max(places.get(each.phase, 0), earlier[each.round])
+            positions[each.phase] = max(positions.get(each.phase, 0), earlier[each.round])
             earlier[each.round] += 1
     common = {phase for (phase, _), count in signers.items() if count > 1}
-    phases = sorted((each for each in places if each not in common), key=places.__getitem__)
+    phases = sorted((each for each in positions if each not in common), key=positions.__getitem__)
     return [] if any((each, run.round) in signers for each in phases[:1]) else phases
 
 

@@ -1,7 +1,7 @@
 """The statements that liars can sign, round by round, and the evidence that they send along.
 
 Liars run no protocol. They sign with their own keys only, and may forward anything that an honest
-hospital has signed. The lies of a user's protocol are variations of messages that it has sent.
+hospital has signed. The lies of a custom protocol are variations of messages that it has sent.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -45,16 +45,16 @@ from ..system import value_digests
 ROUND_MAX: Final = 8
 """The last round for which lies are made up, until the network is timely."""
 _VARIATIONS_MAX: Final = 64
-"""The most variations of one message of a user's protocol, for one round and value."""
+"""The most variations of one message of a custom protocol, for one round and value."""
 _ANY_QUORUM_SET: Final = Digest(bytes(32))
-"""Replaced by the liar's own quorum set when it signs."""
+"""A placeholder for the quorum set's digest, which each liar replaces with its own on signing."""
 
 Transcript = Callable[[int], Iterable[Signed]]
 """Returns the statements that honest hospitals have signed in a round."""
 
 
 class Basis(Enum):
-    """The honest view changes that a false new view names, ordered by what they claim."""
+    """Which honest view changes a forged PBFT NEW-VIEW cites, ranked by their prepared view."""
 
     LOWEST = 0
     WITHOUT_LOWEST = 1
@@ -62,7 +62,7 @@ class Basis(Enum):
     ALL = 3
     TOO_FEW = 4
     WITHHELD = 5
-    """It names every hospital, and forwards none of their view changes."""
+    """The NEW-VIEW names every hospital, but forwards none of their view changes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,9 +73,9 @@ class Lie:
     change: ViewChange | None = None
     """For a new view: the liars' own view change."""
     basis: Basis = Basis.LOWEST
-    """For a new view: the other view changes."""
+    """For a new view: which of the honest hospitals' view changes it cites."""
     collects: frozenset[str] = frozenset()
-    """For a user's protocol: the phases of its round that are sent to a leader, who forwards them
+    """For a custom protocol: the phases of its round that are sent to a leader, who forwards them
     with this statement."""
 
 
@@ -102,7 +102,7 @@ class Lies:
     """The numbered lies of one protocol in one slot."""
 
     def __init__(self, protocol: str, slot: int, samples: Sequence[Lie], round_max: int) -> None:
-        """After the round `round_max` there are none: liars only copy honest statements."""
+        """Prepare lies up to round `round_max`; after that, liars only copy honest statements."""
         self._round_max = round_max
         self._make = _BUILT_IN.get(protocol, self._variations)
         self._slot = slot
@@ -118,12 +118,12 @@ class Lies:
         return self._rounds[number]
 
     def supporting(self, number: int, value: Digest) -> dict[str, list[int]]:
-        """By kind, the numbers of a round's lies that serve a value, the plainest first."""
+        """Return the numbers of a round's lies that support a value, by kind and simplest first."""
         if (number, value) not in self._supporting:
             positions = {lie: position for position, lie in enumerate(self.of_round(number))}
             kinds = self._supporting[number, value] = {}
             for lie in dict.fromkeys(self._for_value(number, value)):
-                judging = "judging " * isinstance(lie.statement, Judging)  # apart from own phases
+                judging = "judging " * isinstance(lie.statement, Judging)  # unlike any custom phase
                 kinds.setdefault(judging + kind_of(lie.statement), []).append(positions[lie])
         return self._supporting[number, value]
 
@@ -134,7 +134,10 @@ class Lies:
             yield from _judging(self._slot)
 
     def _variations(self, slot: int, number: int, value: Digest) -> Iterator[Lie]:
-        """Each sample for this round and value; a small number in it may be an earlier round."""
+        """Adapt each sample message to this round and value.
+
+        A small integer in a message may refer to an earlier round, so all such rounds are tried.
+        """
 
         def options(atom: int | str | bytes) -> Iterable[int | str | bytes]:
             if isinstance(atom, int) and -1 <= atom <= ROUND_MAX:
@@ -209,7 +212,7 @@ class Liars:
     trust: CompiledQuorumSets
 
     def sign(self, statement: Statement) -> list[Signed]:
-        """The statement, signed by each of them."""
+        """Return the statement once for each liar, signed by it."""
         if isinstance(statement, ScpStatement):
             claims = self.trust.digests
             return [(each, replace(statement, quorum_set=claims[each])) for each in self.names]
@@ -262,7 +265,7 @@ class Liars:
         return [*changes[: needed - (basis is Basis.TOO_FEW)]]
 
     def quorum_with(self, others: Sequence[NodeId], receiver: NodeId) -> int:
-        """How many of the others, from the first, the liars need to convince the receiver."""
+        """Return how many of `others`, in order, the liars need for the receiver's quorum."""
         members = self.trust.members(self.names)
         for count, node in enumerate(others):
             if self.trust.convinces(receiver, members):

@@ -22,18 +22,21 @@ from .stalling import Openings, Tactic, play_instant
 from .timely import SavedRun, TimelyRun, count_livelock_rounds, replay
 from .witness import minimise_error, minimise_schedule, shorten_livelock
 
-_FRESH: Final = 0.7
-"""The share of runs that begin with an opening; it falls with the most rounds survived."""
+_NEW_OPENING_SHARE: Final = 0.7
+"""The fraction of runs that start from a new opening; it falls as the record of rounds grows."""
 _INSTANTS_MAX: Final = 12
-"""Deadlines that one run plays."""
+"""The maximum number of timer deadlines that one run plays."""
 _PATIENCE: Final = 60
 """Runs without a new record, for each round survived, after which the search begins anew."""
 _KEPT_MAX: Final = 200
-"""Saved states of each rank."""
+"""The maximum number of saved states of each rank."""
 _CONTESTED_BONUS: Final = 2
-"""In rounds. Any protocol loses a round to a silent leader, so that alone promises little."""
+"""The rounds added to the rank of a state in which two values compete.
+
+Any protocol loses a round to a silent leader, so surviving rounds alone promises little.
+"""
 _TACTICS_KEPT: Final = 6
-"""The latest tactics of a run, which it tends to repeat."""
+"""The number of recent tactics that a run remembers and tends to repeat."""
 
 
 @dataclass(slots=True)
@@ -62,7 +65,7 @@ class _Start:
 
 @dataclass(slots=True)
 class _Level:
-    """The states of one rank."""
+    """The saved states that have the same rank."""
 
     starts: list[_Start] = field(default_factory=list)
     visits: int = 0
@@ -86,7 +89,7 @@ class LivelockSearch:
         """
         self.coverage = LivelockCoverage(count_livelock_rounds(testbed))
         self.marks = NO_MARKS
-        """Those of all runs."""
+        """The observations about a custom protocol, over all runs."""
         self.found: Counterexample[Schedule] | None = None
         """A violation: a livelock, a stall that outlasts the attack, or any other."""
         self.allowed: Counterexample[Schedule] | None = None
@@ -102,7 +105,7 @@ class LivelockSearch:
 
     @property
     def over(self) -> bool:
-        """Whether it has found a violation or a livelock."""
+        """Whether the search has found a violation or a livelock."""
         return self.found is not None or self.allowed is not None
 
     @property
@@ -117,12 +120,12 @@ class LivelockSearch:
         """Play one more run.
 
         Raises:
-            OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
+            PluginError: A custom protocol failed; with the shortest schedule in which it does.
         """
         record = max(0, max(self._levels, default=0) - _CONTESTED_BONUS)
         if self.coverage.runs - self._improved_at > _PATIENCE * (1 + record):
-            self._begin_anew()
-        is_fresh = not self._levels or self._rng.random() < _FRESH / (1 + record)
+            self._restart()
+        is_fresh = not self._levels or self._rng.random() < _NEW_OPENING_SHARE / (1 + record)
         start = _Start(SavedRun(self._openings.choose()), ()) if is_fresh else self._choose_start()
         run = TimelyRun(self._testbed, start.saved.schedule.setup)
         # Once double votes have excused a stall, only a stall without them can tell more.
@@ -153,7 +156,7 @@ class LivelockSearch:
         elif is_livelocked:
             if run.decisions:
                 self._judge_livelock(attack)
-            self._begin_anew()
+            self._restart()
 
     def _stall(self, run: TimelyRun, tactics: tuple[Tactic, ...]) -> None:
         for _ in range(_INSTANTS_MAX):
@@ -179,7 +182,7 @@ class LivelockSearch:
         else:
             self.found = Counterexample(run.livelock, shortest, first)
 
-    def _begin_anew(self) -> None:
+    def _restart(self) -> None:
         self._levels = {}
         self._seen = set()
         self._improved_at = self.coverage.runs

@@ -35,30 +35,33 @@ class Sent(NamedTuple):
 
     features: Features
     number: int
-    """Its position among the sender's broadcasts of the same round."""
+    """The position of this broadcast among the sender's broadcasts in the same round."""
     events: tuple[Receive, ...]
     """The inputs of a receiver: supporting statements, then the statement itself."""
     to: frozenset[NodeId] | None
     """The receivers; None for all."""
 
     def is_for(self, hospital: NodeId) -> bool:
-        """Whether it is sent to a hospital."""
+        """Whether `hospital` is among the receivers."""
         return self.to is None or hospital in self.to
 
 
 @dataclass(slots=True, eq=False)
 class Replica:
-    """Carries out a node's outputs. The record is immutable values, so a shallow copy saves it."""
+    """Runs an honest node and records its outputs.
+
+    All recorded values are immutable, so a shallow copy is a snapshot of the record.
+    """
 
     hospital: NodeId
     node: Node
     table: FeatureTable
     accepts: bool = True
-    """Its verdict on any candidate."""
+    """The hospital's verdict on every candidate."""
     signed: tuple[Features, ...] = ()
     sent: tuple[Sent, ...] = ()
     round: int = 0
-    """The highest round in which it has signed a statement."""
+    """The highest round in which the hospital has signed a statement."""
     timers: tuple[tuple[int, str], ...] = ()
     """The microseconds left and the name of each running timer, the next one first."""
     decided: Digest | None = None

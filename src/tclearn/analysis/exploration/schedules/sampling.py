@@ -1,4 +1,4 @@
-"""Prepares a testbed. What liars can say in a user's protocol is learned from runs without them."""
+"""Prepares a testbed. For a custom protocol, it samples honest runs to learn what liars can say."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -19,14 +19,14 @@ from .replica import Sent
 from .schedule import Schedule
 
 _SAMPLING_WORK: Final = 1000
-"""Runs that sample the messages of a user's protocol, times the square of the hospitals."""
+"""The sampling budget: the number of runs times the square of the number of hospitals."""
 
 
 def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
     """Prepare a system for attacks.
 
-    Termination is checked if asked for, or if the protocol promises it. A user's protocol that
-    does not say so promises it by setting a timer.
+    Termination is checked if `live` is set or the protocol promises it. A custom protocol that
+    declares nothing is taken to promise termination if it ever sets a timer.
     """
     promises = protocol_kind(system.protocol).terminates
     if not is_plugin(system.protocol):
@@ -37,9 +37,9 @@ def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
         promises = any(e.has_waited for run in runs for e in run.plugins.values())
     sent = [each for run in runs for replica in run.replicas.values() for each in replica.sent]
     collects = _find_collected_phases(sent)
-    said = [each for each in testbed.table if isinstance(each, OwnStatement)]
-    said.sort(key=lambda each: (each.round, each.value is None))
-    kinds = {(each.phase, each.value is None, each.more): each for each in said}
+    statements = [each for each in testbed.table if isinstance(each, OwnStatement)]
+    statements.sort(key=lambda each: (each.round, each.value is None))
+    kinds = {(each.phase, each.value is None, each.more): each for each in statements}
     samples = [Lie(each, collects=frozenset(collects[each.phase])) for each in kinds.values()]
     return Testbed(system, samples, live=live or promises)
 
@@ -58,7 +58,7 @@ def _sample_runs(testbed: Testbed) -> list[Execution]:
 
 
 def _find_collected_phases(sent: Sequence[Sent]) -> defaultdict[str, set[str]]:
-    """By phase, the phases of the same round that it forwards and that are not sent to all."""
+    """Map each phase to the same round's point-to-point phases whose messages it forwards."""
     own = [
         (e, e.features.statement) for e in sent if isinstance(e.features.statement, OwnStatement)
     ]

@@ -17,12 +17,12 @@ def slice_schedule(run: Execution) -> Schedule:
         for index, replica in run.replicas.items()
         for count, each in enumerate(replica.signed, 1)
     }
-    needed = dict.fromkeys(run.replicas, 0)  # of each hospital, its first statements
-    kept = []
+    needed = dict.fromkeys(run.replicas, 0)  # how many of each one's statements matter
+    causal_moves = []
     for move, (events, signed) in zip(reversed(run.moves), reversed(run.log), strict=True):
         if move.receiver == run.moves[-1].receiver or signed < needed[move.receiver]:
-            kept.append(move)
+            causal_moves.append(move)
             for event in (each for each in events if isinstance(each, Receive)):
                 if signer := signed_as.get((event.sender, event.statement)):
                     needed[signer[0]] = max(needed[signer[0]], signer[1])
-    return Schedule(run.setup, tuple(reversed(kept)))
+    return Schedule(run.setup, tuple(reversed(causal_moves)))

@@ -21,28 +21,32 @@ _OPENING_ROUND_MAX: Final = 3
 _TIMERS_PER_ROUND_MAX: Final = 3
 """Timers that may expire at a hospital to bring it into the next round."""
 _EXCHANGES: Final = (0, 0, None, None, 1, 1, 1, 2, 2, 2, 3)
-"""The choices for each half of a `Tactic`."""
+"""The values from which `Tactic.before` and `Tactic.after` are drawn."""
 _OPENING_EXCHANGES: Final = (None, None, 2, 3, 3, 4, 5)
-"""The same for the first attack of an opening, which must get as far as a lock."""
+"""The numbers of exchanges for the first attack of an opening, which must reach a lock."""
 _RANKED: Final = 0.7
-"""The chance that the liars choose their group by its progress, and not at random."""
+"""The probability that the liars choose their group by its progress, and not at random."""
 _REPEATS: Final = 0.7
-"""The chance to repeat an earlier opening, or a tactic with which the run has survived."""
+"""The probability of repeating an earlier opening, or a tactic with which the run has survived."""
 _RIVAL_VALUES: Final = 0.5
-"""The chance that the first leader prefers one value, and all other hospitals the other."""
+"""The probability that the first leader prefers one value, and all other hospitals the other."""
 _SECOND_EPISODE: Final = 0.25
-"""The chance that an opening gets one more episode."""
+"""The probability that an opening gets one more episode."""
 _LEADS: Final = 0.5
-"""The chance that a new tactic `leads`."""
+"""The probability that a new tactic has `Tactic.leads` set."""
 
 
 class Tactic(NamedTuple):
-    """For how many exchanges the liars agree with a group; None for an `Episode` instead."""
+    """How the liars act around one deadline.
+
+    `before` and `after` count the message exchanges in which they agree with a group of honest
+    hospitals. None means that they play a random `Episode` instead.
+    """
 
     before: int | None
-    """Just before the timers of an instant expire."""
+    """The exchanges just before the timers expire."""
     after: int | None
-    """Just after that."""
+    """The exchanges just after the timers expire."""
     leads: bool
     """Whether the liars also speak as leaders; the hospitals ignore that in another's round."""
 
@@ -131,12 +135,12 @@ def play_instant(run: TimelyRun, earlier: Sequence[Tactic], rng: Random) -> Tact
 
 
 def _rank_frontrunners(run: TimelyRun) -> dict[int, int]:
-    """First come the hospitals that have signed most in this round: they are nearest to a lock."""
+    """Rank first the hospitals that signed most in this round, as they are nearest to a lock."""
     return {index: -_count_signed(each, run.round) for index, each in run.replicas.items()}
 
 
 def _rank_laggards(run: TimelyRun) -> dict[int, int]:
-    """First come the hospitals that signed least in the last round: they know of no lock."""
+    """Rank first the hospitals that signed least in the last round, as they know of no lock."""
     return {index: _count_signed(each, run.round - 1) for index, each in run.replicas.items()}
 
 
@@ -166,8 +170,8 @@ def _interfere(
         order.sort(key=ranks.__getitem__)
     names = [run.replicas[index].hospital for index in order]
     group = order[: max(1, run.liars.quorum_with(names, names[0]))]
-    for left in reversed(range(exchanges)):
-        reached = group if left else group[: rng.choice((1, rng.randint(1, len(group))))]
+    for exchanges_left in reversed(range(exchanges)):
+        reached = group if exchanges_left else group[: rng.choice((1, rng.randint(1, len(group))))]
         for index in reached:
             for features, number, *_ in run.replicas[index].sent[-1:]:
                 run.apply(Move(index, Action.ECHO, index, features.round, number))

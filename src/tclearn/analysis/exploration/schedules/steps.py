@@ -38,11 +38,12 @@ class ProtocolStep:
     """One step of all hospitals."""
 
     round: int
-    """The view or ballot counter of its lies."""
+    """The view or ballot counter of the lies told in this step."""
     summary: Callable[[Replica], Hashable]
-    """The part of a hospital's statements by which cases are told apart after the step."""
+    """Reduces a hospital's state to what still matters after the step; equal summaries are
+    merged."""
     delivers: Callable[[Features], bool] | None = None
-    """A sender's message is its latest one that passes this test. None in a timeout step."""
+    """Selects the messages to deliver: each sender's latest match. None in a timeout step."""
     tells: Callable[[Statement], bool] = lambda _: False
     """Selects the step's lies among those of the round."""
     chooses: int | None = None
@@ -80,13 +81,16 @@ def _phase(
 
 
 def _votes(views: int) -> Iterator[ProtocolStep]:
-    """A vote has no views; each step is another chance to hear the votes."""
+    """Yield the steps of a plain vote, which has no views: each offers the votes again."""
     for _ in range(views):
         yield _phase(Vote, 0, lambda replica: replica.signed)
 
 
 def _pbft(views: int) -> Iterator[ProtocolStep]:
-    """Commits arrive last: they decide in any view, and an early decision only stops a timer."""
+    """Yield the steps of PBFT.
+
+    Commits arrive last, because they decide in any view and an early decision only stops a timer.
+    """
     for view in range(views):
         last = view == views - 1
         if view:

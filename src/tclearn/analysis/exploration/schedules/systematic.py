@@ -4,7 +4,7 @@ Within a step the hospitals are independent, so each one's outcomes are computed
 combined. Cases that lead to the same summaries and decisions are merged, and the first of
 them is continued on the real nodes: every violation is a real run. Once no hospital has a role,
 the placements of leader and liars are merged too. Without symmetry, only cases with equal snapshots
-of all nodes are merged. A brute-force twin in the tests checks the reductions.
+of all nodes are merged. A brute-force search in the tests checks the reductions.
 """
 
 from collections import Counter
@@ -43,7 +43,7 @@ class ClassCoverage:
     states: int = 0
     """The states of the whole system that were continued."""
     cases: int = 0
-    """The runs of the class that these stand for, in the placements that are finished."""
+    """The number of runs that those states represent, in the placements that are finished."""
 
     @property
     def complete(self) -> bool:
@@ -52,8 +52,8 @@ class ClassCoverage:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Local:
-    """A state of one hospital, and how it came about."""
+class _HospitalState:
+    """The local state of one hospital, and the moves that led to it."""
 
     index: int
     replica: Replica
@@ -64,9 +64,9 @@ class _Local:
 
 
 _Placement = tuple[int, tuple[int, ...]]
-"""The leader and the liars."""
+"""The positions of the leader and of the liars."""
 _Offers = tuple[dict[int, tuple[Move, ...]], ...]
-"""The moves that the liars and each honest sender offer, by the number of their inputs."""
+"""For the liars and then each honest sender, the available moves by the id of their inputs."""
 
 
 class _Outcome(NamedTuple):
@@ -74,7 +74,7 @@ class _Outcome(NamedTuple):
 
     key: int
     choice: tuple[int, ...]
-    """The one that is continued: the numbers of its inputs."""
+    """The representative choice that is continued, as the ids of its inputs."""
     size: int
 
 
@@ -83,7 +83,7 @@ class _State:
     """A state of all honest hospitals."""
 
     placement: _Placement
-    hospitals: tuple[_Local, ...]
+    hospitals: tuple[_HospitalState, ...]
     cases: int
 
     @property
@@ -99,7 +99,7 @@ class _Frontier:
     _numbers: dict[Hashable, int] = field(default_factory=dict)
 
     def number(self, value: Hashable) -> int:
-        """A number from 1 that stands for a value, and is faster to hash."""
+        """Intern a value as a positive integer id, which is faster to hash."""
         return self._numbers.setdefault(value, len(self._numbers) + 1)
 
 
@@ -137,7 +137,7 @@ class SystematicSearch:
         self.found: tuple[Schedule, Violation] | None = None
 
     def states(self) -> Iterator[tuple[int, tuple[Replica, ...]]]:
-        """Search, and yield each state with the number of steps behind it. Ends at a violation."""
+        """Run the search, yielding each state with its step count, until the first violation."""
         together = self._uniform and not self.testbed.system.in_turn
         for placements in [self.placements] if together else [[e] for e in self.placements]:
             steps_before = self.progress.steps_done
@@ -179,7 +179,7 @@ class SystematicSearch:
         return product(range(count if system.led and not self._uniform else 1), liars)
 
     def _openings(self, leader: int, liars: tuple[int, ...]) -> Iterator[Execution]:
-        """Both values are justified at every honest hospital, in either order."""
+        """Yield the initial runs, with both values justified everywhere, in either order."""
         everybody = range(len(self.testbed.hospitals))
         for roles in product(*(LIAR if index in liars else "AB" for index in everybody)):
             moves = tuple(
@@ -216,7 +216,7 @@ class _Expansion:
         merges: bool,
         anonymous: bool,
     ) -> None:
-        """Prepare a step; the first value matters only of `proposers`, which may lead later."""
+        """Prepare a step. First values matter only for `proposers`, which may lead later."""
         self._run = run
         self._step = step
         self._proposers = proposers
@@ -233,10 +233,10 @@ class _Expansion:
             if lie.change is None or primary not in run.replicas
         }
         self._inputs: dict[int, tuple[Input, ...]] = {}
-        self._kinds: dict[_Local, int] = {}
+        self._kinds: dict[_HospitalState, int] = {}
         self._results: dict[Hashable, tuple[int, int]] = {}
         self._outcomes: dict[Hashable, list[_Outcome]] = {}
-        self._successors: dict[Hashable, _Local] = {}
+        self._successors: dict[Hashable, _HospitalState] = {}
 
     def expand(self, state: _State) -> Iterator[_State]:
         """Add the successors of a state to the frontier, and yield those that are new."""
@@ -251,7 +251,7 @@ class _Expansion:
                 self._states[key] = _State(state.placement, hospitals, state.cases * prod(sizes))
                 yield self._states[key]
 
-    def _offers(self, local: _Local, state: _State) -> _Offers:
+    def _offers(self, local: _HospitalState, state: _State) -> _Offers:
         step, receiver = self._step, local.index
         if step.delivers is None:
             return ()
@@ -267,7 +267,7 @@ class _Expansion:
                 offers.append({number: tuple(hear(e.features.round, e.number) for e in sent)})
         return tuple(offers)
 
-    def _compute_outcomes(self, local: _Local, offers: _Offers) -> list[_Outcome]:
+    def _compute_outcomes(self, local: _HospitalState, offers: _Offers) -> list[_Outcome]:
         if local not in self._kinds:
             identity = (
                 local.index,
@@ -289,7 +289,7 @@ class _Expansion:
             self._outcomes[situation] = [_Outcome(key, first[key], n) for key, n in sizes.items()]
         return self._outcomes[situation]
 
-    def _result(self, local: _Local, choice: tuple[int, ...]) -> tuple[int, int]:
+    def _result(self, local: _HospitalState, choice: tuple[int, ...]) -> tuple[int, int]:
         """The key of a hospital after a choice, and the number of its timers."""
         kind = self._kinds[local]
         if (kind, choice) not in self._results:
@@ -300,7 +300,9 @@ class _Expansion:
                     self._results[kind, choice[:length]] = key, len(replica.timers)
         return self._results[kind, choice]
 
-    def _successor(self, local: _Local, offers: _Offers, choice: tuple[int, ...]) -> _Local:
+    def _successor(
+        self, local: _HospitalState, offers: _Offers, choice: tuple[int, ...]
+    ) -> _HospitalState:
         moves = tuple(move for each in offers for number in choice for move in each.get(number, ()))
         if self._step.delivers is None:
             moves = (Move(local.index, Action.TIMEOUT),)
@@ -311,7 +313,7 @@ class _Expansion:
             )
         return self._successors[local, choice, moves]
 
-    def _play(self, local: _Local, choice: tuple[int, ...]) -> Iterator[Replica]:
+    def _play(self, local: _HospitalState, choice: tuple[int, ...]) -> Iterator[Replica]:
         """Yield the hospital before the first delivery, and after each one."""
         replica = replace(local.replica)
         cast(Restorable, replica.node).restore(local.snapshot)
@@ -322,7 +324,7 @@ class _Expansion:
             replica.take(self._inputs[number])
             yield replica
 
-    def _key(self, local: _Local, replica: Replica) -> Hashable:
+    def _key(self, local: _HospitalState, replica: Replica) -> Hashable:
         wronged = replica.accused.difference(self._run.liars.names)
         checked = replica.decided, replica.broken, wronged
         if not self._merges:
@@ -340,9 +342,9 @@ def _snapshot(replica: Replica) -> Hashable:
     return cast(Restorable, replica.node).snapshot()
 
 
-def _capture_locals(run: Execution) -> tuple[_Local, ...]:
+def _capture_locals(run: Execution) -> tuple[_HospitalState, ...]:
     return tuple(
-        _Local(
+        _HospitalState(
             index=index,
             replica=replica,
             snapshot=_snapshot(replica),

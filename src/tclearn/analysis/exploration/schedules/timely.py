@@ -25,9 +25,10 @@ from .replica import Replica
 from .schedule import LIES, Action, Move, Schedule, Setup
 
 ROUNDS_PER_HOSPITAL: Final = 6
-"""A livelock lasts so many rounds for each hospital: each of them could have led this often."""
+"""A run is livelocked after this many undecided rounds per hospital, so each could have led
+often."""
 _LIE_ROUNDS_FACTOR: Final = 4
-"""Lies are made up for this multiple of a livelock's rounds, since hospitals may skip rounds."""
+"""Lies are generated for this multiple of a livelock's rounds, since hospitals may skip rounds."""
 
 _Votes = Mapping[tuple[str, int], Digest | None]
 """The value that the liars have signed in each phase and round."""
@@ -40,7 +41,7 @@ def count_livelock_rounds(testbed: Testbed) -> int:
 
 @dataclass(frozen=True, slots=True)
 class _State:
-    """The honest hospitals between two instants."""
+    """A snapshot of the honest hospitals between two instants."""
 
     snapshots: tuple[Any, ...]
     replicas: Mapping[int, Replica]
@@ -55,27 +56,27 @@ class SavedRun:
 
     schedule: Schedule
     state: _State | None = None
-    """It saves the time to replay the schedule; None if the nodes cannot be saved."""
+    """A snapshot that avoids replaying the schedule; None if the nodes cannot be saved."""
 
 
 class TimelyRun(Execution):
-    """A run that may wait. Until it does, it is a plain `Execution`."""
+    """An `Execution` that also supports `Action.WAIT`, which makes the network timely."""
 
     def __init__(self, testbed: Testbed, setup: Setup, observer: Observer | None = None) -> None:
         super().__init__(testbed, setup, observer)
         self.timely = False
         """Whether the network has become timely."""
         self.survived = 0
-        """The rounds that all honest hospitals have left since then."""
+        """The number of rounds that all honest hospitals have completed on the timely network."""
         self.livelock: Violation | None = None
-        """Set by `finish`. It is also the violation, unless the protocol allows a livelock."""
+        """The livelock that `finish` found; also the violation, unless the protocol allows it."""
         self.forbids_double_votes = False
         """Whether a lie is left out if the liars have signed another value in its phase."""
         self._votes: _Votes = {}
-        self._chosen: list[Move] = []
+        self._attacker_moves: list[Move] = []
         """The attacker's moves, without those that the network makes by itself."""
         self._gossiped = 0
-        """How many of them have been passed on to all hospitals."""
+        """How many of the attacker's moves have been gossiped to all hospitals."""
         self._lowest_round = 0
         self._heals = False
 
@@ -86,12 +87,12 @@ class TimelyRun(Execution):
 
     @property
     def is_livelocked(self) -> bool:
-        """Whether it has been undecided for as many rounds as make a livelock."""
+        """Whether the run has been undecided for enough rounds to count as a livelock."""
         return self.survived >= count_livelock_rounds(self.testbed) and self._is_stalled()
 
     @property
     def is_deadlocked(self) -> bool:
-        """Whether it is undecided, and nothing will happen unless a liar speaks."""
+        """Whether the run is undecided, and nothing will happen unless a liar sends a message."""
         busy = any(each.timers for each in self._honest) or any(self.pending.values())
         return not busy and self._is_stalled()
 
@@ -101,8 +102,8 @@ class TimelyRun(Execution):
             return False
         if self.forbids_double_votes and move.action in LIES and not self._note_votes(move):
             return False
-        # The move is noted first, so that an error in a user's protocol can be replayed.
-        self._chosen.append(move)
+        # The move is noted first, so that an error in a custom protocol can be replayed.
+        self._attacker_moves.append(move)
         if move.action is Action.WAIT:
             self._end_instant()
             self._advance_clocks()
@@ -114,7 +115,7 @@ class TimelyRun(Execution):
         self.apply(Move(next(iter(self.replicas)), Action.WAIT))
 
     def finish(self, *, heals: bool) -> None:
-        """Judge termination: after the liars have fallen silent if it `heals`, or else now."""
+        """Check termination now or, if `heals` is set, after the liars have fallen silent."""
         self._heals = heals
         if heals:
             self.heal()
@@ -128,8 +129,8 @@ class TimelyRun(Execution):
                 self.violation = self.livelock
 
     def schedule(self) -> Schedule:
-        """The schedule that repeats this run up to here."""
-        return Schedule(self.setup, tuple(self._chosen), self._heals)
+        """Return the schedule that reproduces this run so far."""
+        return Schedule(self.setup, tuple(self._attacker_moves), self._heals)
 
     def due(self) -> list[int]:
         """The hospitals with a timer that expires in this instant."""
@@ -159,8 +160,8 @@ class TimelyRun(Execution):
             self.replicas[index] = replace(replica, node=self.replicas[index].node)
         self._honest = tuple(self.replicas.values())
         self._justified = set(value_digests()[:2])
-        self._chosen = list(saved.schedule.moves)
-        self._gossiped = len(self._chosen)
+        self._attacker_moves = list(saved.schedule.moves)
+        self._gossiped = len(self._attacker_moves)
         self.survived = state.survived
         self._lowest_round = state.lowest_round
         self._votes = state.votes
@@ -172,7 +173,7 @@ class TimelyRun(Execution):
         return move.action not in (Action.JUSTIFY, Action.RESTART)
 
     def _note_votes(self, lie: Move) -> bool:
-        """Note what the liars sign in a move, and return True; or False for a second vote."""
+        """Record the liars' votes in a move; return False if one contradicts an earlier vote."""
         votes = dict(self._votes)
         for event in self._inputs(lie):
             match event:
@@ -205,13 +206,13 @@ class TimelyRun(Execution):
         self._lowest_round = lowest_round
 
     def _gossip(self) -> None:
-        """Pass new lies on to all: a user's protocol may rely on that, as Tendermint does."""
+        """Forward new lies to all: a custom protocol may rely on gossip, as Tendermint does."""
         if is_plugin(self.testbed.system.protocol):
-            told = [each for each in self._chosen[self._gossiped :] if each.action in LIES]
+            told = [each for each in self._attacker_moves[self._gossiped :] if each.action in LIES]
             copies = (lie._replace(receiver=index) for lie in told for index in self.replicas)
             for move in dict.fromkeys(copies):
                 self._play(move)
-        self._gossiped = len(self._chosen)
+        self._gossiped = len(self._attacker_moves)
 
     def _advance_clocks(self) -> None:
         passed_us = min((each.timers[0][0] for each in self._honest if each.timers), default=0)
@@ -220,7 +221,7 @@ class TimelyRun(Execution):
 
 
 def replay(testbed: Testbed, schedule: Schedule) -> TimelyRun:
-    """Play any schedule from the opening of the slot, and judge it."""
+    """Play any schedule from the start of the slot, and check its properties."""
     run = TimelyRun(testbed, schedule.setup)
     run.play(replace(schedule, heals=False))
     run.finish(heals=schedule.heals)

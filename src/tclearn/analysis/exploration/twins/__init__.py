@@ -2,7 +2,7 @@
 
     case            one case, its textual id, and the cases that are smaller
     space           all cases, numbered
-    instance        the host of a run, with each of its steps computed once
+    instance        one running copy of a hospital, with each of its steps computed once
     judging         the values that each instance may decide
     configurations  the state of a case between two rounds
     lockstep        plays a case round by round

@@ -22,14 +22,14 @@ from dataclasses import dataclass, replace
 from ..system import VALUES, ExplorationError
 
 CUTS_MAX = 16
-"""The limit on successive partitions."""
+"""The maximum number of successive cuts (network partitions) in a case."""
 SPAN_MAX = 99
-"""The most rounds that a cut lasts."""
+"""The maximum number of rounds that one partition lasts."""
 VARIANTS = 8
 """The number of distinct mutations of one message."""
 
 Cut = tuple[int, ...]
-"""The side of each instance, 0 or 1; () if the network is whole."""
+"""A network partition: the side of each instance, 0 or 1; () if all are connected."""
 
 _ID = re.compile(
     r"l(?P<leader>\d{1,2})/t(?P<twins>\d{1,2}(?:,\d{1,2})*)/(?P<values>[A-C]{1,20})"
@@ -45,13 +45,13 @@ class Mutation:
     """One message of a twinned hospital that is changed in one field."""
 
     round_number: int
-    """The round in which it is sent; 0 is the opening of the slot."""
+    """The round in which the message is sent; 0 is the opening of the slot."""
     sender: int
-    """The instance that sends it, from 0."""
+    """The index of the instance that sends the message."""
     receiver: int | None
-    """The instance that gets the changed one, from 0; None if all do."""
+    """The index of the instance that gets the changed message; None if all do."""
     variant: int
-    """Which of its messages and which change: below `VARIANTS`."""
+    """A number below `VARIANTS` that selects the message and the change."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,11 +65,11 @@ class Case:
     values: tuple[int, ...]
     """The value justified at each instance: the hospitals, then the twins."""
     cuts: tuple[Cut, ...] = ()
-    """One cut after the other, up to the last one that cuts anybody off."""
+    """The successive partitions, without trailing ones in which all are connected."""
     span: int = 1
-    """How many rounds each of them lasts; 1 if there are none."""
+    """The number of rounds that each partition lasts; 1 if there are none."""
     last: int | None = None
-    """How many rounds the last of them lasts, if not as many."""
+    """The number of rounds that the last partition lasts, if that differs from `span`."""
     mutation: Mutation | None = None
     """The message that is changed, if one is."""
 
@@ -92,7 +92,7 @@ class Case:
 
     @property
     def script(self) -> tuple[Cut, ...]:
-        """The cut of each round, up to the last one that cuts anybody off."""
+        """The partition of each round, up to the last one that separates any instances."""
         rounds = [self.span] * len(self.cuts)
         if rounds and self.last is not None:
             rounds[-1] = self.last
@@ -195,7 +195,7 @@ def _find_mismatches(case: Case, count: int, *, led: bool) -> list[tuple[str, st
 
 
 def smaller_cases(case: Case) -> Iterator[Case]:
-    """Cases with one thing less: no lie, a twin less, a cut less, a shorter one, a value less."""
+    """Yield simpler variants of a case: without the mutation, a twin or a partition, and so on."""
     if case.mutation is not None:
         yield replace(case, mutation=None)
     else:
@@ -222,7 +222,7 @@ def smaller_cases(case: Case) -> Iterator[Case]:
 
 
 def _normalise_values(values: tuple[int, ...]) -> tuple[int, ...]:
-    """The same pattern of values, named in the order in which they appear."""
+    """Renumber the values in the order of their first appearance."""
     names: dict[int, int] = {}
     return tuple(names.setdefault(value, len(names)) for value in values)
 
@@ -233,11 +233,11 @@ def _with_cut(case: Case, index: int, cut: tuple[int, ...]) -> Case:
 
 
 def _without_twin(case: Case, index: int) -> Case:
-    """The same case in which one hospital more is honest: its second instance is gone."""
-    gone = len(case.values) - len(case.twins) + index
+    """Return the case with one twin removed, which makes its hospital honest."""
+    removed_instance = len(case.values) - len(case.twins) + index
 
     def kept(each: tuple[int, ...]) -> tuple[int, ...]:
-        return each[:gone] + each[gone + 1 :]
+        return each[:removed_instance] + each[removed_instance + 1 :]
 
     return canonicalise_case(
         replace(

@@ -12,7 +12,7 @@ from .case import Cut, Mutation
 from .instance import Inputs, State, Step
 
 ROUNDS_PLAYED_MAX = 200
-"""Rounds after which a case that goes on is left undecided."""
+"""The number of rounds after which a case is abandoned as undecided."""
 Mail = tuple[tuple[int, Inputs], ...]
 """The pending messages of an instance with their senders, in order of sending."""
 
@@ -24,10 +24,10 @@ class RoundTiming:
     patience: int = 4
     """How many rounds the protocol's first timeout lasts."""
     loses: bool = False
-    """Whether messages across a cut are lost; they wait otherwise."""
+    """Whether messages across a partition are dropped instead of delayed."""
     free: bool = False
-    """Whether all values of the case are justified everywhere from the start, the own one first;
-    otherwise only once the network has healed."""
+    """Whether all values of the case are justified everywhere from the start (each instance's own
+    first), and not only once the network has healed."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -35,14 +35,14 @@ class Roster:
     """The instances of a case."""
 
     begin: Begin
-    """How the slot opens."""
+    """The input that opens the slot."""
     names: tuple[str, ...]
-    """Their names: the hospitals, then the twins."""
+    """The names of the instances: the hospitals, then the twins."""
     hospitals: tuple[NodeId, ...]
     honest: tuple[int, ...]
-    """Those whose hospital runs once."""
+    """The indices of the instances whose hospital has no twin."""
     peers: tuple[tuple[int, ...], ...]
-    """The peers of each: all instances of other hospitals."""
+    """For each instance, the indices of all instances of other hospitals."""
 
 
 @dataclass(slots=True, eq=False)
@@ -52,14 +52,14 @@ class Configuration:
     roster: Roster
     states: tuple[State, ...]
     mail: tuple[Mail, ...]
-    """The pending messages of each."""
+    """The pending messages of each instance."""
     now_us: int
     """The time of the round."""
     round_number: int
-    """Its number; 0 is the opening."""
+    """The number of the round; 0 is the opening of the slot."""
     violation: Violation | None
     marks: Marks
-    """What was observed of a user's protocol up to here."""
+    """The observations about a custom protocol so far."""
     next: dict[Hashable, "Configuration"] = field(default_factory=dict)
     """The next configuration, by the faults of the next round."""
     end: "Configuration | None" = None
@@ -84,7 +84,7 @@ class RoundFaults:
     """The faults of one round."""
 
     cut: Cut = ()
-    """The instances that are cut off."""
+    """The side of the partition that each instance is on; empty if all are connected."""
     mutation: Mutation | None = None
     """The mutation of a statement of this round."""
     spread: tuple[tuple[Justified, ...], ...] = ()
@@ -103,5 +103,5 @@ class Round:
     arrived: tuple[tuple[Inputs, ...], ...]
     """The inputs of each instance."""
     steps: tuple[Step | None, ...]
-    """The step of each; None if it had no input."""
+    """The step of each instance; None if it had no input."""
     after: Configuration

@@ -32,7 +32,7 @@ def record_rounds(rounds: Sequence[Round], values: Sequence[Digest], system: Sys
             for sender, (*forwarded, last) in _list_arrivals(played, before, index):
                 signed = ((each.sender, each.statement) for each in forwarded)
                 recorder.receive(names[index], names[sender], last.statement, signed)
-            for timer in step.rung:
+            for timer in step.expired_timers:
                 recorder.time_out(names[index], timer)
             for outgoing in step.sent:
                 recorder.sign(names[index], outgoing.statement)

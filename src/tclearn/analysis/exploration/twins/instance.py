@@ -47,15 +47,15 @@ from tclearn.simulation.engine.trace import TraceField
 from ..system import System
 
 _EXPIRIES_MAX = 1000
-"""The most timers that expire at once at one instance; more indicate a faulty protocol."""
+"""The limit on timers that expire at once at one instance; more indicate a faulty protocol."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Inputs:
-    """The inputs that a receiver gives its node at once; equal ones are one object."""
+    """A parcel of inputs that a node receives together. Equal parcels are one object."""
 
     events: tuple[Input, ...]
-    """In order."""
+    """The inputs, in the order of delivery."""
     slot: ClassVar[None] = None
     size_bytes: ClassVar[int] = 0
     waiting: ClassVar[bool] = False
@@ -63,13 +63,13 @@ class Inputs:
 
 @dataclass(frozen=True, slots=True)
 class Outgoing:
-    """A statement that was sent, with those of others that are to be taken in first."""
+    """A sent statement, with the supporting statements that its receivers process first."""
 
     node: NodeId
     """The signer."""
     statement: Statement
     supporting: tuple[Signed, ...] = ()
-    """See `Broadcast`."""
+    """Other hospitals' statements that are forwarded as evidence, as in `Broadcast`."""
     to: tuple[str, ...] | None = None
     """The receiving hospitals; None for all."""
     slot: ClassVar[None] = None
@@ -86,17 +86,18 @@ class InstanceSnapshot:
     """The open slot."""
     node: Hashable
     timers: tuple[Due, ...]
-    """Its timers, in order of expiry."""
+    """The running timers, in order of expiry."""
     decided: Digest | None
-    """Its first decision."""
+    """The first value that the instance decided, if any."""
     signed: tuple[Statement, ...]
-    """Everything it signed, in order."""
+    """Every statement that the instance signed, in order."""
     accused: frozenset[NodeId]
-    """The hospitals that it caught equivocating."""
+    """The hospitals that the instance caught equivocating."""
     broken: str | None
-    """The rule that this instance broke by itself."""
+    """How the instance itself violated the protocol, such as by deciding twice; None if it did
+    not."""
     uncertified: bool
-    """Whether a user's protocol decided without a certificate."""
+    """Whether a custom protocol decided without a certificate."""
 
 
 class AssignedValues(MemoryPayload):
@@ -227,15 +228,15 @@ class Outbox:
         return {}
 
     def transfer_us(self, sender: str, receiver: str, size_bytes: int) -> int:
-        """The size of a message takes no time."""
+        """Return 0: transfers take no time here."""
         return 0
 
     def is_carrying(self, sender: str, receiver: str) -> bool:
-        """No transfer takes time."""
+        """Return False: no transfer is ever in progress."""
         return False
 
     def losses(self) -> set[float]:
-        """No message is lost at random."""
+        """Return no loss rates: no message is lost at random."""
         return set()
 
     def total(self) -> Traffic:
@@ -296,8 +297,8 @@ class Instance:
         self._run_checked(act)
         return tuple(expired)
 
-    def taken(self) -> tuple[InstanceSnapshot, tuple[Outgoing, ...]]:
-        """The instance's state, and its statements since the last call."""
+    def capture(self) -> tuple[InstanceSnapshot, tuple[Outgoing, ...]]:
+        """Return a snapshot of the instance, and the statements it has sent since the last call."""
         payload = self._payload
         sent, self._outbox.sent = tuple(self._outbox.sent), []
         snapshot = InstanceSnapshot(
@@ -322,7 +323,7 @@ class Instance:
 
 
 NEVER = 2**63
-"""Later than any time that is reached."""
+"""A time later than any that a case reaches."""
 
 
 @dataclass(slots=True, eq=False)
@@ -330,9 +331,9 @@ class State:
     """The state of an instance. Equal states are one object."""
 
     snapshot: InstanceSnapshot
-    """All that its later steps depend on."""
+    """Everything that the instance's later steps depend on."""
     steps: dict[tuple[int, tuple[Inputs, ...]], "Step"] = field(default_factory=dict)
-    """The next step, by time and inputs."""
+    """The cached steps from this state, by time and inputs."""
     protocol: object = None
     """The cache of `States.protocol_in`."""
 
@@ -343,32 +344,32 @@ class State:
 
     @property
     def timers(self) -> tuple[Due, ...]:
-        """Its timers, in order of expiry."""
+        """The running timers, in order of expiry."""
         return self.snapshot.timers
 
     @property
     def decided(self) -> Digest | None:
-        """Its first decision."""
+        """The first value that the instance decided, if any."""
         return self.snapshot.decided
 
     @property
     def signed(self) -> tuple[Statement, ...]:
-        """Everything it signed, in order."""
+        """Every statement that the instance signed, in order."""
         return self.snapshot.signed
 
     @property
     def accused(self) -> frozenset[NodeId]:
-        """The hospitals that it caught equivocating."""
+        """The hospitals that the instance caught equivocating."""
         return self.snapshot.accused
 
     @property
     def broken(self) -> str | None:
-        """The rule that this instance broke by itself."""
+        """How the instance itself violated the protocol; None if it did not."""
         return self.snapshot.broken
 
     @property
     def due_us(self) -> int:
-        """The expiry of its next timer."""
+        """The time at which the next timer expires; `NEVER` if none is running."""
         return self.snapshot.timers[0][0] if self.snapshot.timers else NEVER
 
 
@@ -378,13 +379,13 @@ class Step:
 
     state: State
     sent: tuple[Outgoing, ...]
-    """Its broadcasts."""
-    rung: tuple[str, ...]
+    """The messages that the instance sent."""
+    expired_timers: tuple[str, ...]
     """The timers that expired."""
 
 
 class States:
-    """Every state that was reached."""
+    """A cache of all instance states that were reached, and of the steps between them."""
 
     def __init__(self, system: System) -> None:
         self._system = system
@@ -423,7 +424,7 @@ class States:
         return step
 
     def protocol_in(self, state: State) -> object:
-        """The user's object as it is in a state."""
+        """Return the custom protocol's object, restored to a state."""
         if state.protocol is None:
             node = cast(ProtocolPlugin, self._system.make(state.hospital))
             node.restore(cast(bytes, state.snapshot.node))
@@ -431,7 +432,7 @@ class States:
         return state.protocol
 
     def parcel(self, events: Iterable[Input]) -> Inputs:
-        """The parcel of these events."""
+        """Return the one shared `Inputs` object for these events."""
         key = tuple(events)
         inputs = self._parcels.get(key)
         if inputs is None:
@@ -439,13 +440,13 @@ class States:
         return inputs
 
     def carried(self, outgoing: Outgoing) -> Inputs:
-        """The parcel in which a statement travels."""
+        """Return the `Inputs` that a receiver gets for an outgoing statement."""
         support = (Receive(*each) for each in outgoing.supporting)
         return self.parcel((*support, Receive(outgoing.node, outgoing.statement)))
 
     def _record_step(self, hospital: NodeId, expired: tuple[str, ...]) -> Step:
         self.step_count += 1
-        snapshot, sent = self._instances[hospital].taken()
+        snapshot, sent = self._instances[hospital].capture()
         state = self._states.get(snapshot)
         if state is None:
             state = self._states[snapshot] = State(snapshot)

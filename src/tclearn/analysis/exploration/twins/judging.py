@@ -23,7 +23,7 @@ _CANDIDATE, _REJECTED, _ABSENT, _PREVIOUS = (
 
 
 class Judges:
-    """Asks the judging of each hospital, once for the same proposals."""
+    """Runs each hospital's validity logic to find its justified values, and caches the results."""
 
     def __init__(self, system: System) -> None:
         self._hospitals = system.hospitals

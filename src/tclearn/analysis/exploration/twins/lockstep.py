@@ -8,8 +8,8 @@ and every instance receives the proposals that any honest one has (with `RoundTi
 start). Rounds continue until all honest instances have decided or no events remain. The judging of
 a run determines which values may be decided.
 
-Positions are cached, so common parts of cases are played once: their first rounds, and everything
-after they reach the same configuration.
+Configurations are cached, so common parts of cases are played once: their first rounds, and all
+that follows once they reach the same configuration.
 """
 
 import gc
@@ -31,7 +31,7 @@ from .instance import NEVER, Inputs, Outgoing, State, States, Step
 from .judging import Judges
 
 CACHE_SIZE_MAX = 80_000
-"""Positions and states that are kept, about 5 kB each; then all are forgotten."""
+"""The number of cached configurations and states, about 5 kB each, above which all are dropped."""
 
 Watch = Callable[[Round], None]
 """Called for the opening and each round."""
@@ -54,11 +54,11 @@ class Lockstep:
         self._forget()
 
     def __reduce__(self) -> tuple[type["Lockstep"], tuple[System, RoundTiming]]:
-        """Pickle it without its caches."""
+        """Pickle the object without its caches."""
         return Lockstep, (self.system, self._pace)
 
     def play(self, case: Case, watch: Watch | None = None) -> Configuration:
-        """Play a case; its last configuration.
+        """Play a case, and return its final configuration.
 
         Args:
             case: The case; it must be one of this system.
@@ -188,15 +188,15 @@ class Lockstep:
         return successor
 
     def _play_to_end(self, configuration: Configuration, watch: Watch | None) -> Configuration:
-        """The end of a run without partitions; every configuration on the way caches it."""
-        way: list[Configuration] = []
+        """Play to the end without partitions, and cache that end in each configuration passed."""
+        visited: list[Configuration] = []
         while not configuration.over:
             if configuration.end is not None and watch is None:
                 configuration = configuration.end
                 break
-            way.append(configuration)
+            visited.append(configuration)
             configuration = self._play_round(configuration, NO_FAULTS, watch)
-        for each in way:
+        for each in visited:
             each.end = configuration
         return configuration
 
@@ -251,8 +251,8 @@ class Lockstep:
                 for peer in roster.peers[sender]:
                     if outgoing.to is not None and roster.hospitals[peer] not in outgoing.to:
                         continue
-                    turned = mutation is not None and mutation.receiver in (None, peer)
-                    mail[peer].append(other if turned else item)
+                    gets_mutation = mutation is not None and mutation.receiver in (None, peer)
+                    mail[peer].append(other if gets_mutation else item)
 
     def _intern_configuration(
         self,

@@ -22,12 +22,12 @@ from .lockstep import Lockstep
 from .space import Space
 
 BATCH = 4096
-"""Cases that are sorted before they are played, so that neighbours have more in common."""
+"""The number of cases sorted before playing, so that consecutive ones share cached steps."""
 FAIR_BATCH = 32
 """The batch size under a time limit. The limit is checked only between batches, because a part of
 a sorted batch would be a biased sample."""
-_SHARE = 256
-"""Cases that a worker plays at once."""
+_CASES_PER_TASK = 256
+"""The number of cases that a worker plays at once."""
 _PROGRESS_EVERY = 64
 """The number of cases between two progress reports."""
 
@@ -41,11 +41,11 @@ class CaseCount:
     explored: int = 0
     """Cases that were played."""
     undecided: int = 0
-    """Of these, cases in which an honest hospital did not decide."""
+    """Played cases in which an honest hospital did not decide."""
     seconds: float = 0.0
-    """Processor time that it took."""
+    """The processor time that the search took."""
     marks: Marks = NO_MARKS
-    """Those of all played cases."""
+    """The observations about a custom protocol, over all played cases."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +89,7 @@ def search(
     `show` receives the progress.
 
     Raises:
-        OwnCodeError: A user's protocol went wrong; with the smallest case in which it does.
+        PluginError: A custom protocol went wrong; with the smallest case in which it does.
     """
     time_is_up = limit.timer()
     began_s, explored, undecided, marks = workers.cpu_s(), 0, 0, NO_MARKS
@@ -97,7 +97,7 @@ def search(
     def reached() -> CaseCount:
         return CaseCount(space.size, explored, undecided, workers.cpu_s() - began_s, marks)
 
-    shares = _share_cases(space, lockstep.system.seed, limit)
+    shares = _batch_cases(space, lockstep.system.seed, limit)
     player = partial(_play_case, lockstep, live=live)
     results = workers.map(player, shares, lambda _: 2 * workers.count - 1)
     with without_collector(), closing(results):
@@ -132,7 +132,7 @@ def _play_case(lockstep: Lockstep, case: Case, *, live: bool) -> _CaseResult:
 
 
 def _minimise_error(case: Case, error: PluginError, lockstep: Lockstep) -> PluginError:
-    """The error of a user's protocol in the smallest case that was found with one in that line."""
+    """Return a custom protocol's error with the smallest case that raises it at the same line."""
     last = error
 
     def fails(smaller: Case) -> bool:
@@ -161,14 +161,17 @@ def _minimise_case(
     return Counterexample(reason or violation, least, case)
 
 
-def _share_cases(space: Space, seed: int, limit: Limit) -> Iterator[list[Case]]:
+def _batch_cases(space: Space, seed: int, limit: Limit) -> Iterator[list[Case]]:
     """The cases to play: all of them in order, or a random sample as large as the limit."""
     whole = limit.seconds is None and (limit.cases is None or limit.cases >= space.size)
     numbers = iter(range(space.size)) if whole else _draw_numbers(space.size, seed, limit.cases)
     size = BATCH if limit.seconds is None else FAIR_BATCH
     while batch := [space.case(number) for number in islice(numbers, size)]:
         batch.sort(key=_locality_key)
-        yield from (batch[first : first + _SHARE] for first in range(0, len(batch), _SHARE))
+        yield from (
+            batch[first : first + _CASES_PER_TASK]
+            for first in range(0, len(batch), _CASES_PER_TASK)
+        )
 
 
 def _locality_key(case: Case) -> tuple[object, ...]:
@@ -178,14 +181,14 @@ def _locality_key(case: Case) -> tuple[object, ...]:
 def _draw_numbers(size: int, seed: int, count: int | None) -> Iterator[int]:
     """A uniformly random order of the numbers below ``size``, determined by the seed."""
     wanted = size if count is None else min(count, size)
-    drawn: set[int] = set()
+    used_numbers: set[int] = set()
     turn = 0
-    while len(drawn) < wanted:
-        # 256 bits: that some numbers are a little likelier cannot be noticed.
+    while len(used_numbers) < wanted:
+        # With 256 bits, the modulo bias is negligible.
         sample = int.from_bytes(digest("tclearn/exploration/v1", ["lot", seed, turn]))
         turn += 1
-        if (number := sample % size) not in drawn:
-            drawn.add(number)
+        if (number := sample % size) not in used_numbers:
+            used_numbers.add(number)
             yield number
 
 

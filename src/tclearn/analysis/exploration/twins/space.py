@@ -35,7 +35,7 @@ class Bounds:
     span: int = 1
     """How many rounds each cut lasts."""
     last: int | None = None
-    """How many rounds the last of all cuts lasts, if not as many."""
+    """The number of rounds that the last partition lasts, if that differs from `span`."""
     values: int = 2
     """How many values there are."""
     mutations: bool = False
@@ -60,11 +60,11 @@ class _Group:
 
     members: tuple[int, ...]
     twinned: bool
-    """Whether each runs twice."""
+    """Whether each member has a twin."""
     kinds: int
     """How many columns, or pairs of columns, a member may have."""
     count: int
-    """How many choices there are for all of them."""
+    """The number of ways to assign columns to all members."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,9 +80,9 @@ class _Setting:
     fixed_values: int
     """The number of values that may be justified at that instance."""
     groups: tuple[_Group, ...]
-    """Everybody else."""
+    """The groups of all other instances."""
     mutations: int
-    """How many mutations there are, none included."""
+    """The number of possible mutations, counting "no mutation" as one."""
 
     @property
     def count(self) -> int:
@@ -94,7 +94,7 @@ class Space:
     """The cases of a system within bounds."""
 
     def __init__(self, system: System, bounds: Bounds) -> None:
-        """Count them.
+        """Count the cases of `system` within `bounds`.
 
         Raises:
             ExplorationError: A bound is out of its range.
@@ -136,9 +136,9 @@ class Space:
         for faulty in range(self._bounds.faulty + 1):
             for leader in self._leaders():
                 classes = self._classes(leader)
-                for chosen in product(*(range(len(each) + 1) for each in classes)):
-                    if sum(chosen) == faulty:
-                        yield self._setting(leader, classes, chosen)
+                for twin_counts in product(*(range(len(each) + 1) for each in classes)):
+                    if sum(twin_counts) == faulty:
+                        yield self._setting(leader, classes, twin_counts)
 
     def _leaders(self) -> Sequence[int | None]:
         if not self._system.led:
@@ -166,12 +166,12 @@ class Space:
         return min(turn, _PRIMARIES) if self._system.in_turn else min(turn, 1)
 
     def _setting(
-        self, leader: int | None, classes: Sequence[tuple[int, ...]], chosen: Sequence[int]
+        self, leader: int | None, classes: Sequence[tuple[int, ...]], twin_counts: Sequence[int]
     ) -> _Setting:
         twins = tuple(
             sorted(
                 hospital
-                for members, count in zip(classes, chosen, strict=True)
+                for members, count in zip(classes, twin_counts, strict=True)
                 for hospital in members[:count]
             )
         )
@@ -179,7 +179,7 @@ class Space:
         groups: list[_Group] = []
         if fixed in twins:
             groups.append(_Group((fixed,), False, self._columns, self._columns))
-        for members, count in zip(classes, chosen, strict=True):
+        for members, count in zip(classes, twin_counts, strict=True):
             for twinned, part in ((True, members[:count]), (False, members[count:])):
                 rest = tuple(each for each in part if each != fixed)
                 if rest:
@@ -208,8 +208,8 @@ class Space:
         instance = {twin: self._count + index for index, twin in enumerate(setting.twins)}
         for group in reversed(setting.groups):
             number, rank = divmod(number, group.count)
-            chosen = multiset(rank, len(group.members), group.kinds)
-            for hospital, kind in zip(group.members, chosen, strict=True):
+            member_kinds = multiset(rank, len(group.members), group.kinds)
+            for hospital, kind in zip(group.members, member_kinds, strict=True):
                 if hospital == setting.fixed:
                     columns[instance[hospital]] = kind
                 elif group.twinned:
@@ -259,22 +259,22 @@ def multiset_count(size: int, kinds: int) -> int:
 
 
 def multiset(rank: int, size: int, kinds: int) -> tuple[int, ...]:
-    """The multiset of a number, ascending; kinds are numbered from 0.
+    """Return the multiset with this rank, in ascending order. Kinds are numbered from 0.
 
     Args:
         rank: From 0 to below ``multiset_count(size, kinds)``.
         size: How many elements it has.
         kinds: How many kinds there are.
     """
-    chosen: list[int] = []
+    elements: list[int] = []
     bound = kinds + size - 1
     for left in range(size, 0, -1):
         # A multiset a1 <= a2 <= ... is the combination a1 < a2 + 1 < a3 + 2 < ...
         highest = _highest(rank, left, bound)
         rank -= comb(highest, left)
-        chosen.append(highest - (left - 1))
+        elements.append(highest - (left - 1))
         bound = highest
-    return tuple(reversed(chosen))
+    return tuple(reversed(elements))
 
 
 def _highest(rank: int, size: int, bound: int) -> int:

@@ -24,7 +24,7 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
     """Play a case and write down what happens.
 
     Raises:
-        OwnCodeError: A user's protocol went wrong; with the lines up to there as its notes.
+        PluginError: A custom protocol went wrong; with the lines up to there as its notes.
     """
     rounds: list[Round] = []
     try:
@@ -84,34 +84,40 @@ def _describe_round(played: Round, before: Configuration, name: Namer) -> list[T
     else:
         heading += "the network is connected"
     lines = [heading]
-    may: dict[str, list[str]] = {}
+    by_values: dict[str, list[str]] = {}
     for instance, justified in zip(names, faults.spread, strict=False):
-        may.setdefault(", ".join(name(each.value) for each in justified), []).append(instance)
-    for values, who in may.items():
-        lines.append(f"  {'everybody' if len(may) == 1 else ', '.join(who)} may decide {values}")
+        by_values.setdefault(", ".join(name(each.value) for each in justified), []).append(instance)
+    for values, who in by_values.items():
+        lines.append(
+            f"  {'everybody' if len(by_values) == 1 else ', '.join(who)} may decide {values}"
+        )
     return [*map(TraceLine, lines), *_describe_steps(played, before, name)]
 
 
 def _describe_steps(played: Round, before: Configuration | None, name: Namer) -> list[TraceLine]:
     """The steps of the instances in a round, equal ones on one line."""
-    acts: dict[tuple[TraceLine, ...], list[str]] = {}
+    instances_by_action: dict[tuple[TraceLine, ...], list[str]] = {}
     names = played.after.roster.names
     for index, step in enumerate(played.steps):
         if step is None:
             continue
-        for timer in step.rung:
-            acts.setdefault((TraceLine(f"the {timer} timer expires at"),), []).append(names[index])
+        for timer in step.expired_timers:
+            instances_by_action.setdefault(
+                (TraceLine(f"the {timer} timer expires at"),), []
+            ).append(names[index])
         for outgoing in step.sent:
             words = describe_statement(outgoing.statement, name)
             forwarded = describe_forwarded(outgoing.supporting, name)
             content = (TraceLine(f"    with {each}", is_receipt=True) for each in forwarded)
-            acts.setdefault((TraceLine(f"'{words}' is sent by"), *content), []).append(names[index])
+            instances_by_action.setdefault(
+                (TraceLine(f"'{words}' is sent by"), *content), []
+            ).append(names[index])
         earlier = None if before is None else before.states[index].decided
         if step.state.decided is not None and earlier is None:
             decision = TraceLine(f"{name(step.state.decided)} is decided by", is_decision=True)
-            acts.setdefault((decision,), []).append(names[index])
+            instances_by_action.setdefault((decision,), []).append(names[index])
     lines = []
-    for (act, *carried), who in acts.items():
+    for (act, *carried), who in instances_by_action.items():
         lines += [act._replace(text=f"  {act.text} {', '.join(who)}"), *carried]
     mutation = played.faults.mutation
     if mutation is not None:
