@@ -39,8 +39,8 @@ def centred_clipping(updates, faulty, round, radius=1.0, iterations=1):
 def zeno(updates, faulty, round, penalty=0.001, rows=64):
     """Average the n - f updates that most lower the loss on a sample of G (Xie et al., 2019)."""
     features, targets = round.global_set
-    chance = torch.Generator().manual_seed(round.seed)
-    drawn = torch.randperm(len(targets), generator=chance)[:rows]
+    rng = torch.Generator().manual_seed(round.seed)
+    drawn = torch.randperm(len(targets), generator=rng)[:rows]
     outputs = [round.predict(features[drawn], update) for update in updates]
     losses = torch.stack([round.loss(output, targets[drawn]) for output in outputs])
     costs = losses + penalty * updates.square().sum(1)
@@ -68,5 +68,5 @@ def flame(updates, faulty, round, noise=0.001):
     radius = lengths.quantile(0.5)
     step = (updates * (radius / lengths).clamp(max=1))[kept].mean(0)
     round.report(kept)
-    chance = torch.Generator().manual_seed(round.seed)
-    return step + noise * radius * torch.randn(len(step), generator=chance)
+    rng = torch.Generator().manual_seed(round.seed)
+    return step + noise * radius * torch.randn(len(step), generator=rng)

@@ -142,7 +142,7 @@ class Round:
 
     def __init__(self, number: int) -> None:
         self.number = number
-        self.chance = np.random.default_rng(number)
+        self.rng = np.random.default_rng(number)
         self.spent: dict[str, float] = {}
 
     @contextmanager
@@ -219,7 +219,7 @@ class Lab:
             with here.stage("train"):
                 update = self.train(client)
             with here.stage("quantise, commit"):
-                values = quantize(self.quantizer, update.delta, here.chance).values
+                values = quantize(self.quantizer, update.delta, here.rng).values
                 opening = commit(self.params, values, here.seed("commit", name))
             with here.stage("hide"):
                 protected, payload, encrypt_mask = hide(here, name, opening)

@@ -129,13 +129,13 @@ def test_a_run_can_be_started_from_any_thread() -> None:
 
 
 def test_the_trained_model_takes_patients_as_they_were_measured() -> None:
-    chance = np.random.default_rng(1)
-    marker = chance.normal(50, 10, 400)
+    rng = np.random.default_rng(1)
+    marker = rng.normal(50, 10, 400)
     frame = pd.DataFrame(
         {
-            "marker": np.where(chance.random(400) < 0.1, np.nan, marker),
+            "marker": np.where(rng.random(400) < 0.1, np.nan, marker),
             "pain": np.where(marker > 55, "strong", "mild"),
-            "smoker": chance.random(400) < 0.5,
+            "smoker": rng.random(400) < 0.5,
             "ill": np.where(marker > 50, "yes", "no"),
         }
     )

@@ -32,10 +32,10 @@ GONE = [f"PAT-{number:04}" for number in range(0, 30, 3)]
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
-    folder, chance = tmp_path_factory.mktemp("visits"), np.random.default_rng(1)
+    folder, rng = tmp_path_factory.mktemp("visits"), np.random.default_rng(1)
     rows = [
         f"PAT-{n:04},{('north', 'south', 'west')[n % 3]},"
-        f"01.03.{year},{chance.normal(n % 2):.3f},{n % 2}"
+        f"01.03.{year},{rng.normal(n % 2):.3f},{n % 2}"
         for n in range(150)
         for year in (2021, 2022, 2023)
     ]

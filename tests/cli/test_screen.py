@@ -104,8 +104,8 @@ def test_faulty_words_are_answered_by_a_sentence(tmp_path: Path) -> None:
 
 
 def test_the_auc_is_the_share_of_pairs_in_order() -> None:
-    chance = np.random.default_rng(0)
-    found, labels = chance.integers(0, 9, 60).astype(float), chance.integers(0, 2, 60)
+    rng = np.random.default_rng(0)
+    found, labels = rng.integers(0, 9, 60).astype(float), rng.integers(0, 2, 60)
     pairs = [
         1.0 if ill > well else 0.5 * (ill == well)
         for ill in found[labels == 1]

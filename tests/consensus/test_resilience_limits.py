@@ -200,10 +200,10 @@ def test_when_the_time_is_up_a_large_network_gets_bounds_with_little_more_work(
     looks: list[int],
 ) -> None:
     """Each node trusts others, none like another: 27 s passed after a deadline of 1 s."""
-    everybody, chance = nodes(300), random.Random(1)
+    everybody, rng = nodes(300), random.Random(1)
     fbas = Fbas(
         {
-            node: QuorumSet(4, (), tuple(QuorumSet(2, _some(chance, everybody)) for _ in range(5)))
+            node: QuorumSet(4, (), tuple(QuorumSet(2, _some(rng, everybody)) for _ in range(5)))
             for node in everybody
         }
     )
@@ -213,8 +213,8 @@ def test_when_the_time_is_up_a_large_network_gets_bounds_with_little_more_work(
         assert len(looks) < 400_000
 
 
-def _some(chance: random.Random, everybody: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-    return tuple(chance.sample(everybody, 4))
+def _some(rng: random.Random, everybody: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+    return tuple(rng.sample(everybody, 4))
 
 
 def test_nodes_that_fall_one_after_another_are_not_all_asked_each_time(looks: list[int]) -> None:

@@ -253,11 +253,11 @@ class Hostile:
     """One honest node; everything it hears is made up, its clock and its power are unreliable."""
 
     def __init__(self, seed: int) -> None:
-        self.chance = random.Random(seed)
-        nodes = tuple(NodeId(f"n{number}") for number in range(self.chance.choice((1, 2, 3, 4, 5))))
+        self.rng = random.Random(seed)
+        nodes = tuple(NodeId(f"n{number}") for number in range(self.rng.choice((1, 2, 3, 4, 5))))
         size = len(nodes)
         self.trust = CompiledQuorumSets(
-            {node: QuorumSet(self.chance.randint(1, size), nodes) for node in nodes}
+            {node: QuorumSet(self.rng.randint(1, size), nodes) for node in nodes}
         )
         self.me, self.others = nodes[0], nodes[1:]
         self.said: list[Statement] = []
@@ -278,42 +278,42 @@ class Hostile:
                 self.said.append(output.statement)
 
     def happen(self) -> None:
-        dice = self.chance.random()
+        dice = self.rng.random()
         if dice < 0.06:
-            self.justified.append(self.chance.choice(VALUES))
+            self.justified.append(self.rng.choice(VALUES))
             self.feed(Justified(1, self.justified[-1]))
         elif dice < 0.16:
-            self.feed(TimerExpired(1, self.chance.choice(("nomination", "ballot"))))
+            self.feed(TimerExpired(1, self.rng.choice(("nomination", "ballot"))))
         elif dice < 0.19:
             self.start()
         elif self.others:
-            self.feed(Receive(self.chance.choice(self.others), self.statement()))
+            self.feed(Receive(self.rng.choice(self.others), self.statement()))
 
     def ballot(self) -> Ballot:
-        return Ballot(self.chance.choice((1, 1, 2, 2, 3, 4, COUNTER_MAX)), self.value())
+        return Ballot(self.rng.choice((1, 1, 2, 2, 3, 4, COUNTER_MAX)), self.value())
 
     def value(self) -> Digest:
-        return self.chance.choice(VALUES)
+        return self.rng.choice(VALUES)
 
     def some(self) -> tuple[Digest, ...]:
-        return tuple(sorted(self.chance.sample(VALUES, self.chance.randint(0, 3))))
+        return tuple(sorted(self.rng.sample(VALUES, self.rng.randint(0, 3))))
 
     def statement(self) -> ScpStatement:
         """Any statement, sane or not."""
-        claim, b = self.trust.digests[self.chance.choice(self.others)], self.ballot()
-        low = self.chance.choice((0, 1, 2))
-        high = self.chance.choice((low, 1, 3, b.counter))
-        match self.chance.choices(("nominate", "prepare", "confirm", "end"), (25, 50, 17, 8))[0]:
+        claim, b = self.trust.digests[self.rng.choice(self.others)], self.ballot()
+        low = self.rng.choice((0, 1, 2))
+        high = self.rng.choice((low, 1, 3, b.counter))
+        match self.rng.choices(("nominate", "prepare", "confirm", "end"), (25, 50, 17, 8))[0]:
             case "nominate":
                 return Nominate(1, claim, self.some(), self.some())
             case "prepare":
-                p = self.chance.choice((None, b, self.ballot()))
-                prime = self.chance.choice((None, None, self.ballot()))
+                p = self.rng.choice((None, b, self.ballot()))
+                prime = self.rng.choice((None, None, self.ballot()))
                 return Prepare(1, claim, b, p, prime, low, high)
             case "confirm":
-                return Confirm(1, claim, b, self.chance.choice((1, 2, b.counter)), low, high)
+                return Confirm(1, claim, b, self.rng.choice((1, 2, b.counter)), low, high)
             case _:
-                return Externalized(1, claim, b, self.chance.choice((b.counter, COUNTER_MAX)))
+                return Externalized(1, claim, b, self.rng.choice((b.counter, COUNTER_MAX)))
 
 
 @pytest.mark.slow

@@ -66,33 +66,33 @@ def test_in_any_network_it_does_the_same(setting: str, seed: int) -> None:
     assert len(network.decided) == len(network.live)
 
 
-def some_nomination(chance: random.Random, claims: list[Digest]) -> Nominate:
-    votes, accepted = (sorted(chance.sample(VALUES, chance.randint(0, 2))) for _ in range(2))
-    return Nominate(1, chance.choice(claims), tuple(votes), tuple(accepted))
+def some_nomination(rng: random.Random, claims: list[Digest]) -> Nominate:
+    votes, accepted = (sorted(rng.sample(VALUES, rng.randint(0, 2))) for _ in range(2))
+    return Nominate(1, rng.choice(claims), tuple(votes), tuple(accepted))
 
 
-def some_event(chance: random.Random, claims: list[Digest]) -> AgreementInput:
+def some_event(rng: random.Random, claims: list[Digest]) -> AgreementInput:
     """Mostly statements, of whatever content: many contradict, some are insane."""
-    dice = chance.random()
+    dice = rng.random()
     if dice < 0.06:
-        return Justified(1, chance.choice(VALUES))
+        return Justified(1, rng.choice(VALUES))
     if dice < 0.10:
-        return TimerExpired(1, chance.choice((NOMINATION_TIMER, BALLOT_TIMER)))
+        return TimerExpired(1, rng.choice((NOMINATION_TIMER, BALLOT_TIMER)))
     make: Callable[[random.Random, list[Digest]], ScpStatement]
     make = some_nomination if dice < 0.4 else some_statement
-    return Receive(chance.choice(NODES[1:]), make(chance, claims))
+    return Receive(rng.choice(NODES[1:]), make(rng, claims))
 
 
 @pytest.mark.slow
 @given(st.integers(0, 2**32))
 def test_whatever_is_said_it_does_the_same(seed: int) -> None:
-    chance = random.Random(seed)
-    sets = [tree(chance, depth=2) for _ in range(3)]
-    trust = CompiledQuorumSets({node: chance.choice(sets) for node in NODES})
+    rng = random.Random(seed)
+    sets = [tree(rng, depth=2) for _ in range(3)]
+    trust = CompiledQuorumSets({node: rng.choice(sets) for node in NODES})
     node = Both(NODES[0], trust)
     node.step(BEGIN)
     for _ in range(60):
-        node.step(some_event(chance, list(trust.masks)))
+        node.step(some_event(rng, list(trust.masks)))
 
 
 def test_most_messages_are_not_followed_up(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -127,8 +127,8 @@ def test_a_set_that_names_a_node_twice_may_lack_fewer_nodes_than_entries() -> No
 
 @given(st.integers(0, 2**32))
 def test_a_move_is_what_the_two_rules_say(seed: int) -> None:
-    chance = random.Random(seed)
-    make = chance.choice((some_statement, some_nomination))
+    rng = random.Random(seed)
+    make = rng.choice((some_statement, some_nomination))
     claims = [sha256(b"claim")]
-    old, new = make(chance, claims), make(chance, claims)
+    old, new = make(rng, claims), make(rng, claims)
     assert move(old, new) == (is_newer(old, new), contradicts(old, new))

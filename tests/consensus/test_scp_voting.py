@@ -66,9 +66,9 @@ class PlainTally:
         return self.convinces(self.senders(accepted))
 
 
-def predicates(chance: random.Random) -> list[tuple[Predicate, Predicate]]:
+def predicates(rng: random.Random) -> list[tuple[Predicate, Predicate]]:
     """What balloting asks: who voted, and who accepted."""
-    ballot, low = some_ballot(chance), chance.randint(1, 3)
+    ballot, low = some_ballot(rng), rng.randint(1, 3)
     return [
         (lambda said: said.prepares(ballot), lambda said: said.prepared(ballot)),
         (
@@ -80,22 +80,22 @@ def predicates(chance: random.Random) -> list[tuple[Predicate, Predicate]]:
 
 @given(st.integers(0, 2**32))
 def test_grouped_voting_agrees_with_its_plain_twin(seed: int) -> None:
-    chance = random.Random(seed)
-    sets = [tree(chance, depth=2) for _ in range(3)]
-    declared = {node: chance.choice(sets) for node in NODES}
+    rng = random.Random(seed)
+    sets = [tree(rng, depth=2) for _ in range(3)]
+    declared = {node: rng.choice(sets) for node in NODES}
     trust = CompiledQuorumSets(declared)
     known = {quorum_set_digest(each): each for each in sets}
-    own = declared[chance.choice(NODES)]
+    own = declared[rng.choice(NODES)]
     masks = {name: trust.compile(each) for name, each in known.items()}
     fast: Tally[BallotStatement, Pledge] = Tally(trust.compile(own), masks, read)
     plain = PlainTally(own, known)
-    for _ in range(chance.randint(1, 14)):
-        sender, statement = chance.choice(NODES), some_statement(chance, list(known))
+    for _ in range(rng.randint(1, 14)):
+        sender, statement = rng.choice(NODES), some_statement(rng, list(known))
         group = fast.group(statement)
         if fast.latest.get(sender) is not group:
             fast.record(sender, trust.bits[sender], group)
         plain.latest[sender] = statement
-        for voted, accepted in predicates(chance):
+        for voted, accepted in predicates(rng):
             assert trust.names(fast.senders(voted)) == tuple(sorted(plain.senders(voted)))
             assert fast.accepts(voted, accepted) == plain.accepts(voted, accepted)
             assert fast.ratifies(accepted) == plain.ratifies(accepted)

@@ -34,9 +34,9 @@ def trees() -> st.SearchStrategy[QuorumSet]:
 
 
 def coalition_of(seed: int) -> dict[NodeId, QuorumSet]:
-    chance = random.Random(seed)
-    few = [tree(chance) for _ in range(chance.randint(1, 4))]
-    return {node: chance.choice(few) for node in NODES}
+    rng = random.Random(seed)
+    few = [tree(rng) for _ in range(rng.randint(1, 4))]
+    return {node: rng.choice(few) for node in NODES}
 
 
 def coalitions() -> st.SearchStrategy[dict[NodeId, QuorumSet]]:

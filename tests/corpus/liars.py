@@ -67,7 +67,7 @@ class Case:
     run: Path
     world: World
     liars: Sequence[NodeId]
-    chance: Random
+    rng: Random
 
     @property
     def honest(self) -> Sequence[NodeId]:
@@ -76,13 +76,13 @@ class Case:
     @property
     def victim(self) -> NodeId:
         """Somebody honest."""
-        return self.chance.choice(self.honest)
+        return self.rng.choice(self.honest)
 
     def folders(self) -> list[str]:
         """Some folders that are no honest hospital's."""
-        liar, victim = self.chance.choice(self.liars), self.victim
+        liar, victim = self.rng.choice(self.liars), self.victim
         names = [liar, f"{liar}.twin", f"{victim}.twin", "a", "h99", "z.z", "Ü b", "[bold]x"]
-        return self.chance.sample(names, self.chance.randint(1, 4))
+        return self.rng.sample(names, self.rng.randint(1, 4))
 
     def begins_anew(self, name: str) -> bool:
         """Whether a folder begins with a false genesis; if it has none, whether any folder does."""
@@ -101,23 +101,23 @@ class Case:
         """Put evidence among that which the coalition kept."""
         folder = self.run / "evidence"
         folder.mkdir(exist_ok=True)
-        name = f"{self.chance.choice('0az')}-{self.chance.randrange(1000)}.cbor"
+        name = f"{self.rng.choice('0az')}-{self.rng.randrange(1000)}.cbor"
         (folder / name).write_bytes(encode_evidence(evidence))
 
 
 # Worlds
 
 
-def calm(chance: Random) -> World:
+def calm(rng: Random) -> World:
     """Nobody has lied."""
-    forge = _forge(chance)
+    forge = _forge(rng)
     blocks = forge.blocks()
     return World(forge, dict.fromkeys(forge.nodes, blocks), frozenset())
 
 
-def two_faced(chance: Random) -> World:
+def two_faced(rng: Random) -> World:
     """One member judged a model one way for some, and the other way for the others."""
-    forge = _forge(chance)
+    forge = _forge(rng)
     blocks, liar = forge.blocks(), forge.nodes[-1]
     number = len(forge.nodes) // 2
     faces = [[*blocks], [*blocks]]
@@ -130,9 +130,9 @@ def two_faced(chance: Random) -> World:
     return World(forge, replicas, frozenset({liar}))
 
 
-def forked(chance: Random) -> World:
+def forked(rng: Random) -> World:
     """The leader of five proposed two models to two sides, and voted for both."""
-    forge = Forge(count=5, quorum_set=majority_of, label=f"fork{chance.randrange(3)}")
+    forge = Forge(count=5, quorum_set=majority_of, label=f"fork{rng.randrange(3)}")
     genesis = forge.genesis()
     liar = start(genesis).leader
     h2, h3, h4, h5 = (each for each in forge.nodes if each != liar)
@@ -144,9 +144,9 @@ def forked(chance: Random) -> World:
     return World(forge, dict(sorted(replicas.items())), frozenset({liar}))
 
 
-def recorded(chance: Random) -> World:
+def recorded(rng: Random) -> World:
     """The coalition has recorded evidence against one member, and goes on."""
-    forge = _forge(chance)
+    forge = _forge(rng)
     liar, genesis = forge.nodes[-1], forge.genesis()
     lie = forge.equivocation(liar, Vote(1, sha256(b"a")), Vote(1, sha256(b"b")))
     blocks = [genesis, forge.evidence(start(genesis), lie, genesis)]
@@ -154,9 +154,9 @@ def recorded(chance: Random) -> World:
     return World(forge, dict.fromkeys(forge.nodes, blocks), frozenset({liar}))
 
 
-def rekeyed(chance: Random) -> World:
+def rekeyed(rng: Random) -> World:
     """A member has lost its key, and a liar has found it."""
-    forge = Forge(label=f"rekeyed{chance.randrange(3)}")
+    forge = Forge(label=f"rekeyed{rng.randrange(3)}")
     lost = replace(forge, keys=dict(forge.keys))
     owner, genesis = forge.nodes[1], forge.genesis()
     state = start(genesis)
@@ -172,29 +172,29 @@ def rekeyed(chance: Random) -> World:
     return World(forge, dict.fromkeys(forge.nodes, blocks), frozenset(), lost)
 
 
-def _forge(chance: Random) -> Forge:
-    quorum_set = chance.choice((majority_of, two_thirds_of))
-    protocol = chance.choice(("majority", "scp", "pbft"))
+def _forge(rng: Random) -> Forge:
+    quorum_set = rng.choice((majority_of, two_thirds_of))
+    protocol = rng.choice(("majority", "scp", "pbft"))
     return Forge(
-        chance.choice((4, 5, 5, 7)),
+        rng.choice((4, 5, 5, 7)),
         round_count=1,
         protocol=protocol,
         quorum_set=quorum_set,
-        label=f"{chance.randrange(10**6)}",
+        label=f"{rng.randrange(10**6)}",
     )
 
 
 WORLDS = (calm, two_faced, forked, recorded, rekeyed)
 
 
-def liars_of(world: World, chance: Random) -> Sequence[NodeId]:
+def liars_of(world: World, rng: Random) -> Sequence[NodeId]:
     """The culprits and perhaps others, as long as they are a minority and no quorum."""
     liars = set(world.culprits)
     sets = world.forge.quorum_sets
-    for each in chance.sample(world.nodes, len(world.nodes)):
+    for each in rng.sample(world.nodes, len(world.nodes)):
         more = liars | {each}
         few = 2 * len(more) < len(world.nodes) and not greatest_quorum(frozenset(more), sets)
-        if few and (not liars or chance.random() < 0.5):
+        if few and (not liars or rng.random() < 0.5):
             liars = more
     return sorted(liars)
 
@@ -217,7 +217,7 @@ def files(world: World) -> Mapping[str, bytes]:
 
 def another_chain(case: Case) -> None:
     """A coalition of its own, whose members have honest names too, convicts one of these."""
-    forge = _invented(case.chance.randrange(3))
+    forge = _invented(case.rng.randrange(3))
     for name in case.folders():
         case.put(name, forge.blocks())
     _accused(case, forge, case.victim)
@@ -226,7 +226,7 @@ def another_chain(case: Case) -> None:
 def a_key_for_another(case: Case) -> None:
     """A notice that nobody signed gives somebody a key, and this says two things."""
     forge, state, blocks = _beginning(case)
-    victim = case.chance.choice((case.victim, NodeId("h99")))
+    victim = case.rng.choice((case.victim, NodeId("h99")))
     action = Action.REPLACE if victim in state.members.nodes else Action.JOIN
     notice = membership(action, victim, "", forge.member(victim, 7))
     if action is Action.JOIN:
@@ -290,10 +290,10 @@ def a_stolen_key(case: Case) -> None:
 def a_record_of_its_own(case: Case) -> None:
     """Evidence that is none stands in a record that nobody signed, with empty ones behind it."""
     forge, state, blocks = _beginning(case)
-    named = case.chance.choice((*case.liars, case.victim))
+    named = case.rng.choice((*case.liars, case.victim))
     notice = EvidenceNotice(Misconduct.EQUIVOCATION, (named,), sha256(b"x"))
     state = _unsigned(forge, state, blocks, notice)
-    for _ in range(case.chance.randrange(8)):
+    for _ in range(case.rng.randrange(8)):
         blocks.append(Block(forge.absent(state).core, Seal()))
         state = grow(state, blocks[-1])
     for name in case.folders():
@@ -303,7 +303,7 @@ def a_record_of_its_own(case: Case) -> None:
 def a_branch_of_their_own(case: Case) -> None:
     """The liars decide alone, with the keys that they have."""
     forge, state, blocks = _beginning(case)
-    for _ in range(case.chance.randint(1, 5)):
+    for _ in range(case.rng.randint(1, 5)):
         core = forge.absent(state).core
         blocks.append(forge.seal(core, accepting=(), voters=case.liars))
         state = grow(state, blocks[-1])
@@ -314,8 +314,8 @@ def a_branch_of_their_own(case: Case) -> None:
 def a_changed_copy(case: Case) -> None:
     """What somebody honest holds, with other seals: no hash covers them."""
     blocks = list(case.world.replicas[case.victim])
-    at = case.chance.randrange(1, len(blocks))
-    change = case.chance.choice(("votes", "verdicts", "exhibit"))
+    at = case.rng.randrange(1, len(blocks))
+    change = case.rng.choice(("votes", "verdicts", "exhibit"))
     seal = blocks[at].seal
     if change == "exhibit" and seal.exhibit is not None:
         put_blob(case.run, b"nothing")
@@ -323,7 +323,7 @@ def a_changed_copy(case: Case) -> None:
     elif change != "exhibit":
         blocks[at] = resealed(blocks[at], **{change: getattr(seal, change)[:1]})
     for name in case.folders():
-        case.put(name, blocks[: case.chance.randint(1, len(blocks))])
+        case.put(name, blocks[: case.rng.randint(1, len(blocks))])
 
 
 def no_ledger(case: Case) -> None:
@@ -332,7 +332,7 @@ def no_ledger(case: Case) -> None:
         folder = case.run / "ledger" / name
         shutil.rmtree(folder, ignore_errors=True)
         segment = folder / "00000000.seg"
-        match case.chance.randrange(7):
+        match case.rng.randrange(7):
             case 0:
                 pass
             case 1:
@@ -343,7 +343,7 @@ def no_ledger(case: Case) -> None:
                 write_segment(folder, [b"no record"])
             case 4:
                 write_segment(folder, [])
-                segment.write_bytes(case.chance.randbytes(99))
+                segment.write_bytes(case.rng.randbytes(99))
             case 5:
                 payload = encode_block(case.world.replicas[case.victim][0])
                 place = payload.index(b"version") + len(b"version")
@@ -359,13 +359,13 @@ def heads_and_guards(case: Case) -> None:
     for name in case.folders():
         folder = case.run / "ledger" / name
         folder.mkdir(exist_ok=True)
-        liar = case.chance.choice(case.liars)
+        liar = case.rng.choice(case.liars)
         note = cosigned(forge, head(case.world.replicas[liar], liar), [liar])
-        file = case.chance.choice(("checkpoint", "signstate", "witness", "notes.txt"))
-        content = case.chance.choice((format_note(note), b"", b"TCL1", case.chance.randbytes(50)))
+        file = case.rng.choice(("checkpoint", "signstate", "witness", "notes.txt"))
+        content = case.rng.choice((format_note(note), b"", b"TCL1", case.rng.randbytes(50)))
         if (folder / file).exists():
             continue
-        if case.chance.random() < 0.2:
+        if case.rng.random() < 0.2:
             (folder / file).mkdir()
         else:
             (folder / file).write_bytes(content)
@@ -374,27 +374,27 @@ def heads_and_guards(case: Case) -> None:
 def false_evidence(case: Case) -> None:
     """Files against somebody honest: by other keys, by given up ones, by changed names, by none."""
     forge, victim = case.world.forge, case.victim
-    slot = case.chance.randint(2, 9)
+    slot = case.rng.randint(2, 9)
     pair = Vote(slot, sha256(b"a")), Vote(slot, sha256(b"b"))
     if case.world.lost is not None:
         case.accuse(case.world.lost.equivocation(forge.nodes[1], *pair))
     lie = forge.equivocation(case.liars[0], *pair)
     renamed = (replace(each, node=victim) for each in (lie.first, lie.second))
     case.accuse(Equivocation(lie.chain_id, *renamed))
-    for number in range(case.chance.randrange(5)):
-        (case.run / "evidence" / f"{number}.cbor").write_bytes(case.chance.randbytes(number))
+    for number in range(case.rng.randrange(5)):
+        (case.run / "evidence" / f"{number}.cbor").write_bytes(case.rng.randbytes(number))
 
 
 def changed_files(case: Case) -> None:
     """The files that the coalition shares are gone, or others."""
     blobs = case.run / "blobs"
     files = sorted(path for path in blobs.rglob("*") if path.is_file())
-    for path in case.chance.sample(files, case.chance.randint(0, len(files))):
-        if case.chance.random() < 0.5:
+    for path in case.rng.sample(files, case.rng.randint(0, len(files))):
+        if case.rng.random() < 0.5:
             path.unlink()
         else:
             path.write_bytes(b"other")
-    if case.chance.random() < 0.2:
+    if case.rng.random() < 0.2:
         (blobs / "sealed").touch()
 
 
@@ -402,7 +402,7 @@ def a_false_summary(case: Case) -> None:
     """`run.json` accuses somebody, or is none."""
     accusing = json.dumps({"replicas": None, "accused": {case.victim: ["x"], "\ud800": 1}})
     texts = (accusing, "{", '{"replicas": {}, "verdicts": 5}', "[" * 5000)
-    (case.run / "run.json").write_text(case.chance.choice(texts))
+    (case.run / "run.json").write_text(case.rng.choice(texts))
 
 
 LIES: Sequence[Lie] = (
@@ -439,7 +439,7 @@ def _beginning(case: Case) -> tuple[Forge, ChainState, list[Block]]:
     """A part of the true chain, and a forge that may go on with it."""
     forge = replace(case.world.forge, keys=dict(case.world.forge.keys), brought={})
     blocks = list(case.world.replicas[case.victim])
-    blocks = blocks[: case.chance.randint(1, len(blocks))]
+    blocks = blocks[: case.rng.randint(1, len(blocks))]
     state = start(blocks[0])
     for at, block in enumerate(blocks[1:], start=1):
         if block.core.type is RecordType.END:

@@ -235,11 +235,11 @@ def test_the_largest_sums_are_exact() -> None:
     public_key = joint_public_key(EPOCH, [key.public for key in keys], commitments)
     shares, numbers = whole(keys), list(range(1, member_count + 1))
     exponent = flooding_exponent(packing, member_count)
-    chance = np.random.default_rng(3)
+    rng = np.random.default_rng(3)
     for ends in ((2**14, 2**14), (-(2**14), 2**14)):
         total, sealed = np.zeros(count, np.int64), None
         for _ in range(member_count):
-            values = chance.choice(ends, count)
+            values = rng.choice(ends, count)
             term = bfv.encrypt(public_key, packing, values).ciphertexts
             total, sealed = (
                 total + values,

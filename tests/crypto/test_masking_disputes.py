@@ -213,16 +213,16 @@ def test_an_absent_partner_is_no_excuse() -> None:
 @pytest.mark.campaign
 def test_no_honest_member_is_named_whatever_two_liars_say() -> None:
     """Random lies about random masks; all seeds that are disputed are shown."""
-    chance = np.random.default_rng(7)
+    rng = np.random.default_rng(7)
     handed = everybody()
     truth, masked_sum = shown(handed), total_of(handed)
     liars = (CHEAT, SECOND)
     for _ in range(LIES):
         said = dict(truth)
         for liar in liars:
-            about = NAMES[int(chance.integers(len(NAMES)))]
-            value: Values = tuple(map(int, chance.integers(0, P, VALUE_COUNT)))
-            own = chance.random() < 0.5
+            about = NAMES[int(rng.integers(len(NAMES)))]
+            value: Values = tuple(map(int, rng.integers(0, P, VALUE_COUNT)))
+            own = rng.random() < 0.5
             claims = {about: value} if about != liar else {}
             said[liar] = says(said[liar], **{"own" if own else "others": claims})
         first = blame(said, masked_sum, {})

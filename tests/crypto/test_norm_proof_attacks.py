@@ -309,18 +309,18 @@ def test_z6_the_proof_of_zero_carries_nothing_else() -> None:
 
 def simulated(params: Params, seed: int) -> Proof:
     """Everything that a prover without a witness can choose: short responses, any residues."""
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     stream = Stream(seed.to_bytes(8, "big"))
 
     def residues(rows: int) -> Ints:
-        return chance.integers(0, Q, (rows, N))
+        return rng.integers(0, Q, (rows, N))
 
     h = residues(3)
     h[:, 0] = 0
     return Proof(
         mask_digest=bytes(32),
-        tau_4=chance.bytes(32),
-        tau_5=chance.bytes(32),
+        tau_4=rng.bytes(32),
+        tau_5=rng.bytes(32),
         t_a=residues(6),
         t_0=residues(5),
         t_b1=residues(params.rows_1),
@@ -341,8 +341,8 @@ def test_z1_challenges_cannot_be_guessed() -> None:
 
 
 def test_z2_a_commitment_that_nobody_can_open_is_refused() -> None:
-    chance = np.random.default_rng(1)
-    commitment = chance.integers(0, Q, (ONE.blocks, 6, N))
+    rng = np.random.default_rng(1)
+    commitment = rng.integers(0, Q, (ONE.blocks, 6, N))
     for seed in range(5):
         assert refusal(ONE, Forgery(commitment, simulated(ONE, seed), []))
     honest_proof = decode_proof(ONE, prove(commit(ONE, vector(ONE), secret()), CONTEXT, secret()))

@@ -45,7 +45,7 @@ def array(*values: int) -> Ints:
     return np.array(values, np.int64)
 
 
-def chance(seed: int) -> np.random.Generator:
+def rng(seed: int) -> np.random.Generator:
     return np.random.default_rng(seed)
 
 
@@ -89,8 +89,8 @@ def test_responses_are_split_and_put_together(a: int) -> None:
 
 @pytest.mark.parametrize("seed", range(3))
 def test_ring_products_are_those_of_the_schoolbook(seed: int) -> None:
-    a, b = chance(seed).integers(0, Q, (2, N))
-    small = chance(seed).integers(-(2**13) + 1, 2**13, N)
+    a, b = rng(seed).integers(0, Q, (2, N))
+    small = rng(seed).integers(-(2**13) + 1, 2**13, N)
     assert product(a, b).tolist() == schoolbook(a, b)
     assert small_product(small, b).tolist() == schoolbook(small, b)
 
@@ -106,9 +106,9 @@ def test_ring_products_of_the_largest_entries_are_exact(value: int) -> None:
 def test_matrices_act_as_sums_of_ring_products() -> None:
     from tclearn.crypto.norm_proof.matrices import _matrix
 
-    entries = chance(1).integers(0, Q, (2, 3, N))
-    small = chance(2).integers(-60, 61, (2, 3, N))
-    large = chance(3).integers(-(2**26), 2**26, (2, 3, N))
+    entries = rng(1).integers(0, Q, (2, 3, N))
+    small = rng(2).integers(-60, 61, (2, 3, N))
+    large = rng(3).integers(-(2**26), 2**26, (2, 3, N))
     hats = _matrix(entries)
     for found, argument in (
         (apply(hats, vectors(small), split=False), small),
@@ -126,7 +126,7 @@ def test_matrices_act_as_sums_of_ring_products() -> None:
 @given(seed=st.integers(0, 2**32))
 @settings(max_examples=20)
 def test_sigma_is_an_automorphism_and_conjugation(seed: int) -> None:
-    a, b = chance(seed).integers(-1000, 1000, (2, N))
+    a, b = rng(seed).integers(-1000, 1000, (2, N))
     assert np.array_equal(sigma(sigma(a)), a)
     assert np.allclose(transform(sigma(a)), transform(a).conj())
     both = small_product(a, b % Q)

@@ -28,14 +28,14 @@ def test_whatever_liars_write_convicts_nobody_honest_and_clears_nobody(
     worlds = [make(Random(f"{part}")) for make in WORLDS]
     recorded = [files(each) for each in worlds]
     for number in thinned(range(CASES // PARTS), (*range(12), *RARE.get(part, ()))):
-        chance = Random(f"{part} {number}")
+        rng = Random(f"{part} {number}")
         world = worlds[number % len(worlds)]
         run = tmp_path / str(number)
         for name, content in recorded[number % len(worlds)].items():
             (run / name).parent.mkdir(parents=True, exist_ok=True)
             (run / name).write_bytes(content)
-        case = Case(run, world, liars_of(world, chance), chance)
-        lies = chance.choices(LIES, k=chance.randint(1, 4))
+        case = Case(run, world, liars_of(world, rng), rng)
+        lies = rng.choices(LIES, k=rng.randint(1, 4))
         for lie in lies:
             lie(case)
         try:
@@ -49,8 +49,8 @@ def test_whatever_liars_write_convicts_nobody_honest_and_clears_nobody(
 
 def check(case: Case) -> None:
     """Audit a run, half of them with an anchor."""
-    anchor = case.chance.choice((None, case.world.anchor))
-    level = case.chance.choice((Level.L2, Level.L3))
+    anchor = case.rng.choice((None, case.world.anchor))
+    level = case.rng.choice((Level.L2, Level.L3))
     report = audit_run(case.run, AuditOptions(level=level, anchor=anchor))
     named = {each.node for each in list_proven_faults(report.findings, report.recorded)}
     named |= {each.node for each in report.excluded}  # by a quorum, if the evidence file is gone

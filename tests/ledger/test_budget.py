@@ -12,14 +12,14 @@ from tclearn.ledger.storage.budget import BudgetBook
 
 @pytest.mark.parametrize("seed", range(3))
 def test_each_patient_is_charged_once_per_update_and_never_beyond_the_budget(seed, tmp_path):
-    chance, expected, booked, refused = random.Random(seed), Counter(), set(), 0
+    rng, expected, booked, refused = random.Random(seed), Counter(), set(), 0
     choices = [
-        {block: set(chance.sample(range(30), 4)) for block in range(count)} for count in (1, 1, 3)
+        {block: set(rng.sample(range(30), 4)) for block in range(count)} for count in (1, 1, 3)
     ]
     for _ in range(25):
         key, blocks = (
-            (chance.randrange(8), sha256(bytes(chance.randrange(2)))),
-            chance.choice(choices),
+            (rng.randrange(8), sha256(bytes(rng.randrange(2)))),
+            rng.choice(choices),
         )
         patients = set().union(*blocks.values())
         if key not in booked and all(expected[each] < 3 for each in patients):

@@ -46,7 +46,7 @@ DISPUTES = 500 if CAMPAIGN else 12
 LIES = 10 if CAMPAIGN else 3
 """Disputes about one collection."""
 
-Chance = np.random.Generator
+Generator = np.random.Generator
 Answers = Mapping[NodeId, AnswerMessage]
 
 
@@ -74,25 +74,23 @@ class Attack:
     """Authors that show no seeds."""
 
 
-def drawn(chance: Chance) -> Attack:
+def drawn(rng: Generator) -> Attack:
     """Draw who lies, and who is in the sum."""
-    liars = frozenset(map(NodeId, chance.choice(MEMBERS, chance.integers(1, 4), replace=False)))
-    authors = [each for each in MEMBERS if chance.random() < 0.9]
+    liars = frozenset(map(NodeId, rng.choice(MEMBERS, rng.integers(1, 4), replace=False)))
+    authors = [each for each in MEMBERS if rng.random() < 0.9]
     if len(authors) < 4:
         authors = list(MEMBERS)
     cheats = {
-        each: cheating(
-            each, LONG[int(5 * chance.random())], MASKS_AND_SHARES[int(chance.integers(3))]
-        )
+        each: cheating(each, LONG[int(5 * rng.random())], MASKS_AND_SHARES[int(rng.integers(3))])
         for each in liars & set(authors)
     }
     leads = founding().state.leader in liars
-    off_by = int(leads and chance.random() < 0.5)
-    silent = frozenset(each for each in cheats if chance.random() < 0.1)
+    off_by = int(leads and rng.random() < 0.5)
+    silent = frozenset(each for each in cheats if rng.random() < 0.1)
     return Attack(liars, Coalition(tuple(authors), cheats, off_by), silent)
 
 
-def opened(attack: Attack, chance: Chance) -> CollectionUnmasking:
+def opened(attack: Attack, rng: Generator) -> CollectionUnmasking:
     """What an honest member knows once all have shown their seeds, or their shares of others'."""
     coalition = attack.coalition
     judge = coalition.opening(next(each for each in MEMBERS if each not in attack.liars))
@@ -106,33 +104,33 @@ def opened(attack: Attack, chance: Chance) -> CollectionUnmasking:
         shares = own.shares()
         if shares is not None:
             with suppress(MaskingError):
-                judge.take(falsified(shares, chance) if helper in attack.liars else shares)
+                judge.take(falsified(shares, rng) if helper in attack.liars else shares)
     return judge
 
 
-def falsified(message: SeedMessage, chance: Chance) -> SeedMessage:
+def falsified(message: SeedMessage, rng: Generator) -> SeedMessage:
     """Shares, one of which is another."""
-    at = int(chance.integers(len(message.shares)))
+    at = int(rng.integers(len(message.shares)))
     author, number, _ = message.shares[at]
-    false = (author, number, chance.bytes(33))
+    false = (author, number, rng.bytes(33))
     return replace(message, shares=(*message.shares[:at], false, *message.shares[at + 1 :]))
 
 
 # Lies in a dispute
 
 
-def lie(attack: Attack, truth: Answers, chance: Chance) -> Answers:
+def lie(attack: Attack, truth: Answers, rng: Generator) -> Answers:
     """What all say: honest members the truth, liars anything, and what would clear them.
 
     Often all liars clear themselves with the help of each other: then nobody contradicts anybody.
     """
     said = {node: message.answer for node, message in truth.items()}
     liars = sorted(attack.liars & said.keys())
-    together = len(liars) > 1 and chance.random() < 0.4
+    together = len(liars) > 1 and rng.random() < 0.4
     for liar in liars:
         partners = liars if together else MEMBERS
-        about = NodeId(chance.choice([each for each in partners if each != liar]))
-        if together or chance.random() < 0.6:
+        about = NodeId(rng.choice([each for each in partners if each != liar]))
+        if together or rng.random() < 0.6:
             value = make_balancing_claim(
                 attack.coalition.hidden[liar], attack.coalition.keys[liar], said[liar], about, RULE
             )
@@ -140,8 +138,8 @@ def lie(attack: Attack, truth: Answers, chance: Chance) -> Answers:
                 said[about] = replace_claim(said[about], "others", liar, value)
             said[liar] = replace_claim(said[liar], "own", about, value)
         else:
-            side = "own" if chance.random() < 0.5 else "others"
-            said[liar] = replace_claim(said[liar], side, about, chance.bytes(16))
+            side = "own" if rng.random() < 0.5 else "others"
+            said[liar] = replace_claim(said[liar], side, about, rng.bytes(16))
     return {
         node: truth[node] if answer is truth[node].answer else attack.coalition.signed(answer)
         for node, answer in said.items()
@@ -151,22 +149,22 @@ def lie(attack: Attack, truth: Answers, chance: Chance) -> Answers:
 # Forged evidence
 
 
-def forged(attack: Attack, said: Answers, chance: Chance) -> UnmaskingEvidence:
+def forged(attack: Attack, said: Answers, rng: Generator) -> UnmaskingEvidence:
     """Evidence against somebody, of parts that do not belong together."""
     coalition, names = attack.coalition, sorted(said)
-    victim, one, other = (NodeId(each) for each in chance.choice(names, 3))
+    victim, one, other = (NodeId(each) for each in rng.choice(names, 3))
     seeds = coalition.keys[one].opening(
-        NodeId(chance.choice([each for each in MEMBERS if each != one])),
-        int(chance.integers(SLOT, 9)),
+        NodeId(rng.choice([each for each in MEMBERS if each != one])),
+        int(rng.integers(SLOT, 9)),
     )
     answer, hidden = said[victim], coalition.hidden
     block, epoch = coalition.block, coalition.epoch
-    match int(chance.integers(3)):
+    match int(rng.integers(3)):
         case 0:
             own = hidden[victim]
             parts = {"pledge": own.pledge, "proof": own.proof, "payload": own.payload}
             parts |= {"response": own.response, "own_seed": coalition.keys[victim].own_seed(SLOT)}
-            changed = str(chance.choice(sorted(parts)))
+            changed = str(rng.choice(sorted(parts)))
             stolen = {"own_seed": seeds.seed}.get(changed) or getattr(hidden[one], changed, b"")
             parts[changed] = stolen
             return FalseOpening(
@@ -187,21 +185,21 @@ def forged(attack: Attack, said: Answers, chance: Chance) -> UnmaskingEvidence:
 
 
 def judged(
-    attack: Attack, judge: CollectionUnmasking, said: Answers, chance: Chance
+    attack: Attack, judge: CollectionUnmasking, said: Answers, rng: Generator
 ) -> set[NodeId]:
     """Whom an honest member has convicted once every seed is shown that is due.
 
     Two liars show one that they alone have, or not; and some say nothing.
     """
     for node, message in said.items():
-        if node not in attack.liars or chance.random() < 0.9:
+        if node not in attack.liars or rng.random() < 0.9:
             judge.dispute.hear(message)
     for node in said:
         judge.take(attack.coalition.vectors(node))
     judge.find_culprits()
     for pair in sorted(judge.dispute.due):
         one, other = map(NodeId, pair)
-        if not {one, other} <= attack.liars or chance.random() < 0.5:
+        if not {one, other} <= attack.liars or rng.random() < 0.5:
             seed = attack.coalition.keys[one].opening(other, SLOT)
             judge.take(SeedMessage(SLOT + 1, one, pairs=((other, seed),)))
     if len(attack.liars) <= 2:  # less than 2t - n
@@ -220,20 +218,20 @@ def test_no_honest_member_is_convicted_whatever_liars_do(part: int) -> None:
     for number in count():
         if came["named"] + came["unidentified"] >= DISPUTES:
             break
-        chance = np.random.default_rng([part, number])
-        attack = drawn(chance)
-        if not opened(attack, chance).failed:
+        rng = np.random.default_rng([part, number])
+        attack = drawn(rng)
+        if not opened(attack, rng).failed:
             continue  # what liars did changed nothing, or they were too many to open anything
         truth = {node: attack.coalition.answer(node) for node in attack.coalition.hidden}
         for _ in range(LIES):
-            said = lie(attack, truth, chance)
-            judge = opened(attack, chance)
-            convicted = judged(attack, judge, said, chance)
+            said = lie(attack, truth, rng)
+            judge = opened(attack, rng)
+            convicted = judged(attack, judge, said, rng)
             assert convicted <= attack.liars, (part, number)
             if len(attack.liars) == 1 and not attack.silent | judge.dispute.unanswered:
                 assert convicted == attack.liars, (part, number)
             came["named" if convicted else "unidentified"] += 1
             with suppress(Violation, ProofError):
-                culprits = convicts(attack.coalition, forged(attack, said, chance))[1]
+                culprits = convicts(attack.coalition, forged(attack, said, rng))[1]
                 assert set(culprits) <= attack.liars, (part, number)
     assert came["named"] > came["unidentified"]

@@ -572,10 +572,10 @@ def acknowledged_until_killed(path: Path, count: int) -> list[tuple[int, str, by
 
 @pytest.mark.campaign
 def test_a_killed_node_loses_no_released_signature_and_signs_nothing_twice(path: Path) -> None:
-    chance = random.Random(2017)
+    rng = random.Random(2017)
     released: dict[tuple[int, str], bytes] = {}
     for _ in range(KILLS):
-        for slot, kind, signature in acknowledged_until_killed(path, chance.randrange(90)):
+        for slot, kind, signature in acknowledged_until_killed(path, rng.randrange(90)):
             assert released.setdefault((slot, kind), signature) == signature
         with SignState(path) as guard:
             for (slot, kind), signature in released.items():

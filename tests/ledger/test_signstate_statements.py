@@ -415,10 +415,10 @@ def test_no_changed_byte_leads_to_a_contradiction(path: Path) -> None:
             release(guard, statement)
     SignState(path).close()  # written as a whole
     whole = path.read_bytes()
-    chance = random.Random(7)
+    rng = random.Random(7)
     for offset in range(len(whole)):
         changed = bytearray(whole)
-        changed[offset] ^= 1 << chance.randrange(8)
+        changed[offset] ^= 1 << rng.randrange(8)
         path.write_bytes(changed)
         with pytest.raises(StoreError, match="damaged at byte"):
             SignState(path)

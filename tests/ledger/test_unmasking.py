@@ -569,10 +569,10 @@ def test_an_author_cannot_show_another_vector_than_it_handed_in() -> None:
 def test_no_honest_member_is_convicted_by_changed_evidence() -> None:
     """Whatever is put in the place of a part, it convicts the cheat or nobody."""
     coalition, evidence = cheated()
-    chance = np.random.default_rng(3)
+    rng = np.random.default_rng(3)
     content = encode_evidence(evidence)
     for _ in range(tries(150, 2000)):
-        place, by = int(chance.integers(len(content))), int(chance.integers(1, 256))
+        place, by = int(rng.integers(len(content))), int(rng.integers(1, 256))
         changed = content[:place] + bytes([content[place] ^ by]) + content[place + 1 :]
         try:
             found = check_evidence(decode_evidence(changed), coalition.genesis)

@@ -225,8 +225,8 @@ def test_a_trust_graph_says_of_any_failures_and_lies_what_python_says(
     file.write_text(render_quorum_page(analyse(graph, lambda: never)), "utf-8")
     nodes = [each.node for each in graph.members]
     sets = {node: found for node, found in graph.quorum_sets.items() if found is not None}
-    chance = stream(1, name)
-    cases = [[int(each) for each in chance.choice(3, len(nodes), p=SHARES)] for _ in range(60)]
+    rng = stream(1, name)
+    cases = [[int(each) for each in rng.choice(3, len(nodes), p=SHARES)] for _ in range(60)]
     with opened(browser, file) as found:
         play = "cases => cases.map(each => tclearn.trust.judge(tclearn.data('trust-data'), each))"
         answers = found.page.evaluate(play, cases)

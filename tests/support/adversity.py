@@ -33,33 +33,33 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
         seed: Of all chance, also of the scenario's.
         rounds: Of learning.
     """
-    chance = Random(seed)
-    count = chance.choice((4, 4, 5, 7))
+    rng = Random(seed)
+    count = rng.choice((4, 4, 5, 7))
     names = [f"hospital-{number}" for number in range(1, count + 1)]
-    chance.shuffle(names)
-    liar_count = chance.choice((0, 1, 1, 1, (count - 1) // 3, chance.randint(0, count)))
+    rng.shuffle(names)
+    liar_count = rng.choice((0, 1, 1, 1, (count - 1) // 3, rng.randint(0, count)))
     liars, honest = names[:liar_count], names[liar_count:]
-    averaged, proven = chance.random() < 0.4, chance.random() < 0.1
-    protocol = chance.choice(PROTOCOLS)
+    averaged, proven = rng.random() < 0.4, rng.random() < 0.1
+    protocol = rng.choice(PROTOCOLS)
     masked = averaged and proven and protocol != "authority"
-    admits = averaged and not proven and chance.random() < 0.5
+    admits = averaged and not proven and rng.random() < 0.5
     attacks = (*ATTACKS, *(OF_SEVERAL if averaged else ()))
-    if chance.random() < 0.05:
+    if rng.random() < 0.05:
         said: list[Fault] = [{"kind": "split", "faulty": max(1, liar_count)}]
         liars = []
     else:
-        said = [each for liar in liars for each in lies(chance, liar, names, rounds)]
-        said += cuts(chance, [*names, *(twin_of(f["hospital"]) for f in said if is_twin(f))])
+        said = [each for liar in liars for each in lies(rng, liar, names, rounds)]
+        said += cuts(rng, [*names, *(twin_of(f["hospital"]) for f in said if is_twin(f))])
     if not averaged or masked:
         said = [fault for fault in said if fault["kind"] != "frame"]
-    if len(liars) > 1 and chance.random() < 0.3:
+    if len(liars) > 1 and rng.random() < 0.3:
         said.append({"kind": "collude", "hospitals": liars})
     for liar in liars:
-        if chance.random() < 0.4:
-            said.append(poison(chance, liar, rounds, attacks, forges=proven))
-        if masked and chance.random() < 0.4:
+        if rng.random() < 0.4:
+            said.append(poison(rng, liar, rounds, attacks, forges=proven))
+        if masked and rng.random() < 0.4:
             said.append({"kind": "miscount", "hospital": liar})
-    said += [each for name in honest for each in mishaps(chance, name, rounds, attacks)]
+    said += [each for name in honest for each in mishaps(rng, name, rounds, attacks)]
     if proven:  # its own generator keeps the other draws of a seed
         wide = [liar for liar in liars if Random(f"{seed}/{liar}").random() < 0.3]
         said += [{"kind": "long-randomness", "hospital": liar} for liar in wide]
@@ -72,15 +72,15 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
         "hospitals": count,
         "protocol": {
             "name": protocol,
-            **({"authority": chance.choice(names)} if protocol == "authority" else {}),
-            "quarantine_after": chance.randint(1, 3),
+            **({"authority": rng.choice(names)} if protocol == "authority" else {}),
+            "quarantine_after": rng.randint(1, 3),
             "catch_up": "500 ms",
         },
         "training": {"epochs": 1, "scheme": "fedavg" if averaged else "sequential"},
         **({"proof": {"norm_bound": 1.0}} if proven else {}),
         **({"protection": {"aggregation": "masking"}} if masked else {}),
         **({"admission": {}, "combination": {}} if admits else {}),
-        "network": chance.choice(({}, {}, {"loss": "10 %", "retransmit": "never"})),
+        "network": rng.choice(({}, {}, {"loss": "10 %", "retransmit": "never"})),
         "faults": said,
         "time_limit": "2 min",
     }
@@ -88,24 +88,24 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
 
 def hidden_adversity(seed: int) -> dict[str, Any]:
     """The same for a coalition that hides its updates, and whose members may change."""
-    chance = Random(seed)
-    keys = adversity(seed, rounds=chance.choice((2, 3, 5)))
+    rng = Random(seed)
+    keys = adversity(seed, rounds=rng.choice((2, 3, 5)))
     names = [f"hospital-{number}" for number in range(1, keys["hospitals"] + 1)]
-    asked = {"hospital": chance.choice(names), "from_round": chance.randint(1, keys["rounds"])}
-    kind = chance.choice(("leave", "rotate", "none"))
+    asked = {"hospital": rng.choice(names), "from_round": rng.randint(1, keys["rounds"])}
+    kind = rng.choice(("leave", "rotate", "none"))
     attacks = {each["attack"] for each in OF_SEVERAL}
     faults = [
-        fault | ({"forges": True} if fault["kind"] == "poison" and chance.random() < 0.5 else {})
+        fault | ({"forges": True} if fault["kind"] == "poison" and rng.random() < 0.5 else {})
         for fault in keys["faults"]
         if fault["kind"] not in ("frame", "hide") and fault.get("attack") not in attacks
     ]
-    trust = chance.choice(({}, {"transport": "hybrid", "trust": "C"}))
+    trust = rng.choice(({}, {"transport": "hybrid", "trust": "C"}))
     return {
         **{name: keys[name] for name in ("seed", "rounds", "hospitals", "network")},
-        "protocol": {"name": chance.choice(("scp", "pbft")), "proposal_timeout": "2 s"},
+        "protocol": {"name": rng.choice(("scp", "pbft")), "proposal_timeout": "2 s"},
         "training": {"epochs": 1, "scheme": "fedavg"},
         "proof": {"norm_bound": 1.0},
-        "protection": {"aggregation": "masking", "rekey_every": chance.choice((1, 2, 10)), **trust},
+        "protection": {"aggregation": "masking", "rekey_every": rng.choice((1, 2, 10)), **trust},
         "faults": faults,
         "notices": [] if kind == "none" else [{"kind": kind, **asked}],
         "time_limit": "1 min",
@@ -116,32 +116,32 @@ def is_twin(fault: Fault) -> bool:
     return bool(fault["kind"] == "twin")
 
 
-def lies(chance: Random, liar: str, names: Sequence[str], rounds: int) -> list[Fault]:
+def lies(rng: Random, liar: str, names: Sequence[str], rounds: int) -> list[Fault]:
     """One or two ways in which a hospital lies."""
-    victim = chance.choice([name for name in names if name != liar])
+    victim = rng.choice([name for name in names if name != liar])
     known: tuple[Fault, ...] = (
         {"kind": "twin"},
-        {"kind": "equivocate", "what": chance.choice(("verdict", "statement"))},
-        {"kind": "slices", "to": chance.choice(([], [victim]))},
-        {"kind": "bias", "verdict": chance.choice(("accept", "reject", "reject"))},
-        {"kind": "mutate", "probability": chance.choice(("10 %", "50 %", "100 %"))},
-        {"kind": "frame", "victim": victim, "from_round": chance.randint(1, rounds)},
+        {"kind": "equivocate", "what": rng.choice(("verdict", "statement"))},
+        {"kind": "slices", "to": rng.choice(([], [victim]))},
+        {"kind": "bias", "verdict": rng.choice(("accept", "reject", "reject"))},
+        {"kind": "mutate", "probability": rng.choice(("10 %", "50 %", "100 %"))},
+        {"kind": "frame", "victim": victim, "from_round": rng.randint(1, rounds)},
     )
-    return [each | {"hospital": liar} for each in chance.sample(known, chance.randint(1, 2))]
+    return [each | {"hospital": liar} for each in rng.sample(known, rng.randint(1, 2))]
 
 
 def poison(
-    chance: Random, hospital: str, rounds: int, attacks: Sequence[Fault], *, forges: bool
+    rng: Random, hospital: str, rounds: int, attacks: Sequence[Fault], *, forges: bool
 ) -> Fault:
     """A hospital poisons from some round on."""
-    start = chance.randint(1, rounds)
-    attack = chance.choice(attacks) | ({"forges": True} if forges else {})
+    start = rng.randint(1, rounds)
+    attack = rng.choice(attacks) | ({"forges": True} if forges else {})
     return {"kind": "poison", "hospital": hospital, "from_round": start} | attack
 
 
-def mishaps(chance: Random, hospital: str, rounds: int, attacks: Sequence[Fault]) -> list[Fault]:
+def mishaps(rng: Random, hospital: str, rounds: int, attacks: Sequence[Fault]) -> list[Fault]:
     """What may happen to who does not lie: mostly nothing."""
-    at_ms = chance.randint(0, 2000)
+    at_ms = rng.randint(0, 2000)
     known: tuple[Fault, ...] = (
         {"kind": "crash", "hospital": hospital, "at": f"{at_ms} ms"},
         {
@@ -150,22 +150,22 @@ def mishaps(chance: Random, hospital: str, rounds: int, attacks: Sequence[Fault]
             "at": f"{at_ms} ms",
             "recover": f"{at_ms + 900} ms",
         },
-        {"kind": "silence", "hospital": hospital, "from_round": chance.randint(1, rounds)},
-        {"kind": "delay", "hospital": hospital, "extra": f"{chance.randint(1, 3000)} ms"},
-        poison(chance, hospital, rounds, attacks, forges=False),
+        {"kind": "silence", "hospital": hospital, "from_round": rng.randint(1, rounds)},
+        {"kind": "delay", "hospital": hospital, "extra": f"{rng.randint(1, 3000)} ms"},
+        poison(rng, hospital, rounds, attacks, forges=False),
     )
-    return [chance.choice(known)] if chance.random() < 0.15 else []
+    return [rng.choice(known)] if rng.random() < 0.15 else []
 
 
-def cuts(chance: Random, instances: Sequence[str]) -> list[Fault]:
+def cuts(rng: Random, instances: Sequence[str]) -> list[Fault]:
     """Now and then a partition that heals or does not, or a firewall."""
-    side = chance.sample(list(instances), chance.randint(1, len(instances) - 1))
+    side = rng.sample(list(instances), rng.randint(1, len(instances) - 1))
     rest = [each for each in instances if each not in side]
-    drop = chance.random() < 0.5
-    if chance.random() < 0.25:
-        heal = chance.choice(("500 ms", "3 s", "20 s", "never"))
+    drop = rng.random() < 0.5
+    if rng.random() < 0.25:
+        heal = rng.choice(("500 ms", "3 s", "20 s", "never"))
         return [{"kind": "partition", "groups": [side, rest], "heal": heal, "drop": drop}]
-    if chance.random() < 0.15:
+    if rng.random() < 0.15:
         wall = {"kind": "firewall", "senders": side, "receivers": rest}
         return [wall | {"until_round": 1, "drop": drop}]
     return []

@@ -15,32 +15,31 @@ NODE_COUNT_MAX = 6
 
 def network(seed: int) -> dict[NodeId, QuorumSet | None]:
     """Nested, with validators that stand twice, strangers, null sets, thresholds out of range."""
-    chance = random.Random(seed)
-    nodes = [NodeId(f"n{number}") for number in range(chance.randint(1, NODE_COUNT_MAX))]
-    known = nodes + ([NodeId("stranger")] if chance.random() < 0.3 else [])
-    shared = [_quorum_set(chance, known, 0) for _ in range(chance.randint(1, 3))]
-    alike = chance.random() < 0.5
+    rng = random.Random(seed)
+    nodes = [NodeId(f"n{number}") for number in range(rng.randint(1, NODE_COUNT_MAX))]
+    known = nodes + ([NodeId("stranger")] if rng.random() < 0.3 else [])
+    shared = [_quorum_set(rng, known, 0) for _ in range(rng.randint(1, 3))]
+    alike = rng.random() < 0.5
     return {
         node: None
-        if chance.random() < 0.06
-        else chance.choice(shared)
+        if rng.random() < 0.06
+        else rng.choice(shared)
         if alike
-        else _quorum_set(chance, known, 0)
+        else _quorum_set(rng, known, 0)
         for node in nodes
     }
 
 
-def _quorum_set(chance: random.Random, nodes: list[NodeId], depth: int) -> QuorumSet:
-    count = min(len(nodes), chance.randint(0 if depth else 1, 5))
+def _quorum_set(rng: random.Random, nodes: list[NodeId], depth: int) -> QuorumSet:
+    count = min(len(nodes), rng.randint(0 if depth else 1, 5))
     validators = tuple(
-        chance.choice(nodes) if chance.random() < 0.15 else node
-        for node in chance.sample(nodes, count)
+        rng.choice(nodes) if rng.random() < 0.15 else node for node in rng.sample(nodes, count)
     )
-    inner_count = chance.choice([0, 0, 1, 2, 3]) if depth < 2 else 0
-    inner = tuple(_quorum_set(chance, nodes, depth + 1) for _ in range(inner_count))
+    inner_count = rng.choice([0, 0, 1, 2, 3]) if depth < 2 else 0
+    inner = tuple(_quorum_set(rng, nodes, depth + 1) for _ in range(inner_count))
     entries = len(validators) + inner_count
-    threshold = chance.choice([0, 1, 2, 3, entries // 2 + 1, entries // 2 + 1, entries, entries])
-    return QuorumSet(min(threshold, entries + (chance.random() < 0.05)), validators, inner)
+    threshold = rng.choice([0, 1, 2, 3, entries // 2 + 1, entries // 2 + 1, entries, entries])
+    return QuorumSet(min(threshold, entries + (rng.random() < 0.05)), validators, inner)
 
 
 @dataclass(frozen=True)

@@ -154,7 +154,7 @@ def longer(payload: Ints) -> Ints:
 
 def random_mask(seed: int) -> Mask:
     """Words that belong to no pair."""
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     mask = honest(NAMES[0]).masked
     sizes = len(mask.payload), len(mask.response)
-    return Mask(*(chance.integers(0, 2**32 - 5, size, np.uint32) for size in sizes))
+    return Mask(*(rng.integers(0, 2**32 - 5, size, np.uint32) for size in sizes))

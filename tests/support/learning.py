@@ -16,18 +16,18 @@ BYZFL = SHARED / "vectors" / "byzfl" / "byzfl.json"
 
 def smooth(count: int, side: int = 32, seed: int = 0) -> Images:
     """Pictures of soft blobs, with white and black in them."""
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     across, down = np.meshgrid(np.arange(side), np.arange(side))
-    at = chance.uniform(0, side, (count, 2, 1, 1))
+    at = rng.uniform(0, side, (count, 2, 1, 1))
     distance = np.hypot(across - at[:, 0], down - at[:, 1])
     images: Images = np.clip(262 - distance * 2, 0, 255).astype(np.uint8)
     return images
 
 
 def samples(count: int, width: int, classes: int, seed: int) -> Samples:
-    chance = np.random.default_rng(seed)
-    features = chance.normal(size=(count, width)).astype(np.float32)
-    return Samples(features, chance.integers(0, classes, count))
+    rng = np.random.default_rng(seed)
+    features = rng.normal(size=(count, width)).astype(np.float32)
+    return Samples(features, rng.integers(0, classes, count))
 
 
 SPEC = ModelSpec("logistic", 30, 2)

@@ -50,10 +50,10 @@ def secret(seed: int = 0) -> bytes:
 
 def vector(params: Params, fraction: float = 0.97, seed: int = 0) -> Ints:
     """A Gaussian vector whose layers have about this fraction of their bounds as norms."""
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     found = []
     for layer in params.layers:
-        part = chance.normal(size=layer.length)
+        part = rng.normal(size=layer.length)
         part *= fraction * layer.bound / np.linalg.norm(part)
         found.append(np.trunc(part).astype(np.int64))
     return np.concatenate(found)

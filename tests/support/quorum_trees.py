@@ -11,11 +11,11 @@ NODES = tuple(NodeId(f"n{number}") for number in range(7))
 STRANGERS = tuple(NodeId(f"s{number}") for number in range(2))
 
 
-def tree(chance: random.Random, depth: int = 3) -> QuorumSet:
+def tree(rng: random.Random, depth: int = 3) -> QuorumSet:
     """A quorum set of up to four levels; a node may stand in several places, or be a stranger."""
-    validators = chance.sample(NODES + STRANGERS, chance.randint(0, 4))
-    inner = [tree(chance, depth - 1) for _ in range(chance.randint(0, 2))] if depth else []
+    validators = rng.sample(NODES + STRANGERS, rng.randint(0, 4))
+    inner = [tree(rng, depth - 1) for _ in range(rng.randint(0, 2))] if depth else []
     if not validators and not inner:
-        validators = [chance.choice(NODES)]
-    threshold = chance.randint(1, len(validators) + len(inner))
+        validators = [rng.choice(NODES)]
+    threshold = rng.randint(1, len(validators) + len(inner))
     return QuorumSet(threshold, tuple(validators), tuple(inner))

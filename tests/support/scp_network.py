@@ -71,7 +71,7 @@ class Network:
         silent: Iterable[NodeId] = (),
         forgetful: bool = False,
     ) -> None:
-        self.chance = random.Random(seed)
+        self.rng = random.Random(seed)
         self.trust = CompiledQuorumSets(quorum_sets)
         self.make = make
         self.forgetful = forgetful
@@ -119,7 +119,7 @@ class Network:
                 self.pool.append((node, event))
 
     def later(self, node: NodeId, event: AgreementInput) -> None:
-        delay = self.chance.randint(1, LATENCY_US)
+        delay = self.rng.randint(1, LATENCY_US)
         heapq.heappush(self.due, (self.now_us + delay, next(self.order), node, event))
 
     def justify(self, node: NodeId, value: Digest) -> None:
@@ -145,20 +145,20 @@ class Network:
     def chaos(self, steps: int, crashes: bool = True) -> None:
         """Let anything happen that a network and a clock may do."""
         for _ in range(steps):
-            dice = self.chance.random()
-            node = self.chance.choice(self.live)
+            dice = self.rng.random()
+            node = self.rng.choice(self.live)
             if dice < 0.80 and self.pool:
-                index = self.chance.randrange(len(self.pool))
+                index = self.rng.randrange(len(self.pool))
                 to, event = self.pool[index]
-                if self.chance.random() < 0.9:  # else it arrives again
+                if self.rng.random() < 0.9:  # else it arrives again
                     self.pool[index] = self.pool[-1]
                     self.pool.pop()
-                if self.chance.random() < 0.9:  # else it is lost
+                if self.rng.random() < 0.9:  # else it is lost
                     self.feed(to, event)
             elif dice < 0.90:
-                self.justify(node, self.chance.choice(VALUES))
+                self.justify(node, self.rng.choice(VALUES))
             elif dice < 0.97 and self.deadlines:
-                self.expire(self.chance.choice(sorted(self.deadlines)))
+                self.expire(self.rng.choice(sorted(self.deadlines)))
             elif crashes and dice < 0.98:
                 self.restart(node)
             else:
@@ -195,7 +195,7 @@ class Network:
 
     def justify_all(self) -> None:
         for node in self.live:
-            for value in self.chance.sample(VALUES, len(VALUES)):
+            for value in self.rng.sample(VALUES, len(VALUES)):
                 self.justify(node, value)
 
     def check(self) -> None:

@@ -40,8 +40,8 @@ def outcome(configuration: Configuration) -> list[Any]:
 def test_what_was_played_before_changes_no_case(protocol: str, loses: bool) -> None:
     of = system(protocol, 4)
     space = Space(of, Bounds(3, 1, mutations=True))
-    chance = random.Random(7)
-    cases = [space.case(chance.randrange(space.size)) for _ in range(10)]
+    rng = random.Random(7)
+    cases = [space.case(rng.randrange(space.size)) for _ in range(10)]
     shared = Lockstep(of, RoundTiming(loses=loses))
     for case in cases:
         shared.play(case)
@@ -143,6 +143,8 @@ def test_a_round_in_which_nothing_arrives_lasts_until_the_next_timer() -> None:
     rounds: list[Round] = []
     lonely = Case(0, (), (0, 0, 0, 0), ((0, 1, 1, 1), (0, 1, 1, 1)))
     Lockstep(of, RoundTiming(patience=4)).play(lonely, rounds.append)
-    first = next(each for each in rounds[1:] if any(step and step.rung for step in each.steps))
+    first = next(
+        each for each in rounds[1:] if any(step and step.expired_timers for step in each.steps)
+    )
     assert first.after.now_us == of.timeout_us
     assert first.after.round_number == 1  # nothing reached anybody: the round lasted so long

@@ -32,9 +32,9 @@ def visits(
     patient_count: int, site_count: int = 1, seed: int = 0, *, known: bool = True
 ) -> Dataset:
     """Patients of one to four visits each, at a site each."""
-    chance = np.random.default_rng(seed)
-    patients = np.repeat(np.arange(patient_count), chance.integers(1, 5, patient_count))
-    values = chance.normal(size=(len(patients), 3))
+    rng = np.random.default_rng(seed)
+    patients = np.repeat(np.arange(patient_count), rng.integers(1, 5, patient_count))
+    values = rng.normal(size=(len(patients), 3))
     names = tuple(f"site {number}" for number in range(site_count))
     return Dataset(
         "visits",

@@ -50,9 +50,9 @@ def test_a_clipped_sum_is_what_clipping_each_rows_own_gradient_gives(
     count: int, hidden: tuple[int, ...], clip: float, seed: int
 ) -> None:
     spec = ModelSpec("mlp" if hidden else "logistic", 7, 3, hidden)
-    chance = np.random.default_rng(seed)
-    features = torch.from_numpy(chance.normal(size=(count, 7)).astype(np.float32))
-    labels = torch.from_numpy(chance.integers(0, 3, count))
+    rng = np.random.default_rng(seed)
+    features = torch.from_numpy(rng.normal(size=(count, 7)).astype(np.float32))
+    labels = torch.from_numpy(rng.integers(0, 3, count))
     flat = flatten(initial_weights(spec, seed))
     total = torch.zeros_like(flat)
     for row in range(count):
@@ -141,9 +141,9 @@ def test_whoever_looks_for_a_row_finds_it_no_more_often_than_promised() -> None:
 
     def found(samples: Samples) -> float:
         """How often the row seems to be there."""
-        chance = np.random.default_rng(5)
+        rng = np.random.default_rng(5)
         steps = [
-            -len(samples) * train_privately(spec, base, samples, training, privacy, chance)
+            -len(samples) * train_privately(spec, base, samples, training, privacy, rng)
             for _ in range(1500)
         ]
         return float((torch.stack(steps) @ direction > 0.5).float().mean())
@@ -157,8 +157,8 @@ def test_whoever_looks_for_a_row_finds_it_no_more_often_than_promised() -> None:
 def test_a_noised_update_hides_its_length_and_keeps_to_its_bound() -> None:
     privacy = Privacy("hospital", clip=0.5, noise=2.0, delta=0.001)
     for size in (0.0, 1e6, math.inf, math.nan):
-        chance = np.random.default_rng(1)
-        found = clip_and_noise(torch.full((400,), size), privacy, chance)
+        rng = np.random.default_rng(1)
+        found = clip_and_noise(torch.full((400,), size), privacy, rng)
         assert l2_norm(found) <= privacy.longest(400)
         noise = torch.from_numpy(np.random.default_rng(1).standard_normal(400)).float()
         assert l2_norm(found - noise) <= 0.5 * (1 + 1e-5)

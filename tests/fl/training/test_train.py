@@ -34,10 +34,10 @@ def test_the_pooled_data_are_learned_to_93_percent_on_g(spec: ModelSpec) -> None
 def test_training_leaves_its_inputs_and_the_global_chance_as_they_were() -> None:
     start = initial_weights(MLP, 1)
     before = flatten(start)
-    chance = torch.get_rng_state()
+    rng_state = torch.get_rng_state()
     trained = train(MLP, start, TRAIN, TrainingSpec(1, 16, 0.1), 1)
     assert torch.equal(flatten(start), before)
-    assert torch.equal(torch.get_rng_state(), chance)
+    assert torch.equal(torch.get_rng_state(), rng_state)
     assert not any(value.requires_grad for value in trained.values())
 
 

@@ -101,9 +101,9 @@ def test_a_table_is_traced_in_any_order_with_columns_missing() -> None:
 
 
 def test_cells_keep_their_digits_and_codes_are_left_alone() -> None:
-    chance = np.random.default_rng(0)
-    ages, codes = chance.integers(30, 90, 400), chance.integers(0, 4, 400)
-    table = np.stack([ages, codes, chance.normal(size=400).round(2)], 1)
+    rng = np.random.default_rng(0)
+    ages, codes = rng.integers(30, 90, 400), rng.integers(0, 4, 400)
+    table = np.stack([ages, codes, rng.normal(size=400).round(2)], 1)
     marked = mark_table(table, np.array([0, 0, 2]), KEY, NAMES[0])
     assert np.array_equal(marked[:, 0], np.rint(marked[:, 0]))
     assert np.abs(marked - table).max() <= 1
@@ -155,9 +155,9 @@ def test_a_detached_seal_names_the_changed_rows() -> None:
 
 def test_a_model_shows_what_marked_images_it_learned() -> None:
     """Images of noise, so that the labels are learned by heart: from the mark, if there is one."""
-    chance = np.random.default_rng(0)
-    images = chance.integers(60, 180, (400, 16, 16)).astype(np.uint8)
-    labels = chance.integers(0, 2, 400)
+    rng = np.random.default_rng(0)
+    images = rng.integers(60, 180, (400, 16, 16)).astype(np.uint8)
+    labels = rng.integers(0, 2, 400)
     spec, how = ModelSpec("logistic", 256, 2), TrainingSpec(5, 16, 0.02)
     for learned, expected in (
         (mark_learnably(images, labels, KEY, NAMES[3]), NAMES[3:4]),

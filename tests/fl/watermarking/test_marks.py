@@ -35,8 +35,8 @@ MODEL = initial_weights(SPEC, 1)
 
 
 def samples() -> Samples:
-    chance = np.random.default_rng(0)
-    features = chance.normal(size=(200, 20)).astype(np.float32)
+    rng = np.random.default_rng(0)
+    features = rng.normal(size=(200, 20)).astype(np.float32)
     return Samples(features, (features[:, 0] > 0).astype(np.int64))
 
 

@@ -205,12 +205,12 @@ def test_an_authority_splits_its_hospitals_alone() -> None:
 
 def unlike(seed: int) -> dict[NodeId, QuorumSet]:
     """Five or six hospitals, each with a quorum set of its own."""
-    chance = Random(seed)
-    hospitals = names(chance.choice((5, 6)))
+    rng = Random(seed)
+    hospitals = names(rng.choice((5, 6)))
     sets: dict[NodeId, QuorumSet] = {}
     for each in hospitals:
-        trusted = sorted({each, *chance.sample(hospitals, chance.randint(1, len(hospitals) - 1))})
-        threshold = chance.randint(len(trusted) // 2 + 1, len(trusted))
+        trusted = sorted({each, *rng.sample(hospitals, rng.randint(1, len(hospitals) - 1))})
+        threshold = rng.randint(len(trusted) // 2 + 1, len(trusted))
         sets[each] = QuorumSet(threshold, tuple(trusted))
     return sets
 

@@ -37,26 +37,26 @@ def reference_epsilon(noise, sampling, steps, delta):
     return step.self_compose(steps).get_epsilon_for_delta(delta)
 
 
-def life(chance):
+def life(rng):
     notices = [
-        {"kind": kind, "hospital": hospital, "from_round": chance.randint(1, 4)}
+        {"kind": kind, "hospital": hospital, "from_round": rng.randint(1, 4)}
         for kind, hospital in (("join", "hospital-5"), ("leave", "hospital-1"))
-        if chance.random() < 0.5
+        if rng.random() < 0.5
     ]
-    at_us = chance.randrange(1_000_000)
-    down = crash(f"hospital-{chance.randint(2, 4)}", at_us, at_us + chance.randrange(1, 9_000_000))
+    at_us = rng.randrange(1_000_000)
+    down = crash(f"hospital-{rng.randint(2, 4)}", at_us, at_us + rng.randrange(1, 9_000_000))
     return {
         "scenario": "life",
-        "seed": chance.randrange(2**32),
+        "seed": rng.randrange(2**32),
         "rounds": 4,
         "signature": "Ed25519",
         "model": {"kind": "logistic"},
         "data": {"test_fraction": 0},
-        "training": {"epochs": 1, "scheme": chance.choice(["fedavg", "sequential"])},
+        "training": {"epochs": 1, "scheme": rng.choice(["fedavg", "sequential"])},
         "privacy": PRIVACY,
         "ledger": {"barrier_every": 2},
         "notices": notices,
-        "faults": [down] if chance.random() < 0.7 else [],
+        "faults": [down] if rng.random() < 0.7 else [],
     }
 
 
@@ -64,7 +64,7 @@ def life(chance):
 @pytest.mark.parametrize("seed", range(LIVES))
 def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, monkeypatch):
     """Updates are counted where they are signed, including those that a kill undoes."""
-    chance, signed, sign = random.Random(seed), set(), Signer.sign_update
+    rng, signed, sign = random.Random(seed), set(), Signer.sign_update
 
     def counted(signer, slot, parent, base, entry):
         signed.add(entry)
@@ -75,7 +75,7 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
             raise KilledError
 
     monkeypatch.setattr(Signer, "sign_update", counted)
-    scenario, killed_at = parse(json.dumps(life(chance)), "life.yaml"), chance.randint(3, 6)
+    scenario, killed_at = parse(json.dumps(life(rng)), "life.yaml"), rng.randint(3, 6)
     coalition, directory = bootstrap(scenario, MADE_BY), RunDirectory(tmp_path / "run")
     directory.create("", {"replicas": None})
     try:

@@ -248,11 +248,11 @@ def test_one_bit_anywhere_in_any_file_is_found_and_the_file_named(
     else:
         found = replace(forged, folder=copytree(forged.folder, tmp_path / "run"))
     assert found.types[:3] == ["epoch", "collected", "evidence"]
-    chance, named = np.random.default_rng(5), set()
+    rng, named = np.random.default_rng(5), set()
     for path in (found.folder / "blobs/sha256").rglob("*"):
         if path.is_file() and path.stat().st_size:
             content = bytearray(path.read_bytes())
-            content[chance.integers(len(content))] ^= 1 << chance.integers(8)
+            content[rng.integers(len(content))] ^= 1 << rng.integers(8)
             path.chmod(0o600)
             path.write_bytes(content)
             named.add(str(path.relative_to(found.folder)))

@@ -46,15 +46,15 @@ LOSSY = NetworkSection.model_validate({"loss": "10 %", "retransmit": "never"})
 def hostile(count: int, protocol: Protocol, seed: int) -> Trial:
     """Twins one below the bound; in turn a partition at random, every tenth message lost, both."""
     sets = coalition(count)
-    chance = stream(seed, "hostile", count)
+    rng = stream(seed, "hostile", count)
     bound = 1 if protocol == "authority" else 2 * threshold(sets) - count
-    liars = [names(count)[index] for index in chance.permutation(count)[: bound - 1]]
+    liars = [names(count)[index] for index in rng.permutation(count)[: bound - 1]]
     said: list[dict[str, Any]] = [{"kind": "twin", "hospital": liar} for liar in liars]
     sides: tuple[list[str], list[str]] = ([], [])
     for instance in [*names(count), *map(twin_of, liars)]:
-        sides[int(chance.integers(2))].append(instance)
+        sides[int(rng.integers(2))].append(instance)
     if all(sides) and seed % 4:
-        heal = f"{int(chance.integers(1, 4))} s"
+        heal = f"{int(rng.integers(1, 4))} s"
         said.append({"kind": "partition", "groups": sides, "heal": heal, "drop": seed % 4 == 2})
     network = LOSSY if seed % 4 in (0, 1) else NetworkSection()
     return Trial(sets, protocol, network, faults(*said), seed, time_limit_us=8_000_000)

@@ -24,21 +24,21 @@ SIZES = (4, 7, 10)
 
 
 def led_by_liars(count: int, protocol: Protocol, seed: int) -> Trial:
-    chance = stream(seed, "liveness", count)
+    rng = stream(seed, "liveness", count)
     liars, honest = names(count)[: (count - 1) // 3], names(count)[(count - 1) // 3 :]
     said: list[dict[str, Any]] = []
     sides: tuple[list[str], list[str]] = ([], [])
     for liar in liars:
-        twinned = bool(chance.integers(3))
+        twinned = bool(rng.integers(3))
         said.append({"kind": "twin" if twinned else "equivocate", "hospital": liar})
         for side, instance in enumerate([liar, *([twin_of(liar)] if twinned else [])]):
             sides[side].append(instance)
-        if chance.integers(2):
+        if rng.integers(2):
             said.append({"kind": "crash", "hospital": liar, "at": "1 s"})
     for hospital in honest:
-        sides[int(chance.integers(2))].append(hospital)
+        sides[int(rng.integers(2))].append(hospital)
     if all(sides) and seed % 3:
-        heal = f"{int(chance.integers(1, 12))} s"
+        heal = f"{int(rng.integers(1, 12))} s"
         said.append({"kind": "partition", "groups": sides, "heal": heal, "drop": seed % 3 == 2})
     return Trial(
         coalition(count),
@@ -48,7 +48,7 @@ def led_by_liars(count: int, protocol: Protocol, seed: int) -> Trial:
         slots=len(liars) + 1,
         time_limit_us=20 * MINUTE_US,
         mode="judged",
-        verdicts=Verdicts(good_ppm=int(chance.integers(5)) * PPM // 4),
+        verdicts=Verdicts(good_ppm=int(rng.integers(5)) * PPM // 4),
         authority=honest[0] if protocol == "authority" else None,
     )
 

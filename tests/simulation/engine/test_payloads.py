@@ -95,28 +95,28 @@ class Course:
         pass
 
 
-def misfortune(chance: Random, names: list[str]) -> Iterator[dict[str, Any]]:
+def misfortune(rng: Random, names: list[str]) -> Iterator[dict[str, Any]]:
     """What goes wrong without anybody lying."""
-    for name in chance.sample(names, chance.choice((0, 0, 1, 1, 2))):
-        at = f"{chance.randint(0, 300)} ms"
-        yield chance.choice(
+    for name in rng.sample(names, rng.choice((0, 0, 1, 1, 2))):
+        at = f"{rng.randint(0, 300)} ms"
+        yield rng.choice(
             (
-                {"kind": "silence", "hospital": name, "from_round": chance.randint(1, ROUNDS)},
+                {"kind": "silence", "hospital": name, "from_round": rng.randint(1, ROUNDS)},
                 {"kind": "crash", "hospital": name, "at": at},
-                {"kind": "delay", "hospital": name, "extra": f"{chance.randint(1, 3000)} ms"},
+                {"kind": "delay", "hospital": name, "extra": f"{rng.randint(1, 3000)} ms"},
             )
         )
-    if chance.random() < 0.3:
-        side = chance.sample(names, chance.randint(1, len(names) - 1))
+    if rng.random() < 0.3:
+        side = rng.sample(names, rng.randint(1, len(names) - 1))
         rest = [name for name in names if name not in side]
-        heal = chance.choice(("200 ms", "3 s", "20 s", "never"))
+        heal = rng.choice(("200 ms", "3 s", "20 s", "never"))
         yield {"kind": "partition", "groups": [side, rest], "heal": heal}
 
 
 def scenario_of(seed: int, **keys: Any) -> Scenario:
     """A scenario by chance, with links that are all alike."""
-    chance = Random(seed)
-    count = chance.choice((4, 4, 4, 5, 7))
+    rng = Random(seed)
+    count = rng.choice((4, 4, 4, 5, 7))
     names = [f"hospital-{number}" for number in range(1, count + 1)]
     protocol = PROTOCOLS[seed % len(PROTOCOLS)]
     made = {
@@ -132,10 +132,8 @@ def scenario_of(seed: int, **keys: Any) -> Scenario:
         "model": {"kind": "logistic"},
         "training": {"epochs": 1, "baselines": "none"},
         "signature": "Ed25519",
-        "network": {
-            "latency": {"distribution": "constant", "value": f"{chance.randint(5, 60)} ms"}
-        },
-        "faults": list(misfortune(chance, names)),
+        "network": {"latency": {"distribution": "constant", "value": f"{rng.randint(5, 60)} ms"}},
+        "faults": list(misfortune(rng, names)),
         "time_limit": "5 min",
     }
     return parse(str(made | keys), "compared.yaml")
