@@ -1,4 +1,4 @@
-"""Scenarios by chance: every kind of fault, below the bound and above it, in every protocol."""
+"""Random scenarios with every kind of fault, within and beyond the bound, in every protocol."""
 
 from collections.abc import Sequence
 from random import Random
@@ -23,15 +23,15 @@ OF_SEVERAL: tuple[Fault, ...] = (
     {"attack": "inner-product", "factor": 3},
     {"attack": "min-max"},
 )
-"""What needs the updates of others."""
+"""The attacks that need the updates of other hospitals."""
 
 
 def adversity(seed: int, rounds: int) -> dict[str, Any]:
-    """Keys of a scenario that follow from a seed.
+    """Draw the keys of a random scenario.
 
     Args:
-        seed: Of all chance, also of the scenario's.
-        rounds: Of learning.
+        seed: The seed of all draws, and of the scenario itself.
+        rounds: The number of training rounds.
     """
     rng = Random(seed)
     count = rng.choice((4, 4, 5, 7))
@@ -45,27 +45,27 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
     admits = averaged and not proven and rng.random() < 0.5
     attacks = (*ATTACKS, *(OF_SEVERAL if averaged else ()))
     if rng.random() < 0.05:
-        said: list[Fault] = [{"kind": "split", "faulty": max(1, liar_count)}]
+        faults: list[Fault] = [{"kind": "split", "faulty": max(1, liar_count)}]
         liars = []
     else:
-        said = [each for liar in liars for each in lies(rng, liar, names, rounds)]
-        said += cuts(rng, [*names, *(twin_of(f["hospital"]) for f in said if is_twin(f))])
+        faults = [each for liar in liars for each in lies(rng, liar, names, rounds)]
+        faults += cuts(rng, [*names, *(twin_of(f["hospital"]) for f in faults if is_twin(f))])
     if not averaged or masked:
-        said = [fault for fault in said if fault["kind"] != "frame"]
+        faults = [fault for fault in faults if fault["kind"] != "frame"]
     if len(liars) > 1 and rng.random() < 0.3:
-        said.append({"kind": "collude", "hospitals": liars})
+        faults.append({"kind": "collude", "hospitals": liars})
     for liar in liars:
         if rng.random() < 0.4:
-            said.append(poison(rng, liar, rounds, attacks, forges=proven))
+            faults.append(poison(rng, liar, rounds, attacks, forges=proven))
         if masked and rng.random() < 0.4:
-            said.append({"kind": "miscount", "hospital": liar})
-    said += [each for name in honest for each in mishaps(rng, name, rounds, attacks)]
+            faults.append({"kind": "miscount", "hospital": liar})
+    faults += [each for name in honest for each in mishaps(rng, name, rounds, attacks)]
     if proven:  # its own generator keeps the other draws of a seed
         wide = [liar for liar in liars if Random(f"{seed}/{liar}").random() < 0.3]
-        said += [{"kind": "long-randomness", "hospital": liar} for liar in wide]
+        faults += [{"kind": "long-randomness", "hospital": liar} for liar in wide]
     if averaged and not masked:
         hiding = [liar for liar in liars if Random(f"{seed}/{liar}/hide").random() < 0.3]
-        said += [{"kind": "hide", "hospital": liar} for liar in hiding]
+        faults += [{"kind": "hide", "hospital": liar} for liar in hiding]
     return {
         "seed": seed,
         "rounds": rounds,
@@ -81,17 +81,17 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
         **({"protection": {"aggregation": "masking"}} if masked else {}),
         **({"admission": {}, "combination": {}} if admits else {}),
         "network": rng.choice(({}, {}, {"loss": "10 %", "retransmit": "never"})),
-        "faults": said,
+        "faults": faults,
         "time_limit": "2 min",
     }
 
 
 def hidden_adversity(seed: int) -> dict[str, Any]:
-    """The same for a coalition that hides its updates, and whose members may change."""
+    """Draw a random scenario with masked updates, in which the members may change."""
     rng = Random(seed)
     keys = adversity(seed, rounds=rng.choice((2, 3, 5)))
     names = [f"hospital-{number}" for number in range(1, keys["hospitals"] + 1)]
-    asked = {"hospital": rng.choice(names), "from_round": rng.randint(1, keys["rounds"])}
+    request = {"hospital": rng.choice(names), "from_round": rng.randint(1, keys["rounds"])}
     kind = rng.choice(("leave", "rotate", "none"))
     attacks = {each["attack"] for each in OF_SEVERAL}
     faults = [
@@ -107,7 +107,7 @@ def hidden_adversity(seed: int) -> dict[str, Any]:
         "proof": {"norm_bound": 1.0},
         "protection": {"aggregation": "masking", "rekey_every": rng.choice((1, 2, 10)), **trust},
         "faults": faults,
-        "notices": [] if kind == "none" else [{"kind": kind, **asked}],
+        "notices": [] if kind == "none" else [{"kind": kind, **request}],
         "time_limit": "1 min",
     }
 
@@ -117,7 +117,7 @@ def is_twin(fault: Fault) -> bool:
 
 
 def lies(rng: Random, liar: str, names: Sequence[str], rounds: int) -> list[Fault]:
-    """One or two ways in which a hospital lies."""
+    """Draw one or two Byzantine faults for a hospital."""
     victim = rng.choice([name for name in names if name != liar])
     known: tuple[Fault, ...] = (
         {"kind": "twin"},
@@ -133,14 +133,14 @@ def lies(rng: Random, liar: str, names: Sequence[str], rounds: int) -> list[Faul
 def poison(
     rng: Random, hospital: str, rounds: int, attacks: Sequence[Fault], *, forges: bool
 ) -> Fault:
-    """A hospital poisons from some round on."""
+    """Draw a poisoning attack that starts in a random round."""
     start = rng.randint(1, rounds)
     attack = rng.choice(attacks) | ({"forges": True} if forges else {})
     return {"kind": "poison", "hospital": hospital, "from_round": start} | attack
 
 
 def mishaps(rng: Random, hospital: str, rounds: int, attacks: Sequence[Fault]) -> list[Fault]:
-    """What may happen to who does not lie: mostly nothing."""
+    """Draw at most one crash, silence, delay or poisoning for a hospital; usually none."""
     at_ms = rng.randint(0, 2000)
     known: tuple[Fault, ...] = (
         {"kind": "crash", "hospital": hospital, "at": f"{at_ms} ms"},
@@ -158,7 +158,7 @@ def mishaps(rng: Random, hospital: str, rounds: int, attacks: Sequence[Fault]) -
 
 
 def cuts(rng: Random, instances: Sequence[str]) -> list[Fault]:
-    """Now and then a partition that heals or does not, or a firewall."""
+    """Occasionally draw a partition, which may or may not heal, or a firewall."""
     side = rng.sample(list(instances), rng.randint(1, len(instances) - 1))
     rest = [each for each in instances if each not in side]
     drop = rng.random() < 0.5

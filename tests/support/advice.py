@@ -1,4 +1,4 @@
-"""Reads the lines that a message suggests, as overrides."""
+"""Extracts the settings that a message suggests, in the form that ``--set`` takes."""
 
 import json
 import re

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from tclearn.ledger.audit import Finding
 
 Cell = tuple[str, ...]
-"""Findings as ``level code height [node]``; the node is h1 where none is named."""
+"""Audit findings as ``level code height [node]``; the node is omitted if it is h1."""
 
 
 def shown(findings: Sequence[Finding]) -> Cell:

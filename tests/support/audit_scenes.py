@@ -26,7 +26,7 @@ def list_blamed(report):
 
 
 def mentions(sentences, words):
-    """Gaps and limits have no codes, so a few words stand for each."""
+    """Whether any message contains `words`; an audit's gaps and limits have no codes."""
     return any(words in sentence for sentence in sentences)
 
 
@@ -50,7 +50,7 @@ def with_false_signature(blocks, height, part="verdicts"):
 
 
 def with_another_seal(forge, blocks, height=1):
-    """The same valid chain in another log: one seal has a further vote."""
+    """The same valid chain, but with one more vote in one block, so that its log differs."""
     block = blocks[height]
     votes = forge.seal(block.core, accepting=(), voters=forge.nodes).seal.votes
     return [*blocks[:height], resealed(block, votes=votes), *blocks[height + 1 :]]

@@ -1,4 +1,4 @@
-"""The circumstances of an auditor: another account, and a machine without the run's GPU."""
+"""Imitates an auditor's situation: another user account, or a machine without the run's GPU."""
 
 import errno
 import io
@@ -33,7 +33,7 @@ def list_private(run):
 
 @contextmanager
 def denied(paths):
-    """Refuse to open some paths, and to look below them. Modes would not stop root."""
+    """Deny access to these paths and all below them. File modes would not stop root."""
     closed = set(paths)
 
     def guard(function, *, opens):

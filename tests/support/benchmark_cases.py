@@ -24,7 +24,7 @@ model: {kind: logistic}
 protocol: {name: majority}
 training: {scheme: fedavg, epochs: 1}
 """
-"""Each case finds this as `tiny.yaml`."""
+"""The scenario that every case can read as `tiny.yaml`."""
 _XRAYS = "DATA/medmnist/pneumoniamnist_28_rebuilt.npz"
 _ONE_ROUND = "--seeds 1 --set rounds=1"
 _SMALL_MLP = "--set rounds=2 --set model.hidden=[8]"

@@ -35,7 +35,7 @@ from tests.support.memoising import memoise
 # Equivocation has the most ways to end, so it comes several times.
 DRAWN = (*KINDS, "reject", "verdicts", "equivocate", "equivocate", "equivocate")
 BY_CHANCE = ("mutate", "delay")
-"""The faults under which luck may still bring a block, so that a run may use all its time."""
+"""The faults under which a block may still be decided, so that a run may reach its time limit."""
 FEDAVG = {"training": {"scheme": "fedavg", "epochs": 1, "baselines": "none"}}
 PROVEN = FEDAVG | {"proof": {"norm_bound": 1}, "rounds": 1}
 MASKED = PROVEN | {"protection": {"aggregation": "masking"}}
@@ -85,8 +85,8 @@ def draw_case(seed):
     """The keys of a scenario, and its honest hospitals. The kinds of fault take turns."""
     rng = Random(seed)
     kind = DRAWN[seed % len(DRAWN)]
-    is_dear = kind == "delay" or "proof" in NEEDS.get(kind, {})
-    size = 4 if is_dear else rng.choice([4, 4, 5, 5, 6, 7])
+    is_expensive = kind == "delay" or "proof" in NEEDS.get(kind, {})
+    size = 4 if is_expensive else rng.choice([4, 4, 5, 5, 6, 7])
     names = [f"hospital-{number + 1}" for number in range(size)]
     faulty = sorted(rng.sample(names, rng.randint(-(-size // 3), size - 1)))
     honest = [name for name in names if name not in faulty]
@@ -172,12 +172,15 @@ def _check_advice(result, keys, folder):
             continue  # it is no remedy
         cured = run(load_keys(keys, folder, settings), folder / f"cured-{number}")
         named = {setting.partition("=")[0] for setting in settings}
-        again = {
+        advised_again = {
             setting.partition("=")[0]
             for step in advise(cured, origins)
             for setting in step.settings
         }
-        if named & again or not result.facts.unexpected.keys() - cured.facts.unexpected.keys():
+        if (
+            named & advised_again
+            or not result.facts.unexpected.keys() - cured.facts.unexpected.keys()
+        ):
             yield f"the advice {settings} does not help"
 
 

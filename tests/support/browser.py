@@ -1,4 +1,4 @@
-"""A real Chromium without a screen, and what a page did in it that it should not have."""
+"""Opens HTML reports in headless Chromium, and records their errors and network requests."""
 
 import shutil
 from collections.abc import Iterator
@@ -43,19 +43,19 @@ class Opened:
 
     page: Page
     troubles: list[str] = field(default_factory=list)
-    """Errors that it logged or threw, and requests beyond the file itself."""
+    """The errors that the page logged or threw, and its requests for anything but its own file."""
 
 
 @contextmanager
 def chromium() -> Iterator[Browser]:
     """Start Chromium; skip where there is none."""
-    found = shutil.which("chromium") or shutil.which("chromium-browser")
-    if found is None:
+    executable = shutil.which("chromium") or shutil.which("chromium-browser")
+    if executable is None:
         pytest.skip("there is no chromium on this machine")
     expect.set_options(timeout=_TIME_LIMIT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=found, args=list(LAUNCH), timeout=_TIME_LIMIT_MS
+            executable_path=executable, args=list(LAUNCH), timeout=_TIME_LIMIT_MS
         )
         browser.new_context().set_default_timeout(_TIME_LIMIT_MS)
         _idle_tabs[browser] = []
@@ -84,25 +84,25 @@ def opened(
     page = _take_tab(browser, file)
     page.set_viewport_size(viewport)
     page.emulate_media(color_scheme=color_scheme)
-    found = Opened(page)
+    tab = Opened(page)
 
     def note_error(error: Error) -> None:
-        found.troubles.append(f"page error: {error}")
+        tab.troubles.append(f"page error: {error}")
 
     def note_message(message: ConsoleMessage) -> None:
         if message.type == "error":
-            found.troubles.append(f"error: {message.text}")
+            tab.troubles.append(f"error: {message.text}")
 
     def note_request(request: Request) -> None:
         if request.url != file.as_uri():
-            found.troubles.append(f"request: {request.url}")
+            tab.troubles.append(f"request: {request.url}")
 
     page.on("pageerror", note_error)
     page.on("console", note_message)
     page.on("request", note_request)
     page.goto(file.as_uri())
-    yield found
-    if found.troubles:  # more may follow, which the next test must not get
+    yield tab
+    if tab.troubles:  # more may follow, which the next test must not get
         page.close()
         return
     page.remove_listener("pageerror", note_error)

@@ -24,7 +24,7 @@ DASK_WARNINGS = pytest.mark.filterwarnings(
 def started(
     *words: str, until: str, **variables: str
 ) -> Iterator[tuple[subprocess.Popen[str], str]]:
-    """Start a program of Dask; the line in which it says where it is."""
+    """Start a Dask program; yield its process and its first log line containing `until`."""
     process = subprocess.Popen(
         [sys.executable, "-m", *words],
         env=environment(
@@ -39,7 +39,7 @@ def started(
     reader: threading.Thread | None = None
     try:
         line = next(line for line in process.stderr if until in line)
-        # What it says afterwards is read, so that it never waits.
+        # Drain its later output, so that it never blocks on a full pipe.
         reader = threading.Thread(target=process.stderr.read, daemon=True)
         reader.start()
         yield process, line

@@ -25,7 +25,7 @@ network: {latency: {distribution: uniform, low: 10 ms, high: 30 ms}}
 def run(
     folder: Path, text: str = "", stopped: Callable[[], int | None] = lambda: None
 ) -> tuple[Outcome, AuditReport]:
-    """Run the quick scenario with more sections, and audit what it left."""
+    """Run the `QUICK` scenario extended by `text`, and audit the result."""
     scenario = parse(QUICK + text, "quick.yaml")
     directory = RunDirectory(folder / "run")
     directory.create("", {"replicas": None})

@@ -1,4 +1,4 @@
-"""Measures the CPU time of each test, and lets the workers start with the dearest files.
+"""Measures the CPU time of each test, and lets the workers start with the slowest files.
 
 `make costs` writes the time of each test to `build/test-costs.csv`, and renews `tests/costs.csv`.
 A test pays for the processes that it starts, and for each shared fixture that it is first to need.
@@ -15,7 +15,7 @@ import pytest
 BY_FILE = Path("tests", "costs.csv")
 BY_TEST = Path("build", "test-costs.csv")
 LISTED_MIN_S = 2
-"""Cheaper files are not listed, and run last."""
+"""Files that take less CPU time than this are not listed, and run last."""
 
 
 def pytest_addoption(parser):

@@ -54,7 +54,7 @@ def allowed_pairs() -> list[tuple[str, str]]:
 
 
 def complete_plainly(*names: str) -> dict[str, str]:
-    """Add the first setting that fits of every other choice."""
+    """Complete these settings with the first compatible setting of every other choice."""
     chosen = by_choice(names)
     for choice, settings in CHOICES.items():
         if choice not in chosen:
@@ -66,14 +66,14 @@ def complete_plainly(*names: str) -> dict[str, str]:
 @cache
 def covering_set() -> tuple[tuple[str, ...], ...]:
     """The settings of each scenario, in the order of `CHOICES`."""
-    rng, missing, found = random.Random(0), set(allowed_pairs()), []
+    rng, missing, scenarios = random.Random(0), set(allowed_pairs()), []
     while missing:
         starts = rng.choices(sorted(missing), k=_TRIES)
         candidates = [_complete_greedily(start, missing, rng) for start in starts]
         best = max(candidates, key=lambda names: len(missing.intersection(combinations(names, 2))))
         missing.difference_update(combinations(best, 2))
-        found.append(best)
-    return tuple(found)
+        scenarios.append(best)
+    return tuple(scenarios)
 
 
 def _complete_greedily(start, missing, rng):

@@ -11,11 +11,11 @@ from tclearn.simulation.coalition.keys import witness_key
 from tests.corpus.attacks import write_segment
 
 HEIGHT = 3
-"""The block that most of them touch."""
+"""The height of the block that most of these functions damage."""
 VICTIM = "hospital-3"
-"""Whose verdict is forged."""
+"""The hospital whose verdict is forged."""
 FORGED_PPM = 123_000
-"""The forged score on L."""
+"""The forged local validation score."""
 
 
 def _rewrite(replica, height, change):
@@ -38,7 +38,7 @@ def forge_verdict(replica):
 
 
 def drop_verdict(replica):
-    """A quorum remains, and every signature verifies; only a checkpoint shows the loss."""
+    """Remove one verdict. All signatures still verify, so only a checkpoint shows the loss."""
 
     def change(block):
         verdicts = tuple(each for each in block.seal.verdicts if each.node != VICTIM)

@@ -1,4 +1,4 @@
-"""Small whole runs in this process, for tests of the engine: what was done, said and kept."""
+"""Small full runs in this process, for tests that inspect the trace, blocks and outcome."""
 
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -44,37 +44,37 @@ network: {latency: {distribution: uniform, low: 10 ms, high: 30 ms}}
 """Four hospitals, two rounds: about half a second of simulated time."""
 
 MADE_BY = Provenance({"test": "1"}, sha256(b"sources"))
-"""What ran these: always the same, so that a commit changes neither digests nor lots."""
+"""A fixed provenance, so that editing the sources changes neither digests nor leaders."""
 
 PROTOCOLS = ("scp", "majority", "pbft")
-"""Those in which no single hospital decides."""
+"""The protocols in which no single hospital decides."""
 
 
 @dataclass(frozen=True)
 class Run:
-    """A run that is over."""
+    """A finished run."""
 
     folder: Path
-    """Its directory."""
+    """The run directory."""
     coalition: Coalition
-    """Who took part."""
+    """The hospitals, with their keys and data."""
     outcome: Outcome
-    """What came out."""
+    """The result of the simulation."""
 
     @cached_property
     def report(self) -> AuditReport:
-        """What the audit says of it."""
+        """The audit report of the run."""
         return audit_run(self.folder)
 
     @cached_property
     def trace(self) -> list[dict[str, Any]]:
-        """Its trace, line by line."""
+        """The parsed lines of the run's trace."""
         lines = (self.folder / "trace.jsonl").read_text("utf-8").splitlines()
         return [json.loads(line) for line in lines]
 
     @property
     def types(self) -> list[str]:
-        """What each height holds."""
+        """The record type of the block at each height."""
         return [row.type.value for row in self.outcome.rounds]
 
     @property
@@ -96,7 +96,7 @@ class Run:
 
 
 Change = Callable[[Host, str, Any], Sequence[Any]]
-"""What a host gets in the place of a message: host, sender, message."""
+"""Maps a host, a sender and a message to the messages that the host gets instead."""
 
 
 def run(
@@ -111,12 +111,12 @@ def run(
     """Run the small scenario.
 
     Args:
-        folder: Where its directory is made.
-        text: More of the scenario, as YAML; a key that stands here replaces the small one's.
-        change: What is made of each message on its arrival.
-        made_by: What runs it, as the genesis says; None for what does.
-        follower: Looks on.
-        changes: More of it, as values.
+        folder: The parent of the run directory.
+        text: Scenario keys as YAML, which replace those of `SMALL`.
+        change: Replaces each message on its arrival.
+        made_by: The provenance to record in the genesis; None for the real one.
+        follower: Observes the steps, trace lines and messages.
+        changes: Scenario keys as Python values.
     """
     yaml = YAML(typ="safe")
     more: Mapping[str, Any] = yaml.load(text) or {}
@@ -132,7 +132,7 @@ def run(
 
 
 def status_of(outcome: Outcome) -> int:
-    """The exit status of the command that ran it."""
+    """The exit status that ``tclearn run`` would give for this outcome."""
     facts = summarise_outcome(Summary(status="running"), outcome)
     return exit_status(RunResult(Path(), {}, facts, stopped_by=outcome.stopped_by))
 
@@ -148,17 +148,17 @@ def _interpose(patch: pytest.MonkeyPatch, change: Change) -> None:
 
 
 def spoken(patch: pytest.MonkeyPatch) -> list[tuple[NodeId, Statement]]:
-    """Everything that is signed as the protocol asks from now on, lies apart."""
-    said: list[tuple[NodeId, Statement]] = []
+    """Return a list that collects every statement signed from now on, except lies."""
+    statements: list[tuple[NodeId, Statement]] = []
     original = Signer.sign
 
     def sign(signer: Signer, statement: Statement) -> Any:
         signed = original(signer, statement)
-        said.append((signed.node, statement))
+        statements.append((signed.node, statement))
         return signed
 
     patch.setattr(Signer, "sign", sign)
-    return said
+    return statements
 
 
 def faults(*each: Mapping[str, Any] | str) -> list[Any]:
@@ -175,11 +175,11 @@ def crash_after(
     A fault of the scenario would do so at a time, and change the genesis, and so the time it takes.
 
     Args:
-        patch: Undoes it.
+        patch: The monkeypatch that installs the hooks, and later removes them.
         hospital: The instance.
         event: The kind of line in the trace.
         back_us: How long it is down.
-        number: After how many of these.
+        number: How many such events pass before the one that triggers the crash.
 
     Returns:
         The times of the crash, as they happen.
@@ -212,13 +212,13 @@ def crash_after(
 
 
 def crash(hospital: str, at_us: int, recover_us: int | None = None) -> dict[str, Any]:
-    """A hospital stops, and perhaps runs again."""
+    """A `crash` fault, with a recovery if `recover_us` is given."""
     recover = "never" if recover_us is None else f"{recover_us} us"
     return {"kind": "crash", "hospital": hospital, "at": f"{at_us} us", "recover": recover}
 
 
 def check_harmless(found: Run) -> None:
-    """Check that honest hospitals reached the end alike, and that nothing is held against any."""
+    """Check that every invariant held, and that nobody was accused or has an audit finding."""
     assert set((found.verdicts | {"learning": "held"}).values()) == {"held"}, found.verdicts
     assert not found.outcome.accused
     assert found.report.judgement in (Judgement.VALID, Judgement.INCOMPLETE)

@@ -21,7 +21,7 @@ from tclearn.simulation.engine.nodes import agreement
 
 
 def attacked(testbed, faulty, runs, seed=42):
-    """The run of the first violation, if there is one; and the coverage."""
+    """Run a guided search; return its first violating run, or None, and its coverage."""
     search = GuidedSearch(testbed, faulty, seed)
     found = next((each for each in islice(search.runs(), runs) if each.violation), None)
     return found and execute(testbed, found.schedule), search.coverage

@@ -1,4 +1,4 @@
-"""Random small networks, odd ones among them, and what brute force says of them."""
+"""Random small networks, including degenerate ones, and their brute-force analysis."""
 
 import random
 from collections.abc import Iterable
@@ -14,7 +14,7 @@ NODE_COUNT_MAX = 6
 
 
 def network(seed: int) -> dict[NodeId, QuorumSet | None]:
-    """Nested, with validators that stand twice, strangers, null sets, thresholds out of range."""
+    """Draw nested quorum sets, with duplicate or unknown validators and invalid thresholds."""
     rng = random.Random(seed)
     nodes = [NodeId(f"n{number}") for number in range(rng.randint(1, NODE_COUNT_MAX))]
     known = nodes + ([NodeId("stranger")] if rng.random() < 0.3 else [])
@@ -54,7 +54,7 @@ class Truth:
 
 
 def truth(network_: dict[NodeId, QuorumSet | None]) -> Truth:
-    """Try every subset."""
+    """Analyse a network by trying every subset of its nodes."""
     every = subsets(network_)
     quorums = quorums_despite(network_, frozenset())
     blocking = [each for each in every if all(each & quorum for quorum in quorums)]
@@ -72,14 +72,14 @@ def truth(network_: dict[NodeId, QuorumSet | None]) -> Truth:
 
 
 def splits(network_: dict[NodeId, QuorumSet | None], liars: frozenset[NodeId]) -> bool:
-    """Whether two disjoint quorums are left when these are deleted."""
+    """Whether two disjoint quorums remain when `liars` are deleted."""
     return any(not a & b for a, b in combinations(quorums_despite(network_, liars), 2))
 
 
 def quorums_despite(
     network_: dict[NodeId, QuorumSet | None], liars: frozenset[NodeId]
 ) -> list[frozenset[NodeId]]:
-    """The quorums of the others when liars satisfy everybody who asks."""
+    """The quorums of the other nodes, if `liars` count towards every threshold."""
     return [
         each
         for each in subsets(node for node in network_ if node not in liars)
@@ -96,14 +96,14 @@ def _satisfied(quorum_set: QuorumSet | None, members: frozenset[NodeId]) -> bool
 
 
 def subsets(nodes: Iterable[NodeId]) -> list[frozenset[NodeId]]:
-    """All of them, by size."""
+    """All subsets of the nodes, in order of size."""
     everybody = tuple(nodes)
     sizes = range(len(everybody) + 1)
     return [frozenset(each) for size in sizes for each in combinations(everybody, size)]
 
 
 def minimal(sets: Iterable[frozenset[NodeId]]) -> frozenset[frozenset[NodeId]]:
-    """Those that contain no other one."""
+    """The sets that contain no other one of `sets`."""
     known = list(sets)
     return frozenset(each for each in known if not any(other < each for other in known))
 

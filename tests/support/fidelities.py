@@ -1,4 +1,4 @@
-"""Compares the forks and halts of a study at the fidelities `protocol` and `full`, beyond a third.
+"""Compares forks and halts at `protocol` and `full` fidelity, with over a third faulty.
 
 `python -m tests.support.fidelities RUNS [KIND ...]` prints the counts of every cell.
 """

@@ -23,7 +23,7 @@ from tests.support.engine import MADE_BY
 
 @contextmanager
 def hashing_named_models(digest_of):
-    """Collect the real digest of each model that learning alone names by its slot."""
+    """Collect the real digests of the models, which a learning-only run names by slot."""
     vouch = TrainingPlan.vouch
     digests = {}
 
@@ -37,7 +37,7 @@ def hashing_named_models(digest_of):
 
 
 def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
-    """What a run decides, slot by slot, and its outcome."""
+    """Return each slot's decision and the outcome, of a full (`whole`) or learning-only run."""
     decided: list[Any] = []
     appended = Recorder.appended
 
@@ -61,10 +61,10 @@ def check_equal(scenario: Scenario) -> None:
     alone, of_alone = played(scenario, whole=False)
     together, of_whole = played(scenario, whole=True)
     assert alone == together, resolved_yaml(scenario)
-    said, heard = (
+    verdicts_alone, verdicts_whole = (
         {(row.slot, row.instance): (row.accept, row.reason, row.local_score) for row in each}
         for each in (of_alone.verdicts, of_whole.verdicts)
     )
-    assert said == heard
+    assert verdicts_alone == verdicts_whole
     assert of_alone.on_test == of_whole.on_test
     assert of_alone.quarantined_honest == of_whole.quarantined_honest

@@ -1,7 +1,7 @@
-"""Makes small ledgers with real signatures, sound ones and, on request, broken ones.
+"""Builds small ledgers with real signatures: valid ones and, on request, broken ones.
 
-Knows the ledger and the consensus statements, and neither torch nor the simulator: what it makes is
-judged by the audit alone.
+It uses only the ledger and the consensus statements, and neither torch nor the simulator, so that
+its ledgers test the audit alone.
 """
 
 import json
@@ -93,7 +93,7 @@ SECOND_US = 1_000_000
 LAUNCH = Launch(sha256(b"nonce"), sha256(b"sources"), {"forge": "1"})
 
 Ballots = Callable[[NodeId, int, Digest], Statement]
-"""What a node says to decide a value in a slot."""
+"""Gives the statement with which a node votes to decide a value in a slot."""
 
 
 def model_bytes(number: int) -> bytes:
@@ -107,7 +107,7 @@ def model_file(content: bytes) -> ModelFile:
 
 
 def small_rule(members: int = 4) -> NormRule:
-    """Eight integers of norm 16 at most."""
+    """A norm rule for updates of eight integers with a norm of at most 16."""
     return NormRule(8, 16, "forge", members)
 
 
@@ -134,12 +134,12 @@ def proven(rule: NormRule, context: Context) -> tuple[bytes, Opening]:
 
 
 def sum_of(openings: Sequence[Opening]) -> bytes:
-    """The total file of some openings."""
+    """The encoded sum of the payloads of some commitment openings."""
     return encode_payload(np.sum([each.payload for each in openings], axis=0, dtype=np.int64))
 
 
 def in_format(core: Core, wanted: Format) -> Core:
-    """A core as a ledger of another format has it, read back from its bytes."""
+    """Convert a block core to another ledger format, by encoding and decoding it."""
     if wanted is CURRENT:
         return core
     payload: Any = decode(
@@ -189,9 +189,9 @@ class Forge:
     witness_keys: dict[NodeId, PrivateKey] = field(default_factory=dict)
     quorum_sets: dict[NodeId, QuorumSet] = field(default_factory=dict)
     brought: dict[NodeId, PrivateKey] = field(default_factory=dict)
-    """Voting keys that no member has yet."""
+    """The new voting keys of nodes that are about to join or to change their key."""
     founded: Core | None = None
-    """The core of the genesis, once the members are others."""
+    """A fixed genesis core, which overrides the one derived from the current members."""
     exhibits: list[bytes] = field(default_factory=list)
     """Files of evidence of the blocks made so far."""
     proofs: list[bytes] = field(default_factory=list)
@@ -211,20 +211,20 @@ class Forge:
         self.quorum_sets = dict.fromkeys(self.nodes, self.quorum_set(self.nodes))
 
     def member(self, node: NodeId, number: int = 1) -> Member:
-        """Keys that a node brings: those that a founder has have number 0."""
-        said: list[Value] = [self.label, node, number] if number else [self.label, node]
-        key = private_key(self.algorithm, digest("test/key", said))
+        """Make a node's keys for a join or a key change; `number` 0 gives a founder's keys."""
+        key_fields: list[Value] = [self.label, node, number] if number else [self.label, node]
+        key = private_key(self.algorithm, digest("test/key", key_fields))
         witness = private_key(WITNESS_ALGORITHM, digest("test/witness", [self.label, node]))
         self.brought[node] = key
         return Member(node, key.public_key, witness.public_key)
 
     def follow(self, state: ChainState) -> None:
-        """Sign from now on as those who decide the next slot."""
+        """From now on, sign as the members who decide the slot after `state`."""
         self.founded = self.founding
         members = state.members
         self.nodes = tuple(members.nodes)
         self.quorum_sets = dict(members.quorum_sets)
-        self.keys = self.keys | {  # of a copy: the other forge keeps its own
+        self.keys = self.keys | {  # a new dict, which copies of this forge don't share
             node: key
             for node, key in self.brought.items()
             if key.public_key == members.nodes.get(node)
@@ -232,7 +232,7 @@ class Forge:
 
     @property
     def voters(self) -> tuple[NodeId, ...]:
-        """As many nodes as the quorum set of the first asks for."""
+        """The first nodes, as many as the first node's quorum threshold requires."""
         return self.nodes[: self.quorum_sets[self.nodes[0]].threshold]
 
     @property
@@ -271,7 +271,7 @@ class Forge:
         return in_format(founding_core(genesis), self.format)
 
     def launch_id(self, chain_id: Digest | None = None) -> Digest:
-        """What its signatures cover on a chain, by default its own."""
+        """The launch id that signatures on a chain cover; by default on this forge's chain."""
         launch = self.launch if self.format.has_launch else None
         return derive_launch_id(chain_id or core_hash(self.founding), launch)
 
@@ -306,8 +306,8 @@ class Forge:
     ) -> ModelCandidate:
         entry = UpdateEntry(author or state.leader, sha256(b"update" + content), 90)
         base = state.model.tensors
-        found = ModelCandidate(model_file(content), base, "sequential", 900_000, (entry,))
-        return self.proven(state, found)
+        candidate = ModelCandidate(model_file(content), base, "sequential", 900_000, (entry,))
+        return self.proven(state, candidate)
 
     def proven(self, state: ChainState, candidate: ModelCandidate) -> ModelCandidate:
         """A candidate of the next slot with proofs of its updates and the total, if it needs any.
@@ -327,7 +327,7 @@ class Forge:
 
     @staticmethod
     def of_commitment(rule: NormRule, entry: UpdateEntry, slot: int) -> UpdateEntry:
-        """The row of an update whose author signed the commitment that it proves the norm of."""
+        """The update entry, changed so that it names its author's commitment."""
         return replace(entry, update=sha256(committed(rule, entry.author, slot).commitment))
 
     def keep(self, file: bytes) -> Digest:
@@ -351,7 +351,7 @@ class Forge:
         return self.seal(self.core(state, RecordType.END, end), accepting=self.voters)
 
     def notice(self, state: ChainState, notice: Candidate) -> Block:
-        """A notice that is accepted; of evidence see `evidence`."""
+        """A block that accepts a governance request. For evidence, use `evidence`."""
         core = self.core(state, record_type_of(notice), notice)
         return self.seal(core, accepting=self.voters)
 
@@ -369,15 +369,15 @@ class Forge:
         voters: Sequence[NodeId] | None = None,
         saying: Ballots | None = None,
     ) -> Block:
-        """Sign a core: the voters judge as told and vote for it, in the protocol's words."""
+        """Sign a core: the voters give the requested verdicts, and vote in the forge's protocol."""
         voting = self.voters if voters is None else tuple(voters)
-        found = core.body
-        assert not isinstance(found, Genesis)
-        judged = NO_CANDIDATE if found is None else candidate_digest(found)
+        body = core.body
+        assert not isinstance(body, Genesis)
+        judged = NO_CANDIDATE if body is None else candidate_digest(body)
         proposal: ProposalSeal | None = None
         if core.proposer is not None:
-            assert found is not None
-            kind = record_type_of(found)
+            assert body is not None
+            kind = record_type_of(body)
             accepted, rejected = (
                 core_hash(in_format(replace(core, type=each, format=CURRENT), self.format))
                 for each in (kind, RecordType.REJECTED)
@@ -385,12 +385,12 @@ class Forge:
             values = accepted, rejected
             statement = Proposal(core.slot, judged, *values)
             proposal = ProposalSeal(*values, self.sign(core.proposer, statement, core.chain))
-        new = isinstance(found, MembershipNotice) and found.action in SIGNED_WITH_NEW_KEY
+        new = isinstance(body, MembershipNotice) and body.action in SIGNED_WITH_NEW_KEY
         known = self.brought if new else self.keys
         attested = tuple(
             NodeSeal(each.node, sign_value(known[each.node], each.label, each.fields))
             for each in required_attestations(
-                found, self.launch_id(core.chain), core.slot, core.prev, self.format
+                body, self.launch_id(core.chain), core.slot, core.prev, self.format
             )
             if each.node in known
         )
@@ -401,11 +401,11 @@ class Forge:
         say = saying or self.ballot
         votes = tuple(self.vote(node, say(node, core.slot, value), core.chain) for node in voting)
         # Where nobody made a file, an evidence notice names one that is nowhere.
-        exhibit = sha256(b"no file") if isinstance(found, EvidenceNotice) else None
+        exhibit = sha256(b"no file") if isinstance(body, EvidenceNotice) else None
         return Block(core, Seal(proposal, attested, verdicts, votes, exhibit))
 
     def ballot(self, node: NodeId, slot: int, value: Digest) -> Statement:
-        """A deciding statement of the protocol; of SCP the first node is further than the rest."""
+        """The protocol's deciding statement. In SCP, the first node is ahead of the others."""
         quorum_set = quorum_set_digest(self.quorum_sets[node])
         match self.protocol:
             case "scp" if node == self.nodes[0]:
@@ -418,7 +418,7 @@ class Forge:
                 return Vote(slot, value)
 
     def vote(self, node: NodeId, statement: Statement, chain_id: Digest) -> VoteSeal:
-        """A statement that decides, signed, as it stands in a seal."""
+        """Sign a deciding statement, in the form in which a block stores it."""
         seal = vote_seal(Signed(statement, node, self.sign(node, statement, chain_id)))
         assert seal is not None
         return seal
@@ -426,9 +426,9 @@ class Forge:
     def verdict(self, core: Core, node: NodeId, judged: Digest, *, accept: bool) -> VerdictSeal:
         scores = (("global", 900_000), ("local", 880_000))
         # A rejection for a score would have to state a threshold above that score.
-        said = Verdict(core.slot, judged, accept, "ok" if accept else "backdoor", scores)
-        signature = self.sign(node, said, core.chain)
-        return VerdictSeal(node, judged, accept, said.reason, scores, signature)
+        statement = Verdict(core.slot, judged, accept, "ok" if accept else "backdoor", scores)
+        signature = self.sign(node, statement, core.chain)
+        return VerdictSeal(node, judged, accept, statement.reason, scores, signature)
 
     def sign(self, node: NodeId, statement: Statement, chain_id: Digest) -> bytes:
         quorum_set = quorum_set_digest(self.quorum_sets[node])
@@ -463,7 +463,7 @@ class Forge:
         return self.seal(core, accepting=voters, voters=voters, saying=saying)
 
     def fork(self, first: Sequence[NodeId], second: Sequence[NodeId]) -> ForkEvidence:
-        """Slot 1 decided twice, by these voters and those."""
+        """Evidence that slot 1 was decided twice, by the `first` and by the `second` voters."""
         return ForkEvidence(self.decided(1, first), self.decided(2, second))
 
     def write(self, run: Path, blocks: Sequence[Block], replicas: Sequence[str] = ("h1",)) -> Path:

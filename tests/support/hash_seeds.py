@@ -1,4 +1,4 @@
-"""What has to come out the same in every process, whatever order its sets have.
+"""Results that must be equal in every process, whatever its hash seed and order of sets.
 
     python -m tests.support.hash_seeds FOLDER
 
@@ -51,7 +51,7 @@ SHORT = {
     "crash-recover": ("--set", "rounds=4", *LOSSY, "--set", CRASHES),
     "pbft-view-change": ("--set", "rounds=2", *NO_BASELINES),
 }
-"""Each with a poisoner, contributions of all, twins that fork, crashes and loss, or views."""
+"""Short runs that cover a poisoner, FedAvg, a fork, crashes with loss, and view changes."""
 
 
 def scenarios() -> object:
@@ -69,7 +69,7 @@ def routes() -> object:
 
 
 def arrivals() -> object:
-    """Who hears what and when, on a ring that is cut."""
+    """The arrival time of each message on a partitioned ring network."""
     scenario = load("majority-twin", ["network.graph=ring"])
     clock = SimpyClock()
     network: RoutedNetwork[int] = RoutedNetwork(
@@ -97,15 +97,15 @@ def arrivals() -> object:
 
 
 def trials() -> object:
-    said = faults(
+    trial_faults = faults(
         {"kind": "twin", "hospital": "h02"},
         {"kind": "mutate", "hospital": "h03", "probability": 0.5},
         {"kind": "partition", "groups": [["h01", "h02"], ["h04", "h02/twin"]], "heal": "1 s"},
     )
     lossy = NetworkSection.model_validate({"loss": "20 %", "retransmit": "never"})
-    found = []
+    results = []
     for protocol in PROTOCOLS:
-        trial = Trial(coalition(5), protocol, lossy, said, 11, 2, MINUTE_US, mode="judged")
+        trial = Trial(coalition(5), protocol, lossy, trial_faults, 11, 2, MINUTE_US, mode="judged")
         lines, outcome = trace_lines(trial)
         findings = {str(which): finding.reason for which, finding in outcome.findings.items()}
         decided = {
@@ -113,8 +113,8 @@ def trials() -> object:
             for name, decisions in outcome.decisions.items()
         }
         seen = [outcome.event_count, outcome.size_bytes, sorted(outcome.culprits)]
-        found.append([lines, decided, findings, seen])
-    return found
+        results.append([lines, decided, findings, seen])
+    return results
 
 
 def exploration() -> object:
@@ -127,19 +127,22 @@ def exploration() -> object:
 
 
 def rows() -> object:
-    """Of a study: what one replication says, by both payloads."""
+    """The result rows of study replications, at `protocol` and at `full` fidelity."""
     lies = [
         {"kind": "equivocate", "hospital": "hospital-4"},
         {"kind": "poison", "hospital": "hospital-2", "attack": "gaussian"},
     ]
-    found: list[object] = []
+    result_rows: list[object] = []
     for name in ("majority", "pbft", "scp"):
-        said: dict[str, Any] = {"hospitals": 7, "rounds": 3, "protocol": {"name": name}}
-        scenario = Scenario.model_validate({"scenario": "s", "faults": lies, **said})
-        found.append(protocol_row(build_trial(scenario)))
-    said = {"hospitals": 4, "rounds": 2, "model": {"kind": "logistic"}}
-    said["training"] = {"scheme": "fedavg", "epochs": 1}
-    return [*found, full_row(Scenario.model_validate({"scenario": "s", "faults": lies, **said}))]
+        keys: dict[str, Any] = {"hospitals": 7, "rounds": 3, "protocol": {"name": name}}
+        scenario = Scenario.model_validate({"scenario": "s", "faults": lies, **keys})
+        result_rows.append(protocol_row(build_trial(scenario)))
+    keys = {"hospitals": 4, "rounds": 2, "model": {"kind": "logistic"}}
+    keys["training"] = {"scheme": "fedavg", "epochs": 1}
+    return [
+        *result_rows,
+        full_row(Scenario.model_validate({"scenario": "s", "faults": lies, **keys})),
+    ]
 
 
 def division() -> object:
@@ -155,20 +158,20 @@ def division() -> object:
 
 
 def weights() -> object:
-    """Of trained models."""
+    """The digests of two trained models."""
     pin()
     features = np.random.Generator(np.random.PCG64(1)).normal(size=(90, 30)).astype(np.float32)
     samples = Samples(features, (features[:, 0] > 0).astype(np.int64))
-    found = []
+    digests = []
     for spec in (ModelSpec("logistic", 30, 2), ModelSpec("mlp", 30, 2, (16,))):
         start = initial_weights(spec, 2**63 - 1)
         trained = train(spec, start, samples, TrainingSpec(20, 16, 0.1, 0.5), 2**63 - 1)
-        found.append(sha256(to_bytes(trained)).hex())
-    return found
+        digests.append(sha256(to_bytes(trained)).hex())
+    return digests
 
 
 def run(folder: Path, name: str, *words: str) -> dict[str, Any]:
-    """What a run says of itself."""
+    """Run a library scenario, and return its JSON output."""
     signer = {"TCLEARN_SIGNATURES": os.environ.get("TCLEARN_SIGNATURES", "auto")}
     given: list[str | Path] = ["run", name, *SHORT[name], *words, "--json", "--out", folder]
     done = tclearn(*given, cwd=folder.parent, variables=signer)
@@ -180,14 +183,14 @@ WORK: Mapping[str, Callable[[], object]] = {
     each.__name__: each
     for each in (scenarios, routes, arrivals, trials, exploration, rows, division, weights)
 }
-"""What is computed beside the runs, by name."""
+"""The computations to compare in addition to the runs, by name."""
 
 
 def main(folder: Path) -> None:
     """Compute everything, and print it."""
     runs = {name: run(folder / name, name) for name in SHORT}
-    said = {name: compute() for name, compute in WORK.items()}
-    sys.stdout.write(json.dumps({"runs": runs, **said}))
+    results = {name: compute() for name, compute in WORK.items()}
+    sys.stdout.write(json.dumps({"runs": runs, **results}))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Five members who hide their proven vectors in one slot, and ways to cheat in it."""
+"""Five members who mask their proven vectors in one slot, and ways to cheat at it."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
@@ -32,11 +32,11 @@ PARAMS: Params = THREE
 SUM_SEED = sha256(b"what follows from the collection")
 
 Distort = Callable[[Ints], Ints]
-"""What a cheat masks in the place of its payload."""
+"""Turns a payload into the one that an attacker masks instead."""
 
 
 def own_seed(name: str) -> bytes:
-    """The own seed of a member."""
+    """The seed of a member's self-mask."""
     return sha256(f"own/{name}".encode())
 
 
@@ -52,7 +52,7 @@ def pair_seeds(name: str) -> dict[str, bytes]:
 
 @dataclass(frozen=True)
 class Handed:
-    """What one author handed in, with what a test wants to know."""
+    """One member's submission, together with its unmasked payload for tests to inspect."""
 
     payload: Ints
     commitment: bytes
@@ -62,14 +62,14 @@ class Handed:
 
 @cache
 def honest(name: str) -> Handed:
-    """What an honest member hands in."""
+    """The submission of an honest member."""
     return hand_in(name)
 
 
 def hand_in(
     name: str, distort: Distort = lambda payload: payload, also: Mask | None = None
 ) -> Handed:
-    """Hand in a proven vector under masks; a cheat masks something else, or with more."""
+    """Submit a proven, masked vector. An attacker may `distort` it, or add the mask `also`."""
     number = NAMES.index(name)
     mask = derive_mask(PARAMS, name, own_seed(name), pair_seeds(name))
     if also is not None:
@@ -99,7 +99,7 @@ def functionals(handed: Mapping[str, Handed]) -> dict[str, Functional]:
 
 
 def shown(handed: Mapping[str, Handed]) -> dict[str, RevealedValues]:
-    """What all authors show if each tells the truth of its masks."""
+    """The values that each member reveals in a dispute, if all are truthful."""
     found = functionals(handed)
     return {
         name: RevealedValues(
@@ -114,14 +114,14 @@ def shown(handed: Mapping[str, Handed]) -> dict[str, RevealedValues]:
 
 
 def total_of(handed: Mapping[str, Handed]) -> Words:
-    """The sum of what was handed in."""
+    """The sum of the masked payloads."""
     return add_words(each.masked.payload for each in handed.values())
 
 
 def says(
     said: RevealedValues, *, own: Mapping[str, Values] = {}, others: Mapping[str, Values] = {}
 ) -> RevealedValues:
-    """The same with other claims."""
+    """The revealed values with some claims replaced."""
     claims = said.claims
     return replace(said, claims=Claims({**claims.own, **own}, {**claims.others, **others}))
 
@@ -153,7 +153,7 @@ def longer(payload: Ints) -> Ints:
 
 
 def random_mask(seed: int) -> Mask:
-    """Words that belong to no pair."""
+    """A random mask that follows from no pair's seed."""
     rng = np.random.default_rng(seed)
     mask = honest(NAMES[0]).masked
     sizes = len(mask.payload), len(mask.response)

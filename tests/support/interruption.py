@@ -11,7 +11,7 @@ from tclearn.simulation.runs.writing.running import run
 
 
 class After:
-    """A signal that comes after some events."""
+    """Reports SIGTERM after a number of simulation events."""
 
     def __init__(self, events: int) -> None:
         self._left = events
@@ -30,7 +30,7 @@ def stopped_after(out: Path, scenario: Scenario, events: int) -> RunResult:
 
 
 class AtBarrier:
-    """Stops a run as soon as it has a barrier."""
+    """Stops a run as soon as it has written a barrier (a resume point)."""
 
     def __init__(self, out):
         self._file = out / "barrier.json"

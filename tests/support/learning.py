@@ -39,7 +39,7 @@ ADMISSION = Admission(times_median=3, class_loss=0.05)
 
 
 def honest() -> tuple[torch.Tensor, list[torch.Tensor]]:
-    """A base and what seven hospitals make of it."""
+    """Return a base model, and the honest updates of seven hospitals to it."""
     start = initial_weights(SPEC, 1)
     start = train(SPEC, start, COHORT.shares[0].train, TRAINING, 5)
     base = flatten(start)

@@ -43,7 +43,7 @@ SHORT_FORMS = {
 
 @dataclass(frozen=True, slots=True)
 class LibraryRun:
-    """What ``tclearn run NAME --out r --json`` has left."""
+    """The folder and output of ``tclearn run NAME --out r --json``."""
 
     path: Path
     """The folder ``r``. Its anchor lies beside it."""

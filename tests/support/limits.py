@@ -1,4 +1,4 @@
-"""What one hostile file may cost: a test that reads it ends at these limits, and fails."""
+"""Time and memory limits that fail a test if reading a hostile file exceeds them."""
 
 import signal
 import sys
@@ -8,11 +8,11 @@ from contextlib import contextmanager
 import pytest
 
 CPU_SECONDS_MAX = 30
-"""Of processor time."""
+"""The limit on processor time."""
 SECONDS_MAX = 300
-"""Of a clock on the wall, for what waits and does nothing."""
+"""The limit on wall-clock time, which catches code that blocks."""
 MEMORY_MAX = 2**30
-"""Bytes that this process may need more than ever before."""
+"""The limit on the growth of this process's peak memory, in bytes."""
 _RSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
 
 

@@ -61,7 +61,7 @@ def unsigned(case: Rewritten, notice: Notice) -> tuple[list[Block], ChainState]:
 
 
 def another_key(case: Rewritten) -> None:
-    """Somebody honest has lost its key, it says, and lies with the new one."""
+    """Forge a key replacement for an honest member, and frame it with the new key."""
     forge, victim = Forge(), case.honest[0]
     member = replace(forge.member(victim, 7), witness_key=start(case.blocks[0]).logs[victim])
     blocks, state = unsigned(case, membership(Action.REPLACE, victim, "", member))
@@ -88,7 +88,7 @@ def a_record_against_another(case: Rewritten) -> None:
 
 
 def another_coalition(case: Rewritten) -> None:
-    """In its own folder and in those of members that it has made up."""
+    """Write another coalition's ledger into the liar's folder and into invented replicas."""
     forge = Forge(count=7)
     names = sorted([*case.honest, *forge.nodes][: len(forge.nodes)])
     forge.keys = dict(zip(names, forge.keys.values(), strict=True))
@@ -98,8 +98,8 @@ def another_coalition(case: Rewritten) -> None:
     blocks = forge.blocks()
     for name in (case.liar, *(f"a{number}" for number in range(9))):
         case.write(blocks, name)
-    said = (Vote(1, sha256(each)) for each in (b"a", b"b"))
-    case.accuse(forge.equivocation(case.honest[0], *said))
+    votes = (Vote(1, sha256(each)) for each in (b"a", b"b"))
+    case.accuse(forge.equivocation(case.honest[0], *votes))
 
 
 def no_seals(case: Rewritten) -> None:
@@ -135,8 +135,8 @@ def junk_beside_it(case: Rewritten) -> None:
 
 
 def a_false_summary(case: Rewritten) -> None:
-    said = {"replicas": None, "accused": dict.fromkeys(case.honest, 1)}
-    (case.run / "run.json").write_text(json.dumps(said))
+    summary = {"replicas": None, "accused": dict.fromkeys(case.honest, 1)}
+    (case.run / "run.json").write_text(json.dumps(summary))
     case.write(case.blocks[:1])
 
 

@@ -3,7 +3,7 @@
 The chain, the admission of drafts and the verdicts on quarantines are the real ones; nothing is
 signed, sent or trained. One hospital beyond the founders may join. States are merged if they agree
 in who is a member, excluded, suspended and convicted, and in whether a key has changed. Any one
-hospital may be the faulty one, until a conviction shows which it is. With unlike quorum sets,
+hospital may be the faulty one, until a conviction shows which it is. With heterogeneous sets,
 members also change their trust, and all those outside any one quorum may be faulty.
 """
 
@@ -83,7 +83,7 @@ class MemberSearch:
         return [{node} for node in suspects if node not in sets or len(sets) > 3]
 
     def _declare(self, members):
-        """Unlike sets: the first three trust their majority, and the others only the third."""
+        """Heterogeneous sets: three trust their own majority, and the rest only the third."""
         if not self._has_unlike_sets:
             return None
         core = sorted(members)[:3]

@@ -68,12 +68,12 @@ def _fit_once(task, output_count, samples, folds, class_weights=None, *, is_port
 
 @lru_cache(_TEXTS_MAX)
 def _known_events(_text):
-    """The place of a text's events, which stays empty until it was parsed to its end."""
+    """The cache of a text's YAML events, which stays empty until the text is fully parsed."""
     return []
 
 
 class _YamlParsingOnce(YAML):
-    """Spares only the library's work: the program still builds each value from the events."""
+    """Caches only the YAML library's events; the program still builds each value from them."""
 
     def parse(self, stream):
         known = _known_events(stream) if len(stream) <= _TEXT_LENGTH_MAX else []
@@ -97,5 +97,5 @@ def memoise(patch: pytest.MonkeyPatch) -> None:
 
 
 def draw_anew(patch: pytest.MonkeyPatch) -> None:
-    """For a test that compares two drawings: Vega numbers its ids across all of them."""
+    """Stop caching charts, for tests that compare two: Vega numbers its ids globally."""
     patch.setattr(vl_convert, "vegalite_to_svg", _draw)

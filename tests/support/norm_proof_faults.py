@@ -15,7 +15,7 @@ def slack_for(params: Params, values: Ints) -> list[tuple[int, ...]]:
 
 
 def with_a_large_entry(mask: Ints) -> Ints:
-    """The largest that an honest response has is about five times the deviation."""
+    """Set one entry to 15 standard deviations; honest responses reach about five."""
     changed = mask.copy()
     changed[0, 0] = 15 * int(mask.std())
     return changed

@@ -1,7 +1,7 @@
-"""Vectors to prove, and provers that cheat: they know the protocol and skip whatever hinders them.
+"""Vectors to prove, and cheating provers that skip whichever checks would stop them.
 
-A cheat goes through the steps of the honest prover with what it wishes were true. Nothing of it is
-in the program: checks of the prover are taken out here, and a proof is assembled from what is left.
+A cheating prover runs the steps of the honest one on a false witness. None of this is in the
+program: the prover's checks are patched out here, and a proof is assembled from the results.
 """
 
 import math
@@ -44,19 +44,19 @@ TOYS = {"one block": ONE, "three blocks": THREE, "layers": LAYERED}
 
 
 def secret(seed: int = 0) -> bytes:
-    """Randomness for a prover; a test wants the same every time."""
+    """Reproducible randomness for a prover."""
     return seed.to_bytes(32, "little")
 
 
 def vector(params: Params, fraction: float = 0.97, seed: int = 0) -> Ints:
     """A Gaussian vector whose layers have about this fraction of their bounds as norms."""
     rng = np.random.default_rng(seed)
-    found = []
+    parts = []
     for layer in params.layers:
         part = rng.normal(size=layer.length)
         part *= fraction * layer.bound / np.linalg.norm(part)
-        found.append(np.trunc(part).astype(np.int64))
-    return np.concatenate(found)
+        parts.append(np.trunc(part).astype(np.int64))
+    return np.concatenate(parts)
 
 
 def of_norm2(params: Params, norm2: int, layer: int = 0) -> Ints:
@@ -96,7 +96,7 @@ def four_large_squares(total: int) -> tuple[int, ...]:
 
 @contextmanager
 def recklessness() -> Iterator[pytest.MonkeyPatch]:
-    """The prover shows everything at the first attempt, however long."""
+    """Disable the prover's rejection sampling and norm checks within this block."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(prover, "accept_response", lambda *_: True)
         patch.setattr(prover, "squared_norm", lambda _: 0)
@@ -106,31 +106,32 @@ def recklessness() -> Iterator[pytest.MonkeyPatch]:
 
 @dataclass(frozen=True)
 class Cheat:
-    """What a cheat does otherwise than an honest prover."""
+    """The ways in which a cheating prover deviates from an honest one."""
 
     slack: Sequence[Sequence[int]] | None = None
-    """In the place of the squares of the layers, then of the inequalities; by default zeros."""
+    """Replaces the slack squares of the layers, then of the inequalities; by default zeros."""
     hiding: Callable[[Ints], Ints] | None = None
-    """What becomes of the randomness of the commitment."""
+    """Changes the randomness of the commitment."""
     hiding_slack: Sequence[int] | None = None
-    """In the place of the squares that fill up its norm; zeros if it is too long for any."""
+    """Replaces the slack squares for the randomness's norm; by default true, or zeros if too
+    long."""
     projected: Callable[[Ints], Ints] | None = None
-    """What becomes of z_3."""
+    """Changes the projection z_3."""
     hide_constant: bool = False
     """Whether h is shown with constant coefficients of zero, whatever they are."""
     patch_garbage: bool = False
     """Whether D_1 is changed so that the linear relation holds again."""
     masked: Callable[[Ints], Ints] | None = None
-    """What becomes of y_s, which masks the last response."""
+    """Changes y_s, which masks the last response."""
     large: bool = False
     """Whether the witness is too large for single precision and has to be split."""
     randomness: bytes = field(default_factory=secret)
-    """As of an honest prover."""
+    """The prover's seed, as for an honest prover."""
 
 
 @dataclass(frozen=True)
 class Forgery:
-    """What a cheat comes up with."""
+    """The commitment and proof that a cheating prover produces."""
 
     commitment: Ints
     proof: Proof

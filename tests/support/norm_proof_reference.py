@@ -1,4 +1,4 @@
-"""A second verifier of norm proofs: integers of Python, SHAKE-256 and AES, nothing of ``crypto``.
+"""An independent verifier of norm proofs, using only Python integers, SHAKE-256 and AES.
 
 It follows the specification and docs/spec/norm-proof.md alone. It reads the bytes of a commitment
 and of a proof, multiplies ring elements as large integers (Kronecker substitution) and knows
@@ -31,12 +31,12 @@ Poly = list[int]
 
 
 class RejectedError(Exception):
-    """The proof does not hold; says at which check."""
+    """The proof is invalid. The message names the check that failed."""
 
 
 @dataclass(frozen=True)
 class Statement:
-    """What is to be shown, as plain values."""
+    """The statement to be proven, as plain values."""
 
     layers: Sequence[tuple[int, int]]
     blocks: int
@@ -54,7 +54,7 @@ class Equation:
     squares: Sequence[tuple[int, Sequence[int]]]
     right: int
     weight: int
-    """Which of the drawn mu it has."""
+    """The index of the random weight mu that this equation gets."""
     normal: list[list[Poly]] | None = None
 
 

@@ -1,4 +1,4 @@
-"""The verdict on a norm proof that the verifier and the plain second one agree on."""
+"""Checks a norm proof with both the program's verifier and the reference verifier."""
 
 from collections.abc import Sequence
 from dataclasses import asdict
@@ -46,6 +46,6 @@ def both_accept(
 
 
 def both_accept_forgery(params: Params, made: Forgery, within: Sequence[HalfSpace] = ()) -> bool:
-    """The same for what a cheat came up with."""
+    """Whether both verifiers accept a forged proof."""
     commitment, proof = encode_commitment(made.commitment), encode_proof(params, made.proof)
     return both_accept(params, commitment, proof, within=within)

@@ -1,4 +1,4 @@
-"""A pool of notices that answers as a test wants."""
+"""Lets a test choose the evidence that leaders propose."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -34,11 +34,11 @@ Matter = tuple[Candidate, bytes] | tuple[Candidate, bytes, tuple[NodeSeal, ...]]
 
 
 class Court:
-    """Makes evidence as whoever holds every key could: true and false."""
+    """Makes true and false evidence, using the keys of all hospitals."""
 
     def __init__(self, genesis: Block) -> None:
         self.genesis = genesis
-        self.keys = founded(parse(SMALL, "small.yaml")).keys  # of the seed alone
+        self.keys = founded(parse(SMALL, "small.yaml")).keys  # they depend only on the seed
         self.chain_id = core_hash(genesis.core)
         self.launch_id = launch_id(genesis)
         body = genesis.core.body
@@ -60,7 +60,7 @@ class Court:
         return Equivocation(self.chain_id, *both)
 
     def motion(self, evidence: Equivocation, *culprits: NodeId) -> Matter:
-        """A notice of it, whether it is so or not."""
+        """An evidence proposal against `culprits`, whether or not the evidence convicts them."""
         accused = culprits or (evidence.first.node,)
         subject = evidence_subject(evidence)
         notice = EvidenceNotice(Misconduct.EQUIVOCATION, accused, subject)
@@ -74,7 +74,7 @@ class Court:
 def pool_that_says(
     patch: pytest.MonkeyPatch, motions: Mapping[int, Callable[[Court], Matter]]
 ) -> None:
-    """Let whoever leads the slot after a height propose this in the place of what it would."""
+    """Make the leader after each height in `motions` propose that motion instead of its own."""
     original = EvidencePool.next_motion
 
     def next_motion(pool: EvidencePool, state: ChainState) -> Matter | None:

@@ -1,4 +1,4 @@
-"""Five members in the slot after a collection of hidden updates, on real records and proofs."""
+"""Five members about to unmask a sum of masked updates, with real records and proofs."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -40,14 +40,14 @@ from tests.support.forge import Forge, grow, small_rule, start, values_of
 
 COUNT, THRESHOLD = 5, 4
 SLOT = 2
-"""The slot of the collection: that of the keys is before it."""
+"""The slot that collects the masked updates; the key exchange is in the slot before."""
 RULE = small_rule(COUNT)
 MEMBERS = tuple(NodeId(f"h{number}") for number in range(1, COUNT + 1))
 
 
 @dataclass(frozen=True)
 class Founding:
-    """What stands before the first round."""
+    """The keys and the chain before the first round."""
 
     forge: Forge
     keys: Mapping[NodeId, EpochKeys]
@@ -68,7 +68,7 @@ class LyingKeys(EpochKeys):
 
 
 def lying(own: EpochKeys, *lies: bool) -> LyingKeys:
-    """The keys of a member that lies, each time that it is asked for seeds."""
+    """A member's keys that give false seeds on those calls for which `lies` is true."""
     parts = (own.node, own.since, own.slot_count, own.own, own.pairs, own.files)
     return LyingKeys(*parts, iter(lies))
 
@@ -89,7 +89,7 @@ def founding() -> Founding:
 def new_keys(
     nodes: Sequence[NodeId], chain_id: Digest, slot: int = 1, seed: str = ""
 ) -> tuple[EpochCandidate, Mapping[NodeId, EpochKeys]]:
-    """The keys that members make of each other's cards, all of them honest."""
+    """Run an honest key exchange; return the epoch's record and each member's keys."""
     secrets = {node: sha256(f"{seed}{node}".encode()) for node in nodes}
     slots = 2 * 2 + len(nodes)
     place = (chain_id, slot, slots, nodes)
@@ -101,17 +101,17 @@ def new_keys(
                 if card.node != node:
                     side.take(card)
     candidate = sides[nodes[0]].candidate(1, nodes)
-    found = {
+    agreed = {
         node: agreed_keys(node, candidate, secrets[node], side.received)
         for node, side in sides.items()
     }
-    return candidate, {node: keys for node, keys in found.items() if keys is not None}
+    return candidate, {node: keys for node, keys in agreed.items() if keys is not None}
 
 
 def hand_in(
     keys: EpochKeys, other: Ints | None = None, *, wide: bool = False
 ) -> MaskedContribution:
-    """A hidden update; a cheat hides another one than it proves, or has `wide` randomness."""
+    """A masked update. An attacker uses the `other` values, or `wide` commitment randomness."""
     state = founding().state
     place = UpdateContext(SLOT, state.head, state.model.tensors)
     values = values_of(RULE, keys.node, place.slot) if other is None else other
@@ -122,7 +122,7 @@ def hand_in(
 
 @cache
 def honestly(node: NodeId) -> MaskedContribution:
-    """What an honest member hands in."""
+    """The masked update of an honest member."""
     return hand_in(founding().keys[node])
 
 
@@ -157,20 +157,20 @@ class Coalition:
         self.files = CollectionFiles(masked, proofs, pledges)
 
     def opening(self, node: str) -> CollectionUnmasking:
-        """What a member knows before anybody has shown anything."""
+        """A member's unmasking state before anybody has revealed a seed."""
         assert self.state.collection is not None
         place = (self.block, self.state.collection, self.files)
         summed = CollectedSum(*place, RULE, epoch_of(self.state))
         return CollectionUnmasking(summed, self.keys[NodeId(node)])
 
     def seeds(self, node: str) -> SeedMessage:
-        """What a member shows of itself."""
+        """The seeds that a member reveals of its own masks."""
         found = self.opening(node).seeds()
         assert found is not None
         return found
 
     def shares(self, silent: NodeId) -> Mapping[NodeId, SeedMessage]:
-        """What each other member shows once all authors but one have shown their seeds."""
+        """The shares that each other member reveals if only `silent` withholds its seeds."""
         found = {}
         for helper in self.forge.nodes:
             if helper != silent:
@@ -187,7 +187,7 @@ class Coalition:
         return self.signed(self.opening(node).dispute.answer())
 
     def vectors(self, node: NodeId) -> SeedMessage:
-        """What an author shows once all have answered."""
+        """The masked vectors that a contributor reveals once all have answered."""
         hidden = self.hidden[node]
         return SeedMessage(SLOT + 1, node, vectors=DisputeVectors(hidden.payload, hidden.response))
 
@@ -201,6 +201,6 @@ class Coalition:
 def convicts(
     coalition: Coalition, evidence: UnmaskingEvidence
 ) -> tuple[Misconduct, tuple[NodeId, ...]]:
-    """As a file, by the genesis alone."""
+    """Encode, decode and verify evidence against the genesis; return what it proves."""
     found = check_evidence(decode_evidence(encode_evidence(evidence)), coalition.genesis)
     return found.misconduct, found.culprits

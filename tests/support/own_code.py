@@ -1,4 +1,4 @@
-"""Files of users, for tests: written where a test wants them, and allowed to run."""
+"""Helpers for tests of custom code: write a user's file, allow it to run, and drive it."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -41,14 +41,14 @@ def allowed() -> Iterator[None]:
 
 
 def machine(name: str, node: NodeId = H1, arguments: Mapping[str, Any] | None = None) -> Restorable:
-    """The machine of one of four hospitals in a full run."""
+    """The protocol state machine of one of four hospitals, as in a full run."""
     return protocol_kind(name, ledger=True).make(
         Me(node, CompiledQuorumSets(coalition(4)), 1_000_000), arguments or {}
     )
 
 
 def given(node: Restorable, *events: AgreementInput) -> tuple[Output, ...]:
-    """What a machine gives out for some events."""
+    """The outputs of a state machine for some events."""
     return tuple(output for event in events for output in node.step(event))
 
 

@@ -55,14 +55,14 @@ class Seat:
     """One running machine."""
 
     node: NodeId
-    """Whose key it signs with."""
+    """The node whose key the seat signs with."""
     face: int = 0
-    """0, and for the second machine of a twin 1."""
+    """0 for a node's first machine, and 1 for its twin."""
 
 
 @dataclass
 class _Running:
-    """What belongs to a seat: some of it survives a crash, some does not."""
+    """The state of a seat, part of which survives a crash."""
 
     machine: Agreement
     recorded: list[Statement] = field(default_factory=list)
@@ -112,7 +112,7 @@ class Parliament:
             loss: Probability that a message is lost.
             duplication: Probability that it arrives twice.
             rebroadcast_us: How often each seat sends again all that it has broadcast; None: never.
-            accepts: What each node thinks of candidates, where it is asked.
+            accepts: Each node's verdict on candidates; by default it accepts.
         """
         self.nodes = tuple(sorted(nodes))
         self.now_us = 0
@@ -124,7 +124,7 @@ class Parliament:
         self.rejected: list[Reject] = []
         self.delivered = 0
         self._build = build
-        self._dice = random.Random(seed)
+        self._rng = random.Random(seed)
         self._linked = linked
         self._delay_us = delay_us
         self._loss = loss
@@ -163,18 +163,18 @@ class Parliament:
             self._at(self._rebroadcast_us, self._rebroadcast)
 
     def tell(self, node: NodeId, event: Input, at_us: int = 0, face: int | None = None) -> None:
-        """Give an input of its own shell to a node, at one or at all of its seats."""
+        """Schedule a local input for a node, at one or at all of its seats."""
         for seat in self.seats_of(node):
             if face is None or face == seat.face:
                 self._at(at_us, lambda seat=seat: self._local(seat, event))  # type: ignore[misc]
 
     def forge(self, node: NodeId, statement: Statement, to: Seat, at_us: int = 0) -> None:
-        """Let a node sign whatever statement, and show it to one seat."""
+        """Let a node sign an arbitrary statement, and deliver it to one seat."""
         self._sign(node, statement)
         self._at(at_us, lambda: self._step(to, Receive(node, statement)))
 
     def crash(self, node: NodeId, at_us: int, until_us: int | None = None) -> None:
-        """Stop a node in the midst of what it does next after a time; later start it anew."""
+        """Crash a node partway through its next step after `at_us`; restart it at `until_us`."""
         for seat in self.seats_of(node):
             self._at(at_us, lambda seat=seat: self._die(seat))  # type: ignore[misc]
             if until_us is None:
@@ -209,7 +209,7 @@ class Parliament:
         # Validations answer a question that only a node with judging asks.
         outputs = running.machine.step(cast(AgreementInput, event))
         if running.dying and outputs:
-            outputs = outputs[: self._dice.randrange(len(outputs) + 1)]
+            outputs = outputs[: self._rng.randrange(len(outputs) + 1)]
             running.up = running.dying = False
         for output in outputs:
             self._carry_out(seat, running, output)
@@ -255,9 +255,9 @@ class Parliament:
         for receiver in self.seats:
             if receiver.node == sender.node or not self._linked(sender, receiver, self.now_us):
                 continue
-            copies = 1 + (self._dice.random() < self._duplication)
+            copies = 1 + (self._rng.random() < self._duplication)
             for _ in range(copies):
-                if self._dice.random() >= self._loss:
+                if self._rng.random() >= self._loss:
                     self._deliver_later(sender, receiver, broadcast)
 
     def _deliver_later(self, sender: Seat, receiver: Seat, broadcast: Broadcast) -> None:
@@ -271,7 +271,7 @@ class Parliament:
         self._at(self.now_us + self._delay(), arrive)
 
     def _delay(self) -> int:
-        return self._dice.randint(*self._delay_us)
+        return self._rng.randint(*self._delay_us)
 
     def _expire(self, seat: Seat, expiry: TimerExpired, run: int) -> None:
         running = self._running[seat]
@@ -291,7 +291,7 @@ class Parliament:
         self._running[seat].dying = True
 
     def _restart(self, seat: Seat) -> None:
-        """Lose everything but what was recorded, and recall of each kind the last."""
+        """Restart a seat, which recalls only its last recorded statement of each kind."""
         running = self._running[seat]
         running.machine, running.up, running.dying = self._build(seat.node), True, False
         running.decided = False

@@ -1,4 +1,4 @@
-"""Where the tests find the repository, and data that are no part of it."""
+"""The locations of the repository, and of the external data that some tests need."""
 
 import os
 from pathlib import Path
@@ -8,7 +8,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 """The repository."""
 SHARED = ROOT.parent / "shared"
-"""Published vectors and data sets beside the repository; a clone stands without them."""
+"""Published test vectors and data sets next to the repository; a clone works without them."""
 
 
 def is_absent(path: Path) -> bool:

@@ -150,7 +150,7 @@ def draw_network(rng, hospitals, notices):
 
 
 def draw_faults(rng, kind, faulty, hospitals, notices):
-    """A firewall in front of a leader stands for a leader that ignores what it receives."""
+    """The faults of one kind. A firewall imitates a leader that ignores what it receives."""
     at_ms = rng.randint(0, 1500)
     own = {"hospital": faulty}
     crash = {"kind": "crash", "at": f"{at_ms} ms", **own}

@@ -1,4 +1,4 @@
-"""A generated table with a rare outcome, and its starter."""
+"""A generated table with a rare outcome, and the scenario that `data check` suggests for it."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Runs as `tclearn run` leaves them, made in this process: small, and quick to make."""
+"""Small, quick runs made in this process, with the files that `tclearn run` writes."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,13 +19,13 @@ ledger: {checkpoint_every: 2}
 faults:
   - {kind: poison, hospital: hospital-4, attack: sign-flip, from_round: 4, factor: 20}
 """
-"""Four rounds, of which the last one is refused, and the end."""
+"""A scenario of four rounds, the last of which is poisoned and rejected."""
 END = 5
-"""The last height of such a run."""
+"""The height of the end block in a run of `SMALL`."""
 
 
 def recorded(folder: Path, *overrides: str, events: int | None = None, text: str = SMALL) -> Path:
-    """Run a scenario as the command does; its directory.
+    """Run a scenario as the command does, and return the run directory.
 
     Args:
         folder: Where to put the scenario and the run.
@@ -46,7 +46,7 @@ class _Stop:
         self._left = events
 
     def signal(self) -> int | None:
-        """The signal, once its time has come."""
+        """Return SIGTERM once the given number of events has passed."""
         if self._left is None:
             return None
         self._left -= 1

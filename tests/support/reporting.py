@@ -1,4 +1,4 @@
-"""Runs and studies with hostile words in them, for tests of reports."""
+"""Runs and studies that contain script injections, for tests of HTML reports."""
 
 import csv
 import json
@@ -9,7 +9,7 @@ import tclearn
 
 Axes = list[tuple[str, list[Any]]]
 HOSTILE = "</script><script>window.hacked=1</script><img src=x onerror=window.hacked=1>%{x}$x$"
-"""What would run, were it not taken for text."""
+"""Markup that would run as a script unless a report escapes it."""
 
 SCENARIO = f"""
 scenario: reported
@@ -33,7 +33,7 @@ def make_run(folder: Path) -> Path:
 
 
 def poison_words(run: Path) -> None:
-    """Put hostile words wherever a file of the run has words."""
+    """Put `HOSTILE` into the text fields of a run's summary, tables and trace."""
     summary = json.loads((run / "run.json").read_text("utf-8"))
     summary["repeat"] = HOSTILE
     summary["environment"]["python"] = HOSTILE
@@ -51,8 +51,10 @@ def poison_words(run: Path) -> None:
     line = {"time_us": 20000, "event": "refuse", "at": "hospital-1", "from": HOSTILE, "reason": ""}
     with (run / "trace.jsonl").open("a", encoding="utf-8") as trace:
         trace.write(json.dumps(line) + "\n")
-        said = {"kind": HOSTILE, "by": HOSTILE, "slot": 1, "bytes": 1}
-        trace.write(json.dumps({"time_us": 20001, "event": "send", "at": "hospital-1"} | said))
+        hostile_fields = {"kind": HOSTILE, "by": HOSTILE, "slot": 1, "bytes": 1}
+        trace.write(
+            json.dumps({"time_us": 20001, "event": "send", "at": "hospital-1"} | hostile_fields)
+        )
         trace.write("\n")
 
 

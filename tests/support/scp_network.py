@@ -61,7 +61,7 @@ def make_node(node: NodeId, trust: CompiledQuorumSets) -> ScpNode:
 
 
 class Network:
-    """Pure nodes, what is under way between them, and an observer of all they say."""
+    """SCP nodes, the messages in transit between them, and a record of their statements."""
 
     def __init__(
         self,
@@ -128,7 +128,7 @@ class Network:
             self.feed(node, Justified(SLOT, value))
 
     def last_said(self, node: NodeId) -> tuple[Statement, ...]:
-        """Of each kind the last statement: what the shell keeps for a crash."""
+        """A node's last statement of each kind, which is what survives a crash."""
         last = {isinstance(said, Nominate): said for said in self.said[node]}
         return tuple(last.values())
 
@@ -143,7 +143,7 @@ class Network:
             self.feed(node, Justified(SLOT, value))
 
     def chaos(self, steps: int, crashes: bool = True) -> None:
-        """Let anything happen that a network and a clock may do."""
+        """Take random steps: deliver, lose or duplicate messages, fire timers, restart nodes."""
         for _ in range(steps):
             dice = self.rng.random()
             node = self.rng.choice(self.live)
@@ -199,7 +199,7 @@ class Network:
                 self.justify(node, value)
 
     def check(self) -> None:
-        """What an observer holds against a network of honest nodes."""
+        """Assert agreement, and that every node behaved honestly and was not accused."""
         outcomes = {value for values in self.decided.values() for value in values}
         assert len(outcomes) <= 1, "agreement"
         assert not self.complaints, "nobody accuses or rejects an honest node"

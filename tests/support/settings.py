@@ -10,9 +10,9 @@ import yaml
 @dataclass(frozen=True)
 class Setting:
     text: str = "{}"
-    """What it adds to a scenario, as YAML. Of two values for one key, the later choice wins."""
+    """The YAML that the setting adds to a scenario. If two set one key, the later choice wins."""
     features: tuple[str, ...] = ()
-    """Its rows in the table of features."""
+    """The setting's rows in the table of features."""
 
 
 def _task(name, targets, *features):

@@ -27,5 +27,5 @@ def learn_with(*settings, faults=()):
 
 
 def accuracy_of(outcome):
-    """On T, in percent."""
+    """The accuracy on the test set, in percent."""
     return outcome.on_test.coalition / 10_000

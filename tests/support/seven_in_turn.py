@@ -13,7 +13,7 @@ signature: Ed25519
 training: {baselines: none}
 """
 WIDE = "data={source: low-dose, global_fraction: 5 %, test_fraction: 30 %, prepare: {scale: false}}"
-"""A setting with more weights than G has rows; most honest updates are too long in it."""
+"""A setting with more weights than shared validation rows; most honest steps exceed the limit."""
 UNLIMITED = "validation.checks=[global, local]"
 
 

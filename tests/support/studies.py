@@ -40,7 +40,7 @@ batch: 3
 expect:
   - thresholds: theory
 """
-"""Four thresholds, a second of work."""
+"""A study of four thresholds, which takes about a second."""
 
 RATES = """
 study: rates
@@ -56,11 +56,11 @@ question: {kind: rate, of: termination}
 replications: 25
 batch: 4
 """
-"""Two rates, each of 25 replications in batches of 4."""
+"""A study of two rates, each from 25 replications in batches of 4."""
 
 
 class Here:
-    """An engine that computes in this process, at once: also what a test has changed in it."""
+    """An engine that computes synchronously in this process, so a test's patches apply."""
 
     capacity = backlog = 1
 
@@ -76,7 +76,7 @@ class Here:
 
 
 class Nobody:
-    """Who is told nothing of the progress of a study."""
+    """A progress listener that ignores everything."""
 
     def replications(self, cell: Cell, count: int) -> None: ...
 
@@ -103,7 +103,7 @@ def planned(text: str = SMALL, *overrides: str) -> StudyPlan:
 
 
 def run(study: StudyPlan, engine: Engine, path: Path) -> dict[str, Any]:
-    """Carry a study out in a directory, or go on with it; the results."""
+    """Run or resume a study in a directory, and return its results as JSON values."""
     identity = compute_identity(study)
     with StudyDirectory(path) as directory:
         directory.lock()

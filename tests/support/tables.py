@@ -9,7 +9,7 @@ SITES = ("cleveland", "hungarian", "switzerland", "va")
 
 
 def clinics(**cells: str) -> list[str]:
-    """A table of 40 rows of 20 patients at two sites; the fourth row may have other cells."""
+    """The CSV lines of 20 patients' 40 rows at two sites; `cells` replaces cells of line 4."""
     names = ("hospital", "patient_id", "age", "chol", "pain", "outcome")
     lines = [",".join(names)]
     for row in range(40):

@@ -47,7 +47,7 @@ def shorten_halts(monkeypatch):
 
 
 def keep_attacks(monkeypatch, *names):
-    """Let the search choose among a few poisons."""
+    """Restrict the search to the named poisoning attacks."""
 
     def list_named(tensor_names):
         return tuple(role for role in list_roles(tensor_names) if role.name in names)
@@ -91,7 +91,7 @@ def scorer_for(scenario, *, margin="3 %", engine=None, progress=None):
 
 
 def measure_ledger(scenario, folder, *failures):
-    """Some rows of the ledger, from as few runs as decide them."""
+    """Measure the ledger's thresholds for some failures, with as few runs as possible."""
     tree = design_ledger_study(scenario, list_memberships(scenario), read_timing(scenario))
     designed = tree["sweep"]["failure"]
     kept = [name for name in designed if {"cut": "halt"}.get(name, name) in failures]

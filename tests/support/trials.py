@@ -1,4 +1,4 @@
-"""Trials for tests: coalitions, faults from data, and runs in which nobody honest is convicted."""
+"""Helpers for tests of trials (consensus-only runs): coalitions, faults and checked runs."""
 
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -57,7 +57,7 @@ def silent(hospitals: Iterable[NodeId]) -> tuple[Fault, ...]:
 
 
 def run(trial: Trial) -> TrialOutcome:
-    """Run a trial; whatever happens in it, forensics convicts nobody who is honest."""
+    """Run a trial, and assert that forensics convicts no honest hospital."""
     outcome = run_trial(trial)
     assert outcome.wrongly_convicted == frozenset()
     assert outcome.culprits <= faulty_hospitals(trial.faults) == outcome.faulty

@@ -6,8 +6,8 @@ from tclearn.config.scenario import Scenario
 
 
 def scenario(hospitals: int | list[str], **more: Any) -> Scenario:
-    said = {"scenario": "s", "hospitals": hospitals, "rounds": 1}
-    return Scenario.model_validate(said | more)
+    keys = {"scenario": "s", "hospitals": hospitals, "rounds": 1}
+    return Scenario.model_validate(keys | more)
 
 
 def organisations(threshold: int, count: int, inner: int, size: int, **more: Any) -> Scenario:

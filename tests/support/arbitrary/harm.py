@@ -56,7 +56,7 @@ def list_trust(scenario, steps):
 
 
 def list_harms(scenario, run, lost_max=0, trust=None):
-    """Yield a sentence for each harm of a run.
+    """Yield a description of each harm that a run shows.
 
     Honest leaders may lose `lost_max` rounds. Declared quorum sets must be among those in `trust`.
     """

@@ -17,7 +17,7 @@ from tests.support.engine import MADE_BY, Run
 from .variants import swap
 
 LIAR = "hospital-2"
-"""It leads the slots 2, 6, ... of four hospitals."""
+"""The Byzantine hospital. Among four hospitals, it leads slots 2, 6 and so on."""
 COMMON = {
     "scenario": "arbitrary",
     "seed": 14000,
@@ -32,11 +32,11 @@ COMMON = {
     "network": {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}},
 }
 UNSIGNED = bytes(range(64))
-"""The place of a signature that the liar makes when it sends the message."""
+"""A placeholder for a signature that the liar makes when it sends the message."""
 _SIGNATURES_MAX = 4
-"""The liar's own signatures in one message."""
+"""The maximum number of the liar's own signatures in one message."""
 _EVENTS_MAX = 100_000
-"""A run that takes more events never ends."""
+"""The number of events after which a run is considered endless."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,7 @@ class World:
 
 
 def found(**keys):
-    """A small coalition with these scenario keys; sections extend the common ones."""
+    """Found a small coalition with these scenario keys, merged into those of `COMMON`."""
     sections = {
         key: COMMON[key] | value for key, value in keys.items() if isinstance(COMMON.get(key), dict)
     }

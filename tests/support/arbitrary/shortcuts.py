@@ -11,7 +11,7 @@ from .variants import list_parts
 
 _RESULTS_MAX = 200
 _PURE = ((prover, "prove_update"), (prover, "mask_update"), (encrypted, "check_holds_opening"))
-"""Their results depend on their arguments alone, but for the randomness of ciphertexts."""
+"""The functions to cache. Apart from the randomness of ciphertexts, they are pure."""
 
 
 def remember_proofs(patch):

@@ -27,7 +27,7 @@ WORLDS = YAML(typ="safe").load(Path(__file__).parents[2] / "cases/arbitrary/worl
 _DELIVERIES = ("instead", "instead", "then-silent", "before", "to-one", "relayed")
 """How the others get a variant. `to-one` sends them the original, and `before` sends both."""
 _WITNESS = "hospital-3"
-"""An honest hospital in every world."""
+"""A hospital that is honest in every world."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,7 @@ class Recording:
     log: list
     """Each message that the liar sent or got, with its sender and the liar's chain."""
     timely: set
-    """The places in the log of the liar's messages for which some receiver had their slot open."""
+    """The log positions of the liar's messages whose slot some receiver had not yet decided."""
     steps: list
 
 
@@ -89,7 +89,7 @@ def record(name):
 
 
 def _list_own(recording):
-    """The places of the liar's messages in the log."""
+    """The positions of the liar's messages in the log."""
     return [at for at, (sender, *_) in enumerate(recording.log) if sender == LIAR]
 
 
@@ -150,7 +150,7 @@ def _index_newest(name, count=None):
 
 
 def _is_movable(sender, message, then, recording):
-    """Votes have sites of their own, and so have the messages that belong to no slot."""
+    """Whether to replay a message in other slots; votes and slotless messages are not."""
     is_vote = isinstance(message, StatementMessage) and message.draft is None
     is_local = then.chain_id == recording.steps[0][0].chain_id
     if is_vote or (message.slot is None and not hasattr(message, "turn")):
@@ -249,7 +249,7 @@ class Tally:
     played_count: int = 0
     """The variants that were not refused."""
     harms: dict = field(default_factory=dict)
-    """By the name of a trial, its harms."""
+    """The harms of each trial that had any, by the trial's name."""
 
 
 def play_site(site, tally, *, run_count=None, only="", seed=0):

@@ -28,7 +28,7 @@ from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, 
 _LOCAL = {"size_bytes", "format", "body"}
 """Fields that are not on the wire. The body of a draft's core is its candidate."""
 _ITEMS_MAX = 2
-"""The items of a list that are entered; the second is often the liar's own."""
+"""How many items of a list are mutated; the second is often the liar's own."""
 _FILES = {
     "<block>": (lambda payload: decode_block(payload)[0], encode_block),
     "<cbor>": (decode, encode),
@@ -51,7 +51,7 @@ class Change:
         return f"{'.'.join(map(str, self.path))}:{self.name}"
 
     def apply(self, message, state):
-        """The changed message, with all that a sender derives; raises `UNSENDABLE`."""
+        """Return the changed message with its digests recomputed; may raise `UNSENDABLE`."""
         renamed = {}
         message = _apply(message, self.path, self.change, renamed)
         return derive(swap(message, renamed), self.path, state)

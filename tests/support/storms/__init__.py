@@ -4,7 +4,7 @@ In a storm, the limits are tiny. The liars help just enough hospitals, and flood
 hospitals are cut off, and restart at any statement. In the calm, all correct hospitals run and hear
 each other. The liars are then silent for good, because their votes would hide most halts.
 A scheduled storm has no liar, and only the outages of its scenario.
-Where trust is drawn, only the intact hospitals must agree, and only under SCP must they end.
+With random quorum sets, only the intact hospitals must agree, and only under SCP must they end.
 
 weather     draws all that determines a storm, and founds its coalition
 trust       draws networks of trust, and finds their intact hospitals by brute force

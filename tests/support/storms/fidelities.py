@@ -93,7 +93,7 @@ class LightStorm(Storm):
         if not weather.trust:
             weather = replace(weather, features=weather.features - {"scheduled"})
         super().__init__(weather)
-        # With unlike sets, catching up on several slots is harder than on the last alone.
+        # With heterogeneous sets, catching up on several slots is harder than on one.
         self._slot_count = self.first_slot + (weather.seed % 3 if weather.trust else 0)
 
     def run(self, swap):

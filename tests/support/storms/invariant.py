@@ -1,4 +1,4 @@
-"""Checks at each correct hospital that it can prove its votes: that it keeps, shows and counts."""
+"""Checks that each correct hospital keeps, and can present, the evidence for its votes."""
 
 from collections import defaultdict
 

@@ -69,11 +69,11 @@ class Storm(ABC):
         self.intact = sorted(trust.intact) if trust else self.correct
         self.must_end = not trust or weather.protocol == "scp"
         self.victims = self.correct[: rng.randint(1, 2) if trust else len(self.liars)]
-        """The others form a quorum only with the liars."""
+        """The hospitals to cut off; without them, the others need the liars for a quorum."""
         self.first_slot = weather.first_slot
         self.length_us = rng.choice((1, 6, 12, 30)) * SECOND
         self.help_count = rng.choice((1, 2, 3, 4, 6, 8, 99, 99, 99, 99))
-        """The statements after which a liar helps nobody."""
+        """The number of statements after which a liar helps nobody."""
         self.meanness = rng.choice((0, 0.3, 0.6))
         self.stalls = rng.random() < 0.6
         """Whether the liars keep the votes that decide to themselves."""
@@ -81,7 +81,7 @@ class Storm(ABC):
         self.cut = rng.choice(("down", "deaf", "mute", "apart", "any"))
         is_slow = weather.is_example or self.has("lossy-link")
         self.patience_us = (256 if is_slow and self.must_end else 16) * VIEW_MAX_US
-        """The calm without a block that counts as a halt. The examples' timeouts keep growing."""
+        """The calm time without a block that counts as a halt; longer if timeouts keep growing."""
         self.calm_us = None
         """The end of the storm; None until it has begun."""
         self.progress_us = 0
@@ -100,14 +100,14 @@ class Storm(ABC):
 
     @abstractmethod
     def chains(self):
-        """Of each intact hospital its height, its head, and whether it has ended."""
+        """For each intact hospital: its height, its head, and whether its ledger has ended."""
 
     @abstractmethod
     def sign(self, liar, statement, draft):
         """The message for a lie."""
 
     def stream(self, *labels):
-        """Each choice has its own stream, so that a storm stays similar without a feature."""
+        """A separate generator for each choice, so that removing a feature changes little else."""
         return Random(repr((self.weather.seed, labels)))
 
     def play(self):

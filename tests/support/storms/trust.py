@@ -20,7 +20,7 @@ class Trust(NamedTuple):
 
 @lru_cache(16)
 def draw_trust(seed):
-    """Unlike sets whose quorums intersect, and faulty hospitals that leave some others intact."""
+    """Draw heterogeneous, intersecting quorum sets, and faults that leave some nodes intact."""
     rng = Random(repr((seed, "trust")))
     shape, counts = rng.choice(_SHAPES)
     while True:
@@ -73,7 +73,7 @@ def _most(names):
 
 
 def _followers(rng, names):
-    """Beside a core of four, each hospital trusts any few of the others."""
+    """A core of four, and further hospitals that each trust a few random others."""
     sets = dict.fromkeys(names[:4], _most(names[:4]))
     for name in names[4:]:
         trusted = rng.sample(names, rng.randint(1, 4))
@@ -111,7 +111,7 @@ def _organisations(rng, names):
 
 
 def _partners(rng, names):
-    """Beside a core of four, two hospitals need each other and some of the core."""
+    """A core of four, and two hospitals that need each other and some of the core."""
     core, partners = names[:4], names[4:]
     needs = of(3, partners, of(rng.randint(1, 3), core))
     return dict.fromkeys(core, _most(core)) | dict.fromkeys(partners, needs)

@@ -44,7 +44,7 @@ CHANCES = {
     "slow-link": 0.1,
     "thin-link": 0.15,
 }
-"""Each storm has only some features, because one often hides the effect of another."""
+"""The probability of each feature. A storm has only some, as one often hides another's effect."""
 PROTOCOLS = {"scp": 40, "pbft": 40, "tendermint.py": 10, "hotstuff.py": 10}
 COALITIONS = {"four": 69, "seven": 6, "nested": 7, "unequal": 5, "join": 10, "opposed": 3}
 """The shares in percent. In `unequal`, one hospital has a flat quorum set beside nested ones.
@@ -77,7 +77,7 @@ class Weather:
 
     @classmethod
     def read(cls, line):
-        """The weather that `str` has described."""
+        """Parse the line that `str` gives for a weather."""
         seed, protocol, coalition, slot, liar, *features = line.split()
         return cls(int(seed), protocol, coalition, int(slot), int(liar), frozenset(features))
 
