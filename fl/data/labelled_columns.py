@@ -47,6 +47,8 @@ class _Coding:
     """The values without a label."""
     numbers: list[str]
     """The values without a label that are numbers."""
+    certain: set[str]
+    """The values and codes that occur, except those that may mark a missing value."""
 
 
 def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
@@ -58,6 +60,8 @@ def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]
     if not any(name in table.labels for table in tables):
         return tables
     codings = [_read_coding(table, name, spec) for table in tables]
+    if spec.semantics.empties_outlying_codes:
+        codings = _empty_outlying(codings, name, spec)
     if name == spec.label and spec.semantics.follows_declarations:
         codings = _keep_second_class(codings, spec)
     reason = _explain_numbers(codings, name, spec)
@@ -93,6 +97,7 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
     column, gaps, stated = table.cells(name), spec.gaps(name), table.labels.get(name, {})
     used = find_used_labels(table, name) if stated else {}
     bare = [text for text in read_names(column, gaps).texts if text not in stated]
+    certain = {*used, *bare}
     if spec.semantics.keeps_meaning_of_cells:
         markers = {code for code in stated if code in gaps}
         unknown, doubtful = find_unknown_codes(stated), find_doubtful_codes(stated)
@@ -101,11 +106,10 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         if name in spec.targets:
             unknown |= {code for code, label in stated.items() if label in gaps}
         unknown -= markers  # they stay in their cells, so that "" need not be declared too
-        others = {*used, *bare} - doubtful - unknown - markers
-        outlying = _find_outlying(stated, others, name, spec)
-        if spec.semantics.empties_outlying_codes:
-            unknown |= outlying - markers
-        absent = unknown | markers | outlying
+        absent = unknown | markers
+        certain -= absent | doubtful
+        if not spec.semantics.empties_outlying_codes and _has_range(certain):
+            absent |= find_outlying_codes(stated, certain)
     else:
         absent = unknown = find_unknown_codes(used, keeps_meaning=False)
     return _Coding(
@@ -116,15 +120,25 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         unknown=unknown,
         bare=bare,
         numbers=[*filter(looks_like_number, bare)] if is_text(column) else bare,
+        certain=certain,
     )
 
 
-def _find_outlying(labels: ValueLabels, others: set[str], name: str, spec: TableSpec) -> set[str]:
-    """Return the outlying codes of a column, unless one may be the outcome's second class."""
-    has_range = sum(as_number(text) is not None for text in others) > 1
-    if has_range or (name != spec.label and spec.semantics.empties_outlying_codes):
-        return find_outlying_codes(labels, others)
-    return set()
+def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[_Coding]:
+    """Treat a code such as 999 = "Not tested" as missing if it lies outside all sites' values."""
+    values = {value for coding in codings for value in coding.certain}
+    if name == spec.label and not _has_range(values):
+        return codings  # the code may be the outcome's second class
+    gaps, emptied = spec.gaps(name), []
+    for coding in codings:
+        outlying = {code for code in find_outlying_codes(coding.stated, values) if code not in gaps}
+        meanings = {code: label for code, label in coding.meanings.items() if code not in outlying}
+        emptied.append(replace(coding, meanings=meanings, unknown=coding.unknown | outlying))
+    return emptied
+
+
+def _has_range(values: set[str]) -> bool:
+    return sum(as_number(value) is not None for value in values) > 1
 
 
 def _keep_second_class(codings: list[_Coding], spec: TableSpec) -> list[_Coding]:

@@ -147,7 +147,7 @@ def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) 
     shown = None if table is None else table.percentages.get(name)
     if shown is not None and rule.unit == "%":
         return list(_iter_cells(shown))
-    cells = _translate(rows, name, rule)
+    cells = _translate(rows, name, rule, typical)
     if typical >= _PERCENT_MIN and (shown is not None or rule.unit == "%"):
         numbers = [cell for cell in cells if isinstance(cell, float) and cell > 0]
         if numbers and max(numbers) <= 1:
@@ -174,7 +174,9 @@ def _fit_separators(table: Table, name: str, trained: Separators, rule: ColumnRu
     return trained
 
 
-def _translate(rows: NewRows, name: str, rule: ColumnRule) -> list[object]:
+def _translate(
+    rows: NewRows, name: str, rule: ColumnRule, typical: float | None = None
+) -> list[object]:
     """Return the cells of a column, with the values that training gave their codes or labels."""
     cells = rows.cells(name)
     labels = {} if rows.table is None else rows.table.labels.get(name, {})
@@ -184,7 +186,7 @@ def _translate(rows: NewRows, name: str, rule: ColumnRule) -> list[object]:
     is_categorical = str(getattr(rows.columns[name], "dtype", "")) == "category"
     are_labels = is_categorical and any(isinstance(cell, str) for cell in cells)
     reader = CodeReader(f"{rows.source}, column {name!r}", rule.codebook, rule)
-    return reader.read(cells, labels, prefers_labels=are_labels)
+    return reader.read(cells, labels, prefers_labels=are_labels, typical=typical)
 
 
 def _read_own_codes(table: Table, name: str, rule: ColumnRule) -> Column:

@@ -52,7 +52,12 @@ class CodeReader:
         """The entries whose label says yes or no."""
 
     def read(
-        self, cells: Sequence[object], labels: ValueLabels, *, prefers_labels: bool
+        self,
+        cells: Sequence[object],
+        labels: ValueLabels,
+        *,
+        prefers_labels: bool,
+        typical: float | None = None,
     ) -> list[object]:
         """Translate the cells as in training; a cell that the codebook lacks is unchanged.
 
@@ -60,6 +65,7 @@ class CodeReader:
             cells: Codes or labels.
             labels: Those of the cells' own file, if it has any.
             prefers_labels: Whether a cell that is both a label and a code is known to be a label.
+            typical: A typical value of the training data; None if the column holds categories.
 
         Raises:
             DataError: A cell has several meanings, or another one than in training.
@@ -67,7 +73,9 @@ class CodeReader:
         texts = [_spell(cell) for cell in cells]
         present = [text for text in dict.fromkeys(texts) if text and text not in self._gaps]
         unknown = find_empty_codes(labels, self._rule)
-        unknown |= find_outlying_codes(labels, {*present} - unknown)
+        outlying: set[str] = set()
+        if typical is not None:
+            outlying = find_outlying_codes(labels, {*present, str(typical)} - unknown)
         if any(text not in labels for text in present):
             # Another code for "Not tested" says nothing about the other numbers.
             aside = unknown | find_doubtful_codes(labels)
@@ -76,7 +84,9 @@ class CodeReader:
         values = {}
         for text in present:
             if text in labels:
-                values[text] = self._read_labelled(text, labels[text], is_unknown=text in unknown)
+                values[text] = self._read_labelled(
+                    text, labels[text], is_unknown=text in unknown, is_outlying=text in outlying
+                )
             elif self._codebook.uses_labels or not labels:
                 values[text] = self._read_bare(text, prefers_labels=prefers_labels)
         changed = {text: value for text, value in values.items() if value != text}
@@ -89,13 +99,17 @@ class CodeReader:
             if entries and code not in (entry.code for entry in entries):
                 raise self._refusal(f"{code} is {quote_cell(label)}", entries, "recode the file")
 
-    def _read_labelled(self, code: str, label: str, *, is_unknown: bool) -> str:
+    def _read_labelled(self, code: str, label: str, *, is_unknown: bool, is_outlying: bool) -> str:
         entries = self._find_label(label)
         if entries:
             return self._choose(label, [each for each in entries if each.code == code] or entries)
         if self._codebook.uses_labels:
             return label
         if is_unknown or is_in_ranges(as_number(code), self._rule.missing_ranges):
+            return ""
+        if is_outlying:  # a model does not store the range of its training data
+            remedy = "if it is a value, change its label in the file"
+            self._warn(f"{code} = {quote_cell(label)} is read as missing; {remedy}")
             return ""
         if others := [entry for entry in self._find_code(code) if entry.label]:
             remedy = "use the labels of the training data"

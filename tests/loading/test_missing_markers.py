@@ -78,6 +78,20 @@ def test_a_site_that_never_tested_has_only_missing_values():
     np.testing.assert_equal(read(*paths).measurements[[0, -1], 0], [np.nan, 30])
 
 
+@pytest.mark.parametrize("cells", [[5], [5, 1, 2]])
+def test_a_code_is_judged_by_the_values_of_all_sites(cells):
+    labels = {5: "Not performed"}
+    dataset = read(labelled(labels, [5, 1, 8]), labelled(labels, cells, "b.sav"))
+    assert dataset.measurements[[0, ROWS], 0].tolist() == [5, 5]
+
+
+def test_an_outcome_is_missing_also_at_a_site_without_events():
+    labelled({9: "Not tested"}, [9, 0, 1, 0])
+    labelled({9: "Not tested"}, [9, 0, 0, 0], "b.sav")
+    dataset = load("{a: a.sav, b: b.sav}", "label=x", "missing.drop_rows=[x]")
+    assert (dataset.class_names, len(dataset)) == (("0", "1"), 2 * ROWS * 3 // 4)
+
+
 def test_a_run_stores_how_it_read_a_labelled_code():
     labelled({999: "Not tested", 0: "Not performed"}, [999, 0, 20, 30])
     data = {"source": "a.sav", "label": "outcome", "missing.values": [""]}
@@ -158,7 +172,14 @@ def test_a_new_file_keeps_a_doubtful_code_with_a_warning():
 @pytest.mark.parametrize("cells", [[999], [999, 20], [999, 20, 30]])
 def test_a_new_file_has_a_missing_value_at_an_outlying_code(cells):
     model = model_of(read(save_table(patients(x=[0, 20, 30]), "a.csv")))
-    assert model.tensor(labelled({999: "Not tested"}, cells))[0, 0].isnan()
+    with pytest.warns(UserWarning, match="read as missing"):
+        assert model.tensor(labelled({999: "Not tested"}, cells))[0, 0].isnan()
+
+
+def test_a_single_new_patient_keeps_a_code_that_is_typical_of_training():
+    model = model_of(read(save_table(patients(x=[1, 3, 5]), "a.csv")))
+    with pytest.warns(UserWarning, match="read as 3"):
+        assert model.tensor(labelled({3: "Not performed"}, [3]))[0, 0] == 3
 
 
 @pytest.mark.parametrize("key", ["values", "where.x"])
