@@ -160,6 +160,14 @@ def test_a_key_of_another_kind_starts_from_the_default_section(base, way, key, v
     assert change(way, key, value) == resolve_scenario(load(base, [same_as]))
 
 
+@pytest.mark.parametrize("way", ["run --set", "study --set", "axis"])
+def test_a_note_gives_the_defaults_that_a_new_distribution_takes(base, way):
+    base.write_text(OTHER_KINDS, "utf-8")
+    with pytest.warns(DroppedSettingWarning) as notes:
+        WAYS[way]("network.latency.distribution", "gamma")
+    assert any("mean: 40 ms" in str(note.message) for note in notes)
+
+
 @pytest.mark.parametrize("kind", ["model.kind=logistic", "model=logistic", "model.kind=cnn"])
 @pytest.mark.parametrize("order", [1, -1])
 def test_a_key_does_not_overrule_the_kind_that_an_override_names(base, kind, order):

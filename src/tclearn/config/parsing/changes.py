@@ -222,7 +222,11 @@ class Setter:
     ) -> None:
         """Add and drop a section's keys to suit the new choice at `step`; keep overrides."""
         if step in KIND_KEYS:
-            after |= find_required_defaults(after, path, self._grammar)
+            if added := find_required_defaults(after, path, self._grammar):
+                after |= added
+                values = ", ".join(f"{key}: {value}" for key, value in added.items())
+                note = f"{self._place} uses the defaults {values}, unless you set them"
+                warn(note, DroppedSettingWarning, stacklevel=2)
             stale = find_stale_keys(before, after, path, self._grammar)
         else:
             stale = find_unfit_keys(after, (*path, step), self._grammar)
