@@ -29,13 +29,14 @@ class Showing(Enum):
     """What a signed update shows of the attack that is declared for its round."""
 
     ATTACK = auto()
-    """It equals the attack as it is repeated here."""
+    """The update equals the declared attack, as recomputed here."""
     HONEST = auto()
-    """It equals honest training."""
+    """The update equals the result of honest training."""
     UNKNOWN = auto()
-    """It equals neither, or the attack was not repeated."""
+    """The update equals neither honest training nor the attack, or the attack was not
+    recomputed."""
     REPORTED = auto()
-    """It is reported as a difference, because a run with blocks of data excuses no attack."""
+    """The update is reported as a difference: a run with blocks of data excuses no attack."""
 
 
 _REMARKS: Final[Mapping[Showing, str]] = {
