@@ -129,7 +129,7 @@ def test_a_guess_gets_its_hint_and_then_the_mistake_behind_it(guess, hint, furth
     assert second.startswith(f"guess.yaml:3: {further_key}: ")
 
 
-@pytest.mark.parametrize("keys", ["missed-class, missed: 1, called: a", "backdoor, called: a"])
+@pytest.mark.parametrize("keys", ["missed-class, called: a", "backdoor, called: a"])
 def test_a_faulty_attack_gets_an_example_of_the_same_attack(keys):
     (message,) = refuse(SEVEN + f"faults: [{{kind: poison, hospital: 1, attack: {keys}}}]")
     (fault,) = load_line(f"faults: [{message.partition('example: ')[2]}]").faults
