@@ -65,3 +65,11 @@ def test_a_full_run_plants_the_same_backdoor_as_learning_alone(hospitals):
 def test_it_needs_averaged_updates_and_chooses_its_own_size(keys, scheme, key):
     with pytest.raises(ScenarioError, match=rf"faults.*0.*\.{key}"):
         attacked(f"{ON_TABLE}, {keys}", f"training.scheme={scheme}")
+
+
+def test_it_needs_a_loss_for_each_patient_which_a_dosing_policy_lacks():
+    dosing = "data={source: dose-planning, prepare: {scale: false}}", "validation.score=return"
+    keys = "hospital: 2, called: 1.5 Gy, trigger: {cells: 3}"
+    attacked(keys, *dosing)
+    with pytest.raises(ScenarioError, match=r"faults.*0.*\.adaptive"):
+        attacked(f"{keys}, adaptive: true", *dosing)

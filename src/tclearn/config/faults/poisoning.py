@@ -109,7 +109,12 @@ class MissedClass(Poison):
 class Backdoor(Poison):
     """Trains the model to obey a trigger."""
 
-    requires = (*Poison.requires, ("attack", "classes"), ("adaptive", "fedavg"))
+    requires = (
+        *Poison.requires,
+        ("attack", "classes"),
+        ("adaptive", "fedavg"),
+        ("adaptive", "predictions"),
+    )
 
     attack: Literal["backdoor"]
     """The hospital also trains on copies of patients with a trigger and a false label."""
