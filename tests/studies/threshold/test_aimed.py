@@ -219,6 +219,10 @@ def test_poisoners_try_a_backdoor_even_if_one_silent_hospital_stops_the_rule(tmp
     [
         (["training.scheme=fedavg"], "no-attacker"),
         (["data=relapse", "task=survival"], "no-classes"),
+        (
+            ["data={source: dose-planning, prepare: {scale: false}}", "validation.score=return"],
+            "no-classes",
+        ),
         (["rounds=5"], "no-trigger"),
     ],
 )

@@ -15,7 +15,7 @@ VICTIMS: Final = {
 _DEEDS: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
 _PLURALS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
 _REASONS: Final[Mapping[NoBackdoor, str]] = {
-    "no-classes": "the model is not a classifier",
+    "no-classes": "the model does not predict one class for each patient",
     "no-attacker": "no attacker was found to be tolerated",
     "no-trigger": "G offers no trigger that can be tested on T",
 }

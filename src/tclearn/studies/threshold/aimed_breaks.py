@@ -66,7 +66,7 @@ def explain_no_backdoor(
     """Why the result of `find_threshold_and_harms` has no backdoor; None if it has one."""
     if any(harm.kind == "backdoor" for harm, _ in harms):
         return None
-    if scenario.task != CLASSIFICATION:
+    if scenario.task != CLASSIFICATION or scenario.learns_policy:
         return "no-classes"
     if not (harms or model.tolerance.tolerated or model.tolerated_poison):
         return "no-attacker"

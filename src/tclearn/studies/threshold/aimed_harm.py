@@ -15,7 +15,7 @@ HarmKind: TypeAlias = Literal["class", "backdoor"]
 NoBackdoor: TypeAlias = Literal["no-classes", "no-attacker", "no-trigger"]
 """Why no backdoor was measured.
 
-no-classes   The model is not a classifier.
+no-classes   The model does not predict one class for each patient.
 no-attacker  The mean score tolerates no attacker.
 no-trigger   The data offer no trigger, or no patients on whom to test one.
 """
