@@ -5,9 +5,10 @@ from its hospital's patients and from the shared validation set G. `ensemble.yam
 this file: the model, the training loop, the aggregation rule, and the worst attack on them.
 
 The guarantee
-    Assume that G is clean, and that fewer than half of the members have ever belonged to an
-    attacker. ("Ever", because a member can stay poisoned long after the attack has ended.) Then,
-    for any input, each class's score lies between the scores that two honest members give it.
+    Assume that G is clean, that the attackers cannot form a quorum on their own, and that fewer
+    than half of the members have ever belonged to an attacker. ("Ever", because a member can stay
+    poisoned long after the attack has ended.) Then, for any input, each class's score lies between
+    the scores that two honest members give it.
     So if more than half of all members are honest and each give the same class a probability above
     one half, that class is the ensemble's most likely one, whatever the attackers do.
 
@@ -19,7 +20,8 @@ What is not guaranteed
 
 The costs
     - No member sees the patients of another hospital. On non-IID data with a small G, the ensemble
-      was therefore up to two points less accurate than a shared model in the manual's benchmark.
+      was therefore up to two points less accurate than a shared model in the manual's benchmark,
+      and up to four points when both were attacked.
     - Secure aggregation is impossible, since the rule needs each update and its author. The model
       reveals what each hospital has learnt, and grows with the number of hospitals.
     - The checks of scores must be off (`validation.checks: []`). Attackers could otherwise lower
@@ -33,7 +35,10 @@ import torch
 from torch import nn
 
 HOSPITALS = [f"hospital-{number}" for number in range(1, 8)]
-"""The owner of each member. List your own hospitals here, including any that will join later."""
+"""The owner of each member. List your own hospitals here, including any that will join later.
+
+Remove the others: a member without a hospital is never trained, but still counts in the median.
+"""
 
 STEPS_ON_G = 3
 """The steps that a member takes on all of G, at the end of each round."""
