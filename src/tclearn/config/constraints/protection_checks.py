@@ -16,8 +16,8 @@ def problems_in_protection(
     """Check the level of trust, the holders of keys, and that each sum has several updates."""
     if protection is None:
         return
-    yield from _breaks_in_trust(protection)
-    yield from _breaks_in_keys(protection, hospitals)
+    yield from _problems_in_trust(protection)
+    yield from _problems_in_keys(protection, hospitals)
     mode = protection.aggregation
     count = founder_count if founder_count < MEMBERS_MIN else len(hospitals)
     if mode != "clear" and not MEMBERS_MIN <= count <= MEMBERS_MAX:
@@ -47,7 +47,7 @@ def problems_in_proof(proof: ProofSection | None) -> Iterator[Problem]:
         yield ("proof", "adaptive", "floor"), f"{expected}, found {adaptive.floor:g}"
 
 
-def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Problem]:
+def _problems_in_trust(protection: ProtectionSection) -> Iterator[Problem]:
     """Check that the section provides what its level of trust promises."""
     trust, mode = protection.trust, protection.aggregation
     if trust != "A" and protection.transport == "none":
@@ -62,7 +62,7 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Problem]:
         yield ("protection", "trust"), f"'C' hides updates from every member; {why}; use 'masking'"
 
 
-def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+def _problems_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check the holders of the keys that decrypt sums."""
     mode, openers, holder = protection.aggregation, protection.openers, protection.holder
     if openers is not None and mode != "he-threshold":

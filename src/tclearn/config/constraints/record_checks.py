@@ -28,13 +28,13 @@ class RecordContext:
 
 def problems_in_records(scenario: RecordContext) -> Iterator[Problem]:
     """Check arrivals and withdrawals, and what refers to them."""
-    yield from _breaks_in_arrivals(scenario)
-    yield from _breaks_in_withdrawals(scenario)
+    yield from _problems_in_arrivals(scenario)
+    yield from _problems_in_withdrawals(scenario)
     if scenario.data.random_salts and not scenario.keeps_blocks:
         yield ("data", "random_salts"), "requires data.arrivals or withdraw; only they use salts"
 
 
-def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
+def _problems_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
     section, path = scenario.data.arrivals, ("data", "arrivals")
     if section is None:
         return
@@ -54,7 +54,7 @@ def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
         yield (*path, "drift", "population"), "the dates determine when patients arrive; remove it"
 
 
-def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
+def _problems_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
     for index, each in enumerate(scenario.withdraw):
         path, lists_ids = ("withdraw", index), each.fraction_ppm is None
         if each.hospital is not None:

@@ -28,15 +28,15 @@ from .region_presets import region_preset
 
 def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check the latencies, the degree of a regular graph and that edges connect the hospitals."""
-    yield from _breaks_in_latency(("network", "latency"), network.latency)
-    yield from _breaks_in_delivery(network)
+    yield from _problems_in_latency(("network", "latency"), network.latency)
+    yield from _problems_in_delivery(network)
     if network.regions is not None:
-        yield from _breaks_in_regions(network.regions, hospitals)
+        yield from _problems_in_regions(network.regions, hospitals)
     for hospital in network.uplinks_bits_per_s:
         yield from unknown_hospital(
             ("network", "uplinks", hospital), hospital, frozenset(hospitals)
         )
-    yield from _breaks_in_measured_pairs(network)
+    yield from _problems_in_measured_pairs(network)
     path: Path = ("network", "degree")
     degree, count = network.degree, len(hospitals)
     if network.graph != "random-regular":
@@ -51,16 +51,16 @@ def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> It
     if not isinstance(network.graph, str):
         yield from problems_in_edges(network.graph, hospitals)
     if network.links:
-        yield from _breaks_in_links(network, hospitals)
+        yield from _problems_in_links(network, hospitals)
 
 
-def _breaks_in_links(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+def _problems_in_links(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check the links that differ; those of a graph file are looked up when it is read."""
     path: Path = ("network", "links")
     for index, edge in enumerate(network.links):
         if edge.own is None:
             yield (*path, index), "says nothing about the link; add an entry such as {loss: 30 %}"
-    if problems := list(_breaks_in_each_edge(path, network.links, hospitals)):
+    if problems := list(_problems_in_each_edge(path, network.links, hospitals)):
         yield from problems
     elif network.graph == "random-regular":
         yield path, "the links of graph 'random-regular' change with the seed; choose another graph"
@@ -83,7 +83,7 @@ def find_absent_links(
             )
 
 
-def _breaks_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
+def _problems_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
     if network.latencies is None:
         return
     path: Path = ("network", "latencies")
@@ -99,7 +99,7 @@ def _breaks_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
         yield path, "'regions' gives latencies too; remove one of them"
 
 
-def _breaks_in_delivery(network: NetworkSection) -> Iterator[Problem]:
+def _problems_in_delivery(network: NetworkSection) -> Iterator[Problem]:
     """Check the keys for loss, stabilisation time and message order."""
     if network.retransmit_us == 0:
         yield ("network", "retransmit"), "expected more than zero, or never"
@@ -112,10 +112,10 @@ def _breaks_in_delivery(network: NetworkSection) -> Iterator[Problem]:
     elif before is None or (before.latency is None and before.loss_ppm is None):
         yield ("network", "before_gst"), "missing; give the latency or the loss before 'gst'"
     if before is not None and before.latency is not None:
-        yield from _breaks_in_latency(("network", "before_gst", "latency"), before.latency)
+        yield from _problems_in_latency(("network", "before_gst", "latency"), before.latency)
 
 
-def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Iterator[Problem]:
+def _problems_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     hospital_names = frozenset(hospitals)
     regions = region_preset(section.preset).regions
     for hospital, region in section.places.items():
@@ -131,7 +131,7 @@ def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Ite
 def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check that edges join known hospitals, each pair once, and connect them all."""
     path: Path = ("network", "graph")
-    yield from _breaks_in_each_edge(path, edges, hospitals)
+    yield from _problems_in_each_edge(path, edges, hospitals)
 
     neighbours: dict[str, set[str]] = {hospital: set() for hospital in hospitals}
     for first, second, _ in edges:
@@ -144,7 +144,7 @@ def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterat
         yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; {advice}"
 
 
-def _breaks_in_each_edge(
+def _problems_in_each_edge(
     path: Path, edges: Sequence[Edge], hospitals: Sequence[str]
 ) -> Iterator[Problem]:
     hospital_names = frozenset(hospitals)
@@ -159,9 +159,9 @@ def _breaks_in_each_edge(
         yield from unknown
         if isinstance(edge.own, LinkSection):
             if edge.own.latency is not None:
-                yield from _breaks_in_latency((*here, 2, "latency"), edge.own.latency)
+                yield from _problems_in_latency((*here, 2, "latency"), edge.own.latency)
         elif edge.own is not None:
-            yield from _breaks_in_latency((*here, 2), edge.own)
+            yield from _problems_in_latency((*here, 2), edge.own)
         if unknown:
             continue
         ends = frozenset((edge.first, edge.second))
@@ -181,7 +181,7 @@ def _find_reachable(neighbours: Mapping[str, set[str]], start: str) -> set[str]:
     return reached
 
 
-def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Problem]:
+def _problems_in_latency(path: Path, latency: Latency) -> Iterator[Problem]:
     match latency:
         case Uniform():
             if latency.low_us > latency.high_us:
