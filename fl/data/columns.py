@@ -71,9 +71,9 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
             merges += remark_on_merges(feature, written)
         else:
             measurements[:, index], rules[index] = read_numbers(complete, feature, spec, separators)
-        if spec.semantics.keeps_meaning_of_cells:
+        if spec.semantics.uses_codebooks:
             rules[index] = replace(rules[index], codebook=first.codebooks.get(feature, Codebook()))
-        if spec.semantics.follows_declarations:
+        if spec.semantics.keeps_missing_ranges:
             ranges = {own for table in complete for own in table.missing_ranges.get(feature, ())}
             column, names = measurements[:, index], categories.get(index)
             rules[index] = _with_ranges(rules[index], sorted(ranges), column, names)

@@ -27,13 +27,13 @@ _TRUTHS: Final = {
 def harmonise(tables: Mapping[str, Table], spec: TableSpec) -> dict[str, Table]:
     """Return the tables of all sites, with each column spelt alike in all of them."""
     files = match_names(list(tables.values()), spec)
-    if spec.semantics.keeps_meaning_of_cells:
+    if spec.semantics.keeps_decimals_per_file:
         files = _settle_decimals(files)
     by_site = dict(zip(tables, files, strict=True))
     for name in dict.fromkeys(name for table in by_site.values() for name in table.names):
         sites = [site for site, table in by_site.items() if name in table.names]
         parts = apply_labels([by_site[site] for site in sites], name, spec)
-        if spec.semantics.reads_files_as_meant:
+        if spec.semantics.unifies_typed_cells:
             parts = [_spell_typed(table, name, spec) for table in _join_truths(parts, name, spec)]
         by_site.update(zip(sites, parts, strict=True))
     return by_site

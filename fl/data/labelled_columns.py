@@ -62,11 +62,11 @@ def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]
     codings = [_read_coding(table, name, spec) for table in tables]
     if spec.semantics.empties_outlying_codes:
         codings = _empty_outlying(codings, name, spec)
-    if name == spec.label and spec.semantics.follows_declarations:
+    if name == spec.label and spec.semantics.keeps_second_class:
         codings = _keep_second_class(codings, spec)
     reason = _explain_numbers(codings, name, spec)
     uses_labels = not reason or _needs_labels(codings, name, spec)
-    if spec.semantics.keeps_meaning_of_cells and not any(coding.used for coding in codings):
+    if spec.semantics.uses_codebooks and not any(coding.used for coding in codings):
         uses_labels = False
     codebook = _make_codebook(codings, name, spec, uses_labels=uses_labels)
     remarks_on_numbers = not uses_labels and name not in spec.drop
@@ -98,10 +98,10 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
     used = find_used_labels(table, name) if stated else {}
     bare = [text for text in read_names(column, gaps).texts if text not in stated]
     certain = {*used, *bare}
-    if spec.semantics.keeps_meaning_of_cells:
+    if spec.semantics.uses_codebooks:
         markers = {code for code in stated if code in gaps}
         unknown, doubtful = find_unknown_codes(stated), find_doubtful_codes(stated)
-        if not spec.semantics.follows_declarations:
+        if not spec.semantics.keeps_doubtful_codes:
             unknown |= doubtful
         if name in spec.targets:
             unknown |= {code for code, label in stated.items() if label in gaps}
@@ -111,7 +111,7 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         if not spec.semantics.empties_outlying_codes and _has_range(certain):
             absent |= find_outlying_codes(stated, certain)
     else:
-        absent = unknown = find_unknown_codes(used, keeps_meaning=False)
+        absent = unknown = find_unknown_codes(used, uses_codebooks=False)
     return _Coding(
         file=table.path.name,
         stated=stated,
@@ -172,7 +172,7 @@ def _explain_numbers(codings: Sequence[_Coding], name: str, spec: TableSpec) -> 
 
 def _is_score(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
     """Whether a column is a target of several grades, whose labels give no numbers."""
-    if name not in spec.targets or not spec.semantics.keeps_meaning_of_cells:
+    if name not in spec.targets or not spec.semantics.keeps_scores_numeric:
         return False
     if spec.event or spec.censored or spec.present or spec.absent:
         return False
@@ -187,7 +187,7 @@ def _is_score(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
 def _needs_labels(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
     """Whether the files' codes contradict each other, so that only labels can join them."""
     conflict = _find_other_code(codings)
-    if not spec.semantics.keeps_meaning_of_cells:
+    if not spec.semantics.uses_codebooks:
         return bool(conflict)
 
     # A label on one of many numbers, such as a detection limit, does not make codes of the others.

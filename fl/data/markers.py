@@ -32,7 +32,7 @@ _MONTH_MAX: Final = 12
 
 def check_markers(tables: Sequence[Table], spec: TableSpec) -> None:
     """Raise `DataError` if the only entry of a list matches no cell, and lists codes that do."""
-    if not spec.semantics.follows_declarations:
+    if not spec.semantics.refuses_joined_markers:
         return
     for key, entries, names in (*list_markers(tables, spec), *list_outcome_values(spec)):
         parts = split_marker(entries[0]) if len(entries) == 1 else []

@@ -127,8 +127,7 @@ def read_stored_table(path: Path, spec: TableSpec, *, keeps_empty: bool = False)
     if suffix in STATISTICAL_FORMATS:
         from ..readers.statistical import read_statistical
 
-        keeps_meaning = spec.semantics.keeps_meaning_of_cells
-        table = read_statistical(path, spec.encoding, keeps_meaning=keeps_meaning)
+        table = read_statistical(path, spec.encoding, semantics=spec.semantics)
         return replace(table, decimal=spec.decimal)
     if suffix in WORKBOOK_SUFFIXES:
         from ..readers.workbook import read_workbook

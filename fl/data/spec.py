@@ -88,12 +88,12 @@ class TableSpec:
     def gaps(self, name: str) -> MissingValues:
         """Return the markers of missing values in a column."""
         markers = (*self.missing, *self.missing_where.get(name, ()))
-        return MissingValues(markers, keeps_zeros=self.semantics.obeys_cell_rules)
+        return MissingValues(markers, keeps_zeros=self.semantics.keeps_zeros_in_markers)
 
     def has_empty_class(self, name: str) -> bool:
         """Whether a column is the label, and its empty cells are declared to be a class."""
         is_declared = name == self.label and "" in (*self.positive, *self.negative)
-        return is_declared and self.semantics.reads_files_as_meant
+        return is_declared and self.semantics.allows_empty_class
 
     def looks_missing(self, text: str) -> bool:
         """Whether a text is a usual marker of a missing value, declared or not."""
@@ -108,8 +108,8 @@ class TableSpec:
             dates=self.dates.get(name),
             decimal=self.decimal,
             codes_as_numbers=self.codes_as_numbers,
-            is_strict=self.semantics.obeys_cell_rules,
-            follows_declarations=self.semantics.follows_declarations,
+            is_strict=self.semantics.reads_columns_strictly,
+            follows_declarations=self.semantics.keeps_missing_ranges,
         )
 
     def named_values(self, name: str) -> set[str]:

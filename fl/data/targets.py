@@ -74,7 +74,7 @@ def find_missing(table: Table, name: str, spec: TableSpec) -> BoolArray:
     if _has_declared_flags(name, spec):
         return np.isnan(read_flags(table, name, spec))
     missing = read_values(table, name, spec).codes < 0
-    if spec.semantics.obeys_cell_rules:
+    if spec.semantics.matches_date_markers_by_day:
         missing |= _find_marked_dates(table, name, spec)
     if spec.censoring_time and spec.targets and name in (spec.targets[0], spec.censoring_time):
         missing &= read_flags(table, spec.targets[1], spec) == (name == spec.targets[0])

@@ -38,7 +38,7 @@ class Operations:
 def count_built_in(spec: ModelSpec, *, with_series: bool = True) -> Operations:
     """Count as `count_any` does, without the seconds that torch's counter takes to load.
 
-    Without `with_series`, 1-D convolutions count nothing, as in earlier releases.
+    Without `with_series`, 1-D convolutions count nothing.
     """
     if spec.net is None:
         layers = [2 * math.prod(shape) for shape in shapes(spec).values() if len(shape) == 2]

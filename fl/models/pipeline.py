@@ -354,9 +354,18 @@ class PreprocessingModel(nn.Module):
     def _describe_table(self, column: str) -> TableSpec:
         """Return how the training files were read, for a new table that has this column."""
         has_codebooks = all(rule.codebook is not None for rule in self._rules.values())
+        # A model without codebooks predates all of these switches.
+        semantics = replace(
+            CURRENT_SEMANTICS,
+            uses_codebooks=has_codebooks,
+            keeps_scores_numeric=has_codebooks,
+            keeps_decimals_per_file=has_codebooks,
+            decodes_statistical_text=has_codebooks,
+            keeps_long_durations=has_codebooks,
+        )
         return TableSpec(
             column,
             encoding=self._file_options.get("encoding"),
             sheet=self._file_options.get("sheet"),
-            semantics=replace(CURRENT_SEMANTICS, keeps_meaning_of_cells=has_codebooks),
+            semantics=semantics,
         )

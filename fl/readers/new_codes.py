@@ -30,7 +30,7 @@ _FLAGS: Final = {
 
 def find_empty_codes(labels: ValueLabels, rule: ColumnRule) -> set[str]:
     """Return the codes that the training of a model would have read as empty, by their labels."""
-    unknown = find_unknown_codes(labels, keeps_meaning=rule.codebook is not None)
+    unknown = find_unknown_codes(labels, uses_codebooks=rule.codebook is not None)
     if rule.codebook is not None and not rule.follows_declarations:
         unknown |= find_doubtful_codes(labels)
     return unknown

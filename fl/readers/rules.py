@@ -42,15 +42,16 @@ class ColumnRule:
     decimal: DecimalSeparator | None = None
     """The decimal separator, if it is declared."""
     codes_as_numbers: bool = False
-    """Whether codes that are the same number are one category, as under semantics 1."""
+    """Whether codes that are the same number are one category; see `reads_codes_as_text`."""
     is_strict: bool = True
-    """Whether the behaviour `obeys_cell_rules` of `fl.semantics` applies."""
+    """Whether no single cell changes how the column is read; see `reads_columns_strictly`."""
     separators: Separators | None = None
     """The number separators with which the training data were read; None before that."""
     codebook: Codebook | None = None
-    """The training data's codebook; None unless `fl.semantics` enables `keeps_meaning_of_cells`."""
+    """The training data's codebook; None unless `fl.semantics` enables `uses_codebooks`."""
     follows_declarations: bool = False
-    """Whether the behaviour `follows_declarations` of `fl.semantics` applies."""
+    """Whether the model was trained with `keeps_missing_ranges` and `keeps_doubtful_codes` of
+    `fl.semantics`. The two came together, so a stored model has one field for both."""
     missing_ranges: tuple[MissingRange, ...] = ()
     """The numbers that the training files declare as missing."""
     disputed_ranges: tuple[MissingRange, ...] = ()

@@ -159,7 +159,7 @@ def list_learners(
     shares = cohort.shares
     root = [cohort.root_set] if len(cohort.root_set) else []
     public = [cohort.global_set, *root]
-    if semantics.has_fair_baselines:
+    if semantics.trains_lone_hospitals_on_l:
         own_sets = [[share.train, share.local] for share in shares]
         alone = sample_lone_hospitals(spec, len(shares), semantics, by_site=by_site)
     else:
@@ -172,7 +172,7 @@ def list_learners(
     local_sets = [share.local for share in shares]
     if method is not Method.UNTUNED:
         pooled = Learner("pooled", training_sets + local_sets, method)
-    elif semantics.has_fair_baselines and not spec.task.is_policy:
+    elif semantics.stops_pooled_model_early and not spec.task.is_policy:
         validation = [cohort.global_set, *local_sets]
         pooled = Learner("pooled", training_sets, Method.VALIDATION_SETS, validation)
     else:
@@ -185,7 +185,11 @@ def list_learners(
         served_counts = np.bincount(labels, minlength=spec.class_count)
 
     def at_hospital(baseline: str, parts: Sequence[Samples]) -> Learner:
-        if served_counts is not None and semantics.spares_one_class_fits and _has_one_class(parts):
+        if (
+            served_counts is not None
+            and semantics.skips_tuning_for_one_class
+            and _has_one_class(parts)
+        ):
             # A free intercept would explain all rows, and leave a constant model.
             return Learner(baseline, parts, Method.UNTUNED)
         return Learner(baseline, parts, method, served_counts=served_counts)

@@ -126,7 +126,7 @@ def test_ordinary_dates_are_those_of_pyreadstat(name, reader, formats):
     shown = {f"x{at}": each for at, each in enumerate(formats.split())}
     numbers = np.random.default_rng(0).integers(-(10**6), 10**7, (50, len(shown))) / 4
     path = save_table(pd.DataFrame(numbers, columns=[*shown]), name, variable_format=shown)
-    table = read_statistical(path, keeps_meaning=False)
+    table = read_statistical(path, semantics=OLD.semantics)
     for column, cells in reader(path)[0].items():
         assert table.cells(column).to_pylist() == cells.tolist()
 

@@ -103,7 +103,7 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
         )
     list_images = _list_images if semantics.pairs_masks_anywhere else _list_neighbours
     listed = list_images(root, images)
-    if semantics.reads_files_as_meant and _are_sets({image.label for image in listed}):
+    if semantics.skips_split_folders and _are_sets({image.label for image in listed}):
         listed = _label_above_sets(root, images)
     descriptions: tuple[Path, ...] = ()
     if listed[0].mask is not None:

@@ -95,7 +95,7 @@ def with_masks(
         check_same_grid(
             path, header, grid, "its image", only_size=not semantics.compares_mask_affines
         )
-    if semantics.limits_masks and not is_volume(paths[0]):
+    if semantics.refuses_oversized_masks and not is_volume(paths[0]):
         _refuse_huge(paths, headers)
     as_shown = semantics.reads_masks_as_shown
     surveys = [_survey(path, with_transparency=as_shown) for path in paths]
@@ -103,7 +103,7 @@ def with_masks(
     values = _read_as_stored(surveys) if by_index else _read_as_shown(surveys)
     _check_values(paths, values, description)
     occurring = sorted({value for own in values for value in own.values()})
-    number = _number_by_name if semantics.interprets_descriptions else _number_in_order
+    number = _number_by_name if semantics.follows_dataset_json else _number_in_order
     labels = number(occurring, description)
     if len(labels.names) == 1:
         advice = f"they {LOSES_DEPTH}" if headers[0].loses_depth else "check them"
@@ -114,7 +114,7 @@ def with_masks(
     targets = gather(masks, (len(paths), *size), np.uint8)
     remarks = [
         *_remark_on_files(surveys, headers, by_index),
-        *(_remark_on_names(labels, description) if semantics.interprets_descriptions else ()),
+        *(_remark_on_names(labels, description) if semantics.follows_dataset_json else ()),
         *_remark_on_cropping(surveys, tables, targets),
     ]
     return replace(

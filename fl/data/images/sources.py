@@ -64,7 +64,7 @@ def read_folders(
         images += [each._replace(site=site) if several else each for each in listing.images]
         remarks += [f"{site}: {each}" if several else each for each in listing.remarks]
         descriptions += listing.descriptions
-    read = read_descriptions if semantics.interprets_descriptions else read_label_names
+    read = read_descriptions if semantics.follows_dataset_json else read_label_names
     description = read(descriptions)
     where = ", ".join(map(str, folders.values()))
     masks = [each.mask for each in images if each.mask is not None]

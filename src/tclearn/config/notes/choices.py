@@ -89,7 +89,7 @@ def _find_defaults(tree: Mapping[str, Any]) -> dict[str, Any]:
     semantics = next((row for row in SEMANTICS.values() if row.number == number), CURRENT_SEMANTICS)
     if not semantics.limits_steps:
         defaults["validation"]["checks"] = ["global", "local"]
-    if not semantics.holds_written_timeouts or (number is None and is_spelled_out(tree)):
+    if not semantics.keeps_explicit_timeouts or (number is None and is_spelled_out(tree)):
         for section in (defaults, defaults["protocol"]):
             section.update({key: LEAST_LENGTHS[key] for key in section.keys() & LEAST_LENGTHS})
     return defaults

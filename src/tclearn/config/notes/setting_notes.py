@@ -18,8 +18,8 @@ def note_settings(document: Document, scenario: Scenario, grammar: JsonSchema) -
     """Return the notes on a document, from which `scenario` was loaded."""
     idle = describe_idle(find_idle(scenario, list_chosen(document, grammar)))
     losses = list_dropped(document, grammar)
-    # Below semantics 6 the run itself warns of this, so a note would say it twice.
-    outdated = note_weak_baselines(scenario) if scenario.data.behaviour.has_fair_baselines else ()
+    # If it measures no gains, the run itself warns of this, so a note would say it twice.
+    outdated = note_weak_baselines(scenario) if scenario.data.behaviour.measures_gains else ()
     mixed = note_mixed_sites(document, scenario)
     weakened = note_few_buckets(scenario)
     trust = *note_catching_up(scenario), *note_trust_requests(scenario)
@@ -54,7 +54,7 @@ def note_weak_baselines(scenario: Scenario) -> Iterator[str]:
     semantics = scenario.data.behaviour
     if scenario.training.baselines == "none" or semantics.tunes_baselines:
         return
-    if semantics.has_fair_baselines:
+    if semantics.gives_baselines_all_rounds:
         yield "'data.semantics' 6 does not tune baselines, so gains may be overstated; set it to 7"
     else:
         yield (

@@ -60,7 +60,7 @@ class SectionWithTimeouts(Section):
 
 def may_grow(section: SectionWithTimeouts, name: str, semantics: Semantics) -> bool:
     """Whether a run may lengthen the timeout in the field `name`."""
-    if semantics.holds_written_timeouts:
+    if semantics.keeps_explicit_timeouts:
         return name not in section.model_fields_set
     return has_least_length(section, name)
 

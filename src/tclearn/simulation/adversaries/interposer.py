@@ -127,7 +127,11 @@ class Interposer:
         for fault in self.rewriters:
             if version is None:
                 break
-            slot = statement.slot if self.timeline.semantics.lies_by_true_slot else version.slot
+            slot = (
+                statement.slot
+                if self.timeline.semantics.applies_faults_by_original_slot
+                else version.slot
+            )
             if fault.active(self.log.round_of(slot)):
                 original = version
                 version = fault.rewrite(original, delivery)
@@ -139,7 +143,7 @@ class Interposer:
         """Whether the node itself has cast a vote by a fault's false quorum set."""
         if fault is not self.slices or self.trusts is None:
             return False
-        if not self.timeline.semantics.sees_through_liars:
+        if not self.timeline.semantics.credits_false_quorum_sets:
             return isinstance(statement, Nominate | Prepare | Confirm | Externalized)
         # Only SCP names the set, but under any protocol the node votes without a true quorum.
         return not isinstance(statement, Judging)

@@ -156,7 +156,7 @@ def train_run_baselines(
 
     plan = coalition.plan
     training = plan.training
-    if plan.semantics.has_fair_baselines:
+    if plan.semantics.drops_prox_in_baselines:
         training = replace(training, prox=0.0)  # there is no common model to stay close to
     if start is None:
         start = from_bytes(plan.model, coalition.first_model.file)
@@ -200,8 +200,8 @@ def count_authors(scenario: Scenario) -> int:
 
 
 def count_baseline_rounds(scenario: Scenario) -> int:
-    """The rounds of a baseline: all or, without `has_fair_baselines`, one hospital's share."""
-    if scenario.data.behaviour.has_fair_baselines:
+    """The rounds of a baseline: all, or in old runs one hospital's share of them."""
+    if scenario.data.behaviour.gives_baselines_all_rounds:
         return scenario.rounds
     return -(-scenario.rounds * count_authors(scenario) // len(scenario.hospitals))
 

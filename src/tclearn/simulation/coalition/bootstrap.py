@@ -178,7 +178,7 @@ def bootstrap(
     """
     check_code(scenario)
     pin()
-    if scenario.data.behaviour.prices_cryptography:
+    if scenario.data.behaviour.times_signatures_by_algorithm:
         costs = load_profile(scenario.costs, Algorithm(scenario.signature))
     else:
         costs = load_profile(scenario.costs)
@@ -244,7 +244,7 @@ def _count_operations(scenario: Scenario, model: ModelSpec) -> Operations:
         return Operations()
     if isinstance(scenario.model, ModuleModel) and model.net is not None:
         return count_any(model.net)
-    return count_built_in(model, with_series=scenario.data.behaviour.follows_torch_optim)
+    return count_built_in(model, with_series=scenario.data.behaviour.counts_1d_convolutions)
 
 
 def _load_data(

@@ -263,7 +263,7 @@ def _explain_stop(
 
 def _explain_lies(scenario: Scenario, monitor: RunMonitor) -> str:
     """Say how Byzantine nodes keep the awaited hospitals from finishing; empty if they don't."""
-    if not scenario.data.behaviour.sees_through_liars:
+    if not scenario.data.behaviour.explains_halts_by_liars:
         return ""
     if not monitor.awaited.waiting or not monitor.cycles.needs_liars:
         return ""
@@ -295,7 +295,7 @@ def _instance_row(host: Host, member: Hospital, sent: Traffic, semantics: Semant
         state.head,
         state.ended,
         host.processor.signature_count
-        if semantics.counts_finished_work
+        if semantics.charges_every_signature
         else member.signature_count,
         sum(host.processor.spent.values()),
         sent,

@@ -38,7 +38,7 @@ def list_sites(scenario: Scenario, coalition: Coalition) -> list[Site]:
     cohort, data = coalition.cohort, scenario.data
     if cohort.sites is None or data.partition != BY_SITE or data.wards > 1:
         return []
-    if coalition.plan.model.task.is_policy or not data.behaviour.has_fair_baselines:
+    if coalition.plan.model.task.is_policy or not data.behaviour.measures_gains:
         return []
     test_sites = cohort.sites[cohort.test_set.source_rows]
     sites = []
@@ -58,7 +58,7 @@ def _find_site(sites: NDArray[np.int64], share: Share) -> int:
 
 def pools_public_rows(scenario: Scenario, cohort: Cohort) -> bool:
     """Whether G is drawn from the hospitals' own patients, and so exists only in the coalition."""
-    return scenario.data.behaviour.compares_with_staying_out and "G" not in cohort.given_sets
+    return scenario.data.behaviour.gives_lone_sites_their_g_rows and "G" not in cohort.given_sets
 
 
 def list_given_rows(scenario: Scenario, cohort: Cohort) -> list[list[Samples]]:

@@ -62,7 +62,7 @@ def fit_to_network(scenario: Scenario) -> ProtocolSection:
 
 def _find_split_wait(scenario: Scenario) -> int:
     """The round timeouts until SCP nominates the first candidate on its side of a split."""
-    if scenario.protocol.name != "scp" or not scenario.data.behaviour.plans_around_outages:
+    if scenario.protocol.name != "scp" or not scenario.data.behaviour.outwaits_cut_off_leaders:
         return 0
 
     # Both sides leave the slots of leaders that are down empty.

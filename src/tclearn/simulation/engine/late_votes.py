@@ -32,7 +32,7 @@ _Decision = TypeVar("_Decision")
 
 def needs_late_votes(protocol: str, quorum_sets: Iterable[Digest], semantics: Semantics) -> bool:
     """Whether hosts vote late. Under one common quorum set, any certificate satisfies them all."""
-    return protocol == "scp" and semantics.spreads_decisions and len(set(quorum_sets)) > 1
+    return protocol == "scp" and semantics.votes_on_fetched_blocks and len(set(quorum_sets)) > 1
 
 
 class LateVoting(ABC, Generic[_Decision]):

@@ -42,13 +42,13 @@ class OverdueWatch:
     ) -> None:
         """Start watching. If `rests` is False, hosts keep asking even without progress."""
         semantics = plan.timeline.semantics
-        self.interval_us = interval_us if semantics.reaches_end else 0
+        self.interval_us = interval_us if semantics.asks_about_overdue_slots else 0
         """The sum of both deadlines of a slot; 0 if hosts never ask about overdue slots."""
         self.progress_us = max(plan.settled_us, clock.now_us)
         """The time of the last progress. It lies ahead while a fault or a download is pending."""
         self._clock = clock
         self._losses = losses
-        self._counts_attempts = semantics.spreads_decisions
+        self._counts_attempts = semantics.fits_attempts_to_link_loss
         self._rests = rests
         self._attempt_count: int | None = None
         """The cached `attempt_count`. Progress clears it, because routes may have changed."""

@@ -42,7 +42,7 @@ def list_outage_ends(scenario: Scenario, faults: Iterable[Fault]) -> list[int]:
 
 def outlast_outages(scenario: Scenario, work_us: int) -> int:
     """The time limit that leaves `work_us` after the last scheduled end of an outage."""
-    if not scenario.data.behaviour.follows_trust:
+    if not scenario.data.behaviour.outlasts_outages:
         return work_us
     ends_us = list_outage_ends(scenario, scenario.faults)
     healed_us = max((end_us for end_us in ends_us if end_us <= _OUTAGE_MAX_US), default=0)

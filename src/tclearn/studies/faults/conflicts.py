@@ -24,12 +24,12 @@ def find_unfit(scenario: Scenario, examples: Sequence[Fault]) -> Unfit:
     They are those with a conflicting fault, those that stop or are down, and the victims of a
     `frame` fault.
     """
-    if not scenario.data.behaviour.keeps_faults_apart:
+    if not scenario.data.behaviour.avoids_conflicting_faults:
         return ()
     conflicting = (own for own in scenario.faults if _conflicts(own, examples))
     victims = frozenset(fault.victim for fault in examples if isinstance(fault, Frame))
     already_faulty = frozenset(hospital for own in conflicting for hospital in own.subjects)
-    if not scenario.data.behaviour.plans_around_outages:
+    if not scenario.data.behaviour.passes_over_down_hospitals:
         return already_faulty, victims
     return (
         already_faulty,
@@ -41,7 +41,7 @@ def find_unfit(scenario: Scenario, examples: Sequence[Fault]) -> Unfit:
 
 def combine_faults(scenario: Scenario, added: Sequence[Fault]) -> tuple[Fault, ...]:
     """The faults of a scenario that stay, and then those that a study adds."""
-    if scenario.data.behaviour.keeps_faults_apart:
+    if scenario.data.behaviour.avoids_conflicting_faults:
         # A victim that fails by chance or with its group cannot frame itself.
         added = [fault for fault in added if not _frames_itself(fault)]
     return *compress(scenario.faults, list_kept(scenario, added)), *added
@@ -49,7 +49,7 @@ def combine_faults(scenario: Scenario, added: Sequence[Fault]) -> tuple[Fault, .
 
 def list_kept(scenario: Scenario, added: Sequence[Fault]) -> list[bool]:
     """Whether each fault of a scenario stays when a study adds some."""
-    if not scenario.data.behaviour.keeps_faults_apart:
+    if not scenario.data.behaviour.avoids_conflicting_faults:
         return [True] * len(scenario.faults)
     timeline = FaultTimeline(added)
     return [

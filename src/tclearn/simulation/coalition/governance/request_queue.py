@@ -188,7 +188,7 @@ class RequestQueue:
         than faulty leaders explain, training may itself be waiting for a review.
         """
         state = self._state
-        if not self._incarnation.shared.scenario.data.behaviour.reaches_end:
+        if not self._incarnation.shared.scenario.data.behaviour.trains_before_reviews:
             return False
         if is_training_over(state):
             return False

@@ -196,7 +196,7 @@ class TrainingRound:
         if not slot.prover.can_prove(update):
             return self._abstain(AGAINST_GRADIENT)
         self._own_contribution, cost = self.aggregation.begin_contribution(update)
-        if slot.plan.semantics.counts_finished_work:
+        if slot.plan.semantics.charges_every_signature:
             cost = {**cost, **slot.incarnation.signing}
         if not cost:
             return self._submit(self._own_contribution.result())

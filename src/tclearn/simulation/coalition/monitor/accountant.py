@@ -138,7 +138,10 @@ class Accountant:
     def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
         """A leader stopped waiting for updates. If they are too few, it reports each later one."""
         # `settle` knows who was cut off from the hospital, but not who was from its twin.
-        if leader == hospital_of(leader) or not self._scenario.data.behaviour.sees_through_liars:
+        if (
+            leader == hospital_of(leader)
+            or not self._scenario.data.behaviour.ignores_updates_at_twins
+        ):
             self._events(slot).received.append(updates)
         if self.is_silent(leader, slot):
             return
@@ -209,7 +212,7 @@ class Accountant:
         late = set(decided.find_late())
         if loss is not None and loss.cause is Cause.LATE_CANDIDATE and ends_round(before, after):
             late.add(before.leader)
-        if self._scenario.data.behaviour.sees_through_liars:
+        if self._scenario.data.behaviour.excuses_dependent_hospitals:
             loss, excused = self._excuse_dependent(decided, loss)
             late -= excused
         account = self._settled[after.head] = SlotAccount(loss, sort_names(late))

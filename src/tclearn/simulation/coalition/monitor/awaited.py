@@ -18,7 +18,7 @@ class Awaited:
     """
 
     def __init__(self, plan: RunPlan, founding_sets: QuorumSets) -> None:
-        self._follows_trust = plan.timeline.semantics.follows_trust
+        self._follows_changes = plan.timeline.semantics.updates_awaited_hospitals
         self._correct = set(map(NodeId, plan.correct))
         """The correct hospitals that no adversary has corrupted."""
         self._quorum_sets = founding_sets
@@ -46,7 +46,7 @@ class Awaited:
         self.with_quorum.update(newcomers & quorum)
         self.waiting.update(newcomers & quorum)
         self.without_quorum.update(newcomers - quorum)
-        if not self._follows_trust:
+        if not self._follows_changes:
             return
 
         self._excuse_dependents()
@@ -71,7 +71,7 @@ class Awaited:
         self._correct.discard(hospital)
         self._gained_at.pop(hospital, None)
         self.waiting = {instance for instance in self.waiting if hospital_of(instance) != hospital}
-        if self._follows_trust:
+        if self._follows_changes:
             self._excuse_dependents()
 
     def find_befouled(self) -> set[str]:

@@ -28,7 +28,7 @@ def observe_outages(scenario: Scenario) -> FaultTimeline:
     timeout_us = min(scenario.protocol.proposal_timeout_us, scenario.protocol.vote_timeout_us)
 
     def is_harmless(fault: Fault) -> bool:
-        if not isinstance(fault, Delay) or not declared.semantics.weighs_bad_links:
+        if not isinstance(fault, Delay) or not declared.semantics.excuses_links_only_without_quorum:
             return False
         delays = (own for own in declared.faults_of(fault.hospital) if isinstance(own, Delay))
         total_us = sum(delay.extra_us for delay in delays if delay.overlaps(fault))
@@ -61,12 +61,12 @@ def describe_outages(
         last = fault.until_round
         until = f"round {last}" if last is not None and last < last_round else "the end"
         rounds = f"from round {fault.from_round} until {until}"
-        if isinstance(fault, Partition) and timeline.semantics.lists_partitions_in_rounds:
+        if isinstance(fault, Partition):
             yield f"{_describe_partition(fault)} {rounds}"
-        elif isinstance(fault, Firewall) and timeline.semantics.follows_trust:
+        elif isinstance(fault, Firewall) and timeline.semantics.lists_blocked_links:
             senders, receivers = _format_group(fault.senders), _format_group(fault.receivers)
             yield f"a firewall kept {receivers} from hearing {senders} {rounds}"
-    if timeline.semantics.follows_trust:
+    if timeline.semantics.lists_blocked_links:
         yield from _describe_dead_links(declared)
 
 

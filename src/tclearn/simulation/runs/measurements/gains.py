@@ -32,7 +32,7 @@ def measure_gain(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> 
     on_test, plan = outcome.on_test, coalition.plan
     if on_test is None or on_test.rows is None or not on_test.baselines:
         return None
-    if not plan.semantics.has_fair_baselines or OWN_MODELS.values() - on_test.baselines.keys():
+    if not plan.semantics.measures_gains or OWN_MODELS.values() - on_test.baselines.keys():
         return None
     score = plan.reported_score
 
@@ -55,7 +55,9 @@ def measure_gain(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> 
     comparison = _GainComparison(
         score=score,
         compares_with_alone=bool(sites) and pools_public_rows(scenario, coalition.cohort),
-        may_claim_gain=not (plan.semantics.doubts_gains and rejects_most_rounds(outcome)),
+        may_claim_gain=not (
+            plan.semantics.claims_no_gain_after_rejections and rejects_most_rounds(outcome)
+        ),
         states_rows=not scenario.keeps_blocks,
     )
     site_rows = []

@@ -82,7 +82,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
     if outcome.on_test is not None:
         yield from outcome.on_test.describe_failures()
     has_baselines = outcome.on_test is not None and outcome.on_test.without
-    if has_baselines and not scenario.data.behaviour.has_fair_baselines:
+    if has_baselines and not scenario.data.behaviour.measures_gains:
         yield from note_weak_baselines(scenario)
     yield from outcome.warnings
     yield from warn_of_false_shares(scenario, coalition.plan)

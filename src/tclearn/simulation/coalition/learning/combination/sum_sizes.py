@@ -18,7 +18,7 @@ def has_joint_key(scenario: Scenario) -> bool:
 def count_encrypted_min(scenario: Scenario) -> int:
     """The fewest updates in a sum that key-share holders decrypt."""
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
-    if scenario.data.behaviour.follows_trust:
+    if scenario.data.behaviour.sizes_sums_by_median_threshold:
         # Neither a name nor one hospital's unusual set decides for all.
         threshold = median_low(quorum_set.threshold for quorum_set in quorum_sets.values())
     else:

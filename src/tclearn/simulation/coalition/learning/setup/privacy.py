@@ -109,7 +109,7 @@ def calibrate_privacy(
 def _locate_untrained(scenario: Scenario, model: ModelSpec) -> Iterator[tuple[int, int]]:
     net = model.net
     # A user's loop may train what the module's own call does not.
-    is_known = scenario.data.behaviour.follows_torch_optim and scenario.training.loop is None
+    is_known = scenario.data.behaviour.skips_missing_gradients and scenario.training.loop is None
     if net is None or not (net.follows_pytorch and is_known):
         return
     untrained = find_untrained(net)
@@ -141,7 +141,7 @@ def _default_delta(scenario: Scenario, cohort: Cohort, level: Level) -> float:
     """Delta is published, so it derives from a count as the ledger rounds it."""
     behaviour = scenario.data.behaviour
     counts = [_count_units(scenario, level, _row_counts(share.train)) for share in cohort.shares]
-    count = max(counts) if behaviour.counts_protected_units else min(counts)
+    count = max(counts) if behaviour.derives_delta_from_largest else min(counts)
     if behaviour.rounds_count_for_delta:
         count = rounded_count(count)
     return 0.1 / count
@@ -149,7 +149,7 @@ def _default_delta(scenario: Scenario, cohort: Cohort, level: Level) -> float:
 
 def _count_units(scenario: Scenario, level: Level, row_counts: Sequence[int]) -> int:
     """The rows or patients of a hospital; delta must stay below the inverse of that number."""
-    if level == "record" and scenario.data.behaviour.counts_protected_units:
+    if level == "record" and scenario.data.behaviour.counts_records_for_delta:
         return sum(row_counts)
     return len(row_counts)
 
@@ -248,7 +248,7 @@ def _check_budget(sent: Mapping[str, int], allowed: int) -> InvariantFinding:
 
 
 def _list_uncovered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
-    is_exact = scenario.data.behaviour.counts_protected_units
+    is_exact = scenario.data.behaviour.lists_uncovered_by_data
     has_local = any(len(share.local) for share in cohort.shares)
     yield "G" if is_exact and not has_local else "G and L"
     if is_exact and scenario.data.files:

@@ -42,7 +42,7 @@ def find_floor(plan: TrainingPlan, file: bytes) -> int:
     these two scores, in millionths.
     """
     is_exempt = _lowers_score_on_purpose(plan) or plan.model.task.is_policy
-    if is_exempt or not plan.semantics.floors_first_vote:
+    if is_exempt or not plan.semantics.checks_first_candidate:
         return 0
     if file not in plan.last_floor:
         constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
