@@ -63,7 +63,7 @@ def describe_outages(
         rounds = f"from round {fault.from_round} until {until}"
         if isinstance(fault, Partition):
             yield f"{_describe_partition(fault)} {rounds}"
-        elif isinstance(fault, Firewall) and timeline.semantics.lists_blocked_links:
+        elif timeline.semantics.lists_blocked_links:
             senders, receivers = _format_group(fault.senders), _format_group(fault.receivers)
             yield f"a firewall kept {receivers} from hearing {senders} {rounds}"
     if timeline.semantics.lists_blocked_links:
