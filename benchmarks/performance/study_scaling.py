@@ -24,11 +24,12 @@ from time import process_time
 from typing import Any, Final, NamedTuple
 from unittest.mock import patch
 
+from tclearn.config.parsing.source import open_document
 from tclearn.osutil.engines.cluster import QUEUED_MAX
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
 from tclearn.studies.definition.family import Cell
 from tclearn.studies.definition.plan import StudyPlan, plan
-from tclearn.studies.definition.source import load
+from tclearn.studies.definition.source import study_from
 from tclearn.studies.execution import scheduler
 from tclearn.studies.execution.cell import BatchResult, encode_row, replications
 from tclearn.studies.execution.job import Job
@@ -140,7 +141,7 @@ def main() -> None:
     parser.add_argument("--workers", nargs="+", type=int, default=[16, 64, 256])
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()
-    study = plan(load("non-iid", options.set))
+    study = plan(study_from(open_document("non-iid", "study"), options.set))
     tasks = [cell.task for family in study.families for cell in family.cells()]
 
     # Cells share baselines only under the same seed.

@@ -8,9 +8,9 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.studies.definition.source import load
 from tclearn.studies.threshold import measuring
 from tests.support.studies import Here
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

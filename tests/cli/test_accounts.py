@@ -13,10 +13,10 @@ from tclearn.reports.run.summary import summarise_run
 from tclearn.simulation.coalition.accounts import SPLIT, Cause
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.engine import SMALL
-from tests.support.interruption import run_with_copy
+from tests.support.interruption import resume, run_with_copy
 from tests.support.program import called, unwrapped
 
 pytestmark = pytest.mark.slow

@@ -20,7 +20,7 @@ from tclearn.simulation.runs.reading import inputs
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.writing import measuring, running
 from tests.support.auditors import audit, denied, list_private
-from tests.support.interruption import run_with_copy
+from tests.support.interruption import resume, run_with_copy
 from tests.support.program import called, summary
 
 pytestmark = pytest.mark.slow
@@ -115,7 +115,7 @@ def test_the_anchor_of_a_shared_copy_survives_a_resumption_after_the_end_block(t
         tclearn.run(SMALL, run)
     called("share", run, "--out", copy)
     assert called("anchor", copy, "--out", anchor)[0] == 0
-    running.resume(tmp_path / "run")
+    resume(tmp_path / "run")
     assert audit(run, "--anchor", anchor)[0] == 0
 
 
@@ -126,7 +126,7 @@ def resume_elsewhere(folder, *settings):
         patch.object(inputs, "provenance", lambda: there),
         patch.object(running, "provenance", lambda: there),
     ):
-        return running.resume(folder / "cut")
+        return resume(folder / "cut")
 
 
 def list_other_environment(run):

@@ -11,7 +11,8 @@ from tclearn.loading.scenario import parse
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
 from tclearn.reports.drawing import write_figures
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume
 from tests.support.program import one_object, tclearn
 from tests.support.recorded import SMALL, recorded
 from tests.support.systems import needs_modes

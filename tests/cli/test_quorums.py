@@ -11,8 +11,8 @@ from typer.testing import CliRunner
 from tclearn.analysis.quorums.errors import TrustError
 from tclearn.cli.app import app
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load
 from tests.support.program import called, one_object, tclearn
+from tests.support.study_files import load
 
 
 def nodes(folder: Path, *, split: bool = False) -> Path:

@@ -14,11 +14,11 @@ from tclearn.analysis.replay.comparison import compare
 from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.reports.run.report import _read_verdict
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.running import run_study
 from tests.support.program import called
 from tests.support.studies import Here
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from tclearn.loading import scenario as scenarios
-from tclearn.studies.definition import source
+from tests.support import study_files
 from tests.support.program import environment, one_object, tclearn
 
 pytestmark = pytest.mark.slow
 
 HEAVY = ("torch", "numpy", "scipy", "pandas", "networkx", "simpy")
-BOTH = {each.name for each in scenarios.library()} & {each.name for each in source.library()}
+BOTH = {each.name for each in scenarios.library()} & {each.name for each in study_files.library()}
 
 
 @pytest.mark.parametrize(
@@ -49,8 +49,8 @@ def test_text_is_printed_without_a_heavy_library(tmp_path: Path, words: str) -> 
 
 def test_the_list_says_of_each_study_what_its_file_says() -> None:
     """`test_scenarios_source` has the same of scenarios."""
-    for entry in source.library():
-        study = source.load(entry.name).study
+    for entry in study_files.library():
+        study = study_files.load(entry.name).study
         assert study.name == entry.name
         assert study.description == entry.description != ""
 

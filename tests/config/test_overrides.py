@@ -13,6 +13,7 @@ from tclearn.config.parsing.selectors import select_hospital
 from tclearn.loading.scenario import grammar, load, parse, resolve_scenario
 from tclearn.studies.definition import source as studies
 from tclearn.studies.definition.plan import plan
+from tests.support import study_files
 from tests.support.own_code import allowed
 
 SEVEN = "scenario: x\nhospitals: 7\ntraining: {scheme: fedavg}\n"
@@ -124,7 +125,7 @@ def list_cells(text, folder):
     with allowed():
         file = studies.parse(STUDY + text, "study.yaml", folder)
         cells = [family.task.scenario for family in plan(file).families]
-        stored = studies.parse(studies.resolved_yaml(file), "stored.yaml")
+        stored = studies.parse(study_files.resolved_yaml(file), "stored.yaml")
         for cell, family in zip(cells, plan(stored).families, strict=True):
             assert family.task.scenario == cell.model_copy(update={"description": ""})
     return cells

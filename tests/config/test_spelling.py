@@ -6,6 +6,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import parse, resolved_yaml
 from tclearn.studies.definition import source
 from tclearn.studies.storage.identity import compute_identity
+from tests.support import study_files
 from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
@@ -81,7 +82,9 @@ def test_a_study_is_stored_in_its_full_spelling(short, full):
 def test_a_stored_axis_of_short_forms_gives_the_same_cells(axis):
     study = planned(f"{STUDY}sweep: {{{axis}}}")
     assert len(study.families) == 2
-    assert compute_identity(planned(source.resolved_yaml(study.file))) == compute_identity(study)
+    assert compute_identity(planned(study_files.resolved_yaml(study.file))) == compute_identity(
+        study
+    )
 
 
 def test_an_override_replaces_the_other_spelling_of_its_key():

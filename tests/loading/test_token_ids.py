@@ -10,6 +10,7 @@ from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.studies.definition import source
 from tclearn.studies.definition.plan import plan
+from tests.support import study_files
 from tests.support.program import called
 
 SCENARIO = """scenario: words
@@ -94,7 +95,7 @@ def test_the_stored_copy_of_a_study_scales_the_same_cells(keys, are_scaled, tmp_
     question = "question: {kind: mean, of: test_score}"
     text = f"{{study: s, base: a.yaml, fidelity: learning, {question}, {keys}}}"
     written = source.parse(text, "s.yaml", tmp_path)
-    stored = source.parse(source.resolved_yaml(written), "s.yaml", tmp_path)
+    stored = source.parse(study_files.resolved_yaml(written), "s.yaml", tmp_path)
     for study in (written, stored):
         with code_allowed(True):
             families = plan(study).families

@@ -12,9 +12,9 @@ from docs.generators import results
 from tclearn.config.provenance import digest_of_modules
 from tclearn.crypto.digest import sha256
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import library, load
 from tests.support.places import ROOT
 from tests.support.studies import RATES
+from tests.support.study_files import library, load
 
 pytestmark = pytest.mark.slow
 

@@ -36,10 +36,10 @@ from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
 from tclearn.ledger.storage.segments import read_records
 from tclearn.loading.scenario import load
-from tclearn.studies.definition import source
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, REFUSED, write_inputs
+from tests.support import study_files
 from tests.support.campaign import CAMPAIGN, list_batches, thinned
 from tests.support.places import ROOT
 from tests.support.portable import call_elsewhere
@@ -446,7 +446,7 @@ def test_the_names_in_the_library_of_a_release_remain(stored):
 
 @pytest.mark.campaign
 def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(whole):
-    for kind, read in ("scenarios", load), ("studies", source.load):
+    for kind, read in ("scenarios", load), ("studies", study_files.load):
         files = sorted(whole.glob(f"library/{kind}/*.yaml"))
         assert len(files) >= 10
         for path in files:

@@ -14,12 +14,13 @@ from tclearn.formatting.parts import Span, Table
 from tclearn.reports.page.parts import collect_charts
 from tclearn.reports.study.report import study_page
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load, parse
+from tclearn.studies.definition.source import parse
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.running import run_study
 from tests.support.places import ROOT
 from tests.support.program import called
 from tests.support.studies import Here
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

@@ -1,9 +1,9 @@
 """A study claims no more than its runs show."""
 
-from tclearn.studies.definition.source import resolved_yaml
 from tclearn.studies.results import StudyResults
 from tests.support.program import tclearn
 from tests.support.studies import SMALL, Here, planned, run
+from tests.support.study_files import resolved_yaml
 from tests.support.systems import split_command
 
 PORTFOLIO = """

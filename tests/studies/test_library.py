@@ -8,10 +8,11 @@ import pytest
 
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import library, load, parse, resolved
+from tclearn.studies.definition.source import parse, resolved
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.storage.identity import compute_identity
 from tests.support.studies import Here, run
+from tests.support.study_files import library, load
 
 pytestmark = pytest.mark.slow
 

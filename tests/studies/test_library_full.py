@@ -8,9 +8,9 @@ import pytest
 
 from tclearn.studies.definition.claims import Expectation
 from tclearn.studies.definition.plan import StudyPlan, plan
-from tclearn.studies.definition.source import load
 from tclearn.studies.measures import measures_of
 from tests.support.studies import Here, run
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

@@ -5,9 +5,9 @@ import shutil
 import pytest
 
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.studies import Here, run
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

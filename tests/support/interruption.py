@@ -1,13 +1,15 @@
-"""Interrupts a run after a number of blocks."""
+"""Interrupts a run after a number of blocks, and resumes it."""
 
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.runs.reading.results import RunResult
-from tclearn.simulation.runs.writing.running import run
+from tclearn.simulation.runs.writing.resuming import open_resumable
+from tclearn.simulation.runs.writing.running import resume_from, run
 
 
 class After:
@@ -58,3 +60,9 @@ def run_with_copy(scenario: Scenario, out: Path, copy: Path, height: int) -> Run
             shutil.copytree(out, copy)
 
     return run(scenario, out, progress)
+
+
+def resume(out: Path, *arguments: Any, data: Path | None = None, **options: Any) -> RunResult:
+    """Lock a stopped run and resume it, as `tclearn run --resume` does."""
+    with open_resumable(out, data) as resumable:
+        return resume_from(resumable, *arguments, **options)

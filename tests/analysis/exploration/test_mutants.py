@@ -8,7 +8,6 @@ import pytest
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.simulation.consensus_only.trial import PROTOCOLS
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load
 from tclearn.studies.portfolio.attacks import Portfolio
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.catalogue import mutant as make_mutant
@@ -16,6 +15,7 @@ from tests.mutants.held_out import HELD_OUT
 from tests.mutants.hunting import explore, study
 from tests.support.campaign import CAMPAIGN, stride, tries
 from tests.support.studies import Here, planned, run
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

@@ -25,9 +25,8 @@ from tclearn.simulation.runs.reading import inputs
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.summary import read_summary
 from tclearn.simulation.runs.writing.measuring import write_results
-from tclearn.simulation.runs.writing.running import resume
 from tests.support.campaign import CAMPAIGN
-from tests.support.interruption import run_with_copy
+from tests.support.interruption import resume, run_with_copy
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow

@@ -25,8 +25,8 @@ from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.resume_point import Barrier
-from tclearn.simulation.runs.writing.running import resume
 from tests.support.engine import MADE_BY, SMALL, check_harmless, crash, run
+from tests.support.interruption import resume
 
 pytestmark = pytest.mark.slow
 

@@ -31,8 +31,9 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn, models_by_round
 from tclearn.simulation.coalition.learning.training import batch_training
 from tclearn.simulation.runs.stored.walk import walk
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
 from tests.support.fl_only import check_equal
+from tests.support.interruption import resume
 from tests.support.own_code import allowed
 from tests.support.program import called
 from tests.support.settings import merge

@@ -16,8 +16,9 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.runs.stored.walk import walk
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
 from tests.support.arbitrary.liar import COMMON
+from tests.support.interruption import resume
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.program import called
 

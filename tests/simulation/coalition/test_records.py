@@ -25,7 +25,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.training import batch_training
 from tclearn.simulation.coalition.learning.validation.validator import Validator
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
 pytestmark = pytest.mark.slow

@@ -20,7 +20,8 @@ from tclearn.ledger.storage.salt_secrets import read_salt_secrets
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
 pytestmark = pytest.mark.slow

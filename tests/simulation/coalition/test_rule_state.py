@@ -20,7 +20,8 @@ from tclearn.reports.run.poisoning import describe_poisoning
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.runs.stored.walk import walk
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume
 from tests.support.own_code import allowed
 from tests.support.program import called
 

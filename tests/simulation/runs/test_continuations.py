@@ -30,8 +30,7 @@ from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.coalition.wire import restarts
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.stored.walk import walk
-from tclearn.simulation.runs.writing.running import resume
-from tests.support.interruption import stop_at_barrier
+from tests.support.interruption import resume, stop_at_barrier
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow

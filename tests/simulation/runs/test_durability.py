@@ -14,8 +14,8 @@ from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.state import replica
 from tclearn.simulation.engine import resume_point
 from tclearn.simulation.runs.reading.anchoring import build_anchor
-from tclearn.simulation.runs.writing.running import resume, run
-from tests.support.interruption import run_with_copy
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume, run_with_copy
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from contextlib import nullcontext
 import pytest
 
 from tclearn.loading.scenario import parse
-from tclearn.simulation.runs.writing.running import resume, run
-from tests.support.interruption import run_with_copy
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume, run_with_copy
 
 pytestmark = pytest.mark.slow
 

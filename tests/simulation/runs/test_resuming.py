@@ -16,9 +16,9 @@ from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import library, load
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import read_summary
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import run
 from tests.support.campaign import CAMPAIGN
-from tests.support.interruption import After, run_with_copy, stopped_after
+from tests.support.interruption import After, resume, run_with_copy, stopped_after
 from tests.support.library_runs import SHORT_FORMS
 
 pytestmark = pytest.mark.slow

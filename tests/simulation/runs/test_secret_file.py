@@ -11,8 +11,8 @@ from tclearn.simulation.coalition.learning.plan import RoundRules
 from tclearn.simulation.coalition.learning.training import prover
 from tclearn.simulation.coalition.learning.validation.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
-from tclearn.simulation.runs.writing.running import resume, run
-from tests.support.interruption import run_with_copy
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume, run_with_copy
 from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow

@@ -4,8 +4,8 @@ import pytest
 
 from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.osutil.engines.choice import EngineChoice
-from tclearn.simulation.runs.writing.running import resume, run
-from tests.support.interruption import run_with_copy
+from tclearn.simulation.runs.writing.running import run
+from tests.support.interruption import resume, run_with_copy
 from tests.support.own_code import allowed, written
 from tests.support.seven_in_turn import WIDE, poison, seven
 

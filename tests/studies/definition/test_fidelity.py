@@ -3,8 +3,8 @@
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.studies.definition.source import resolved_yaml
 from tests.support.studies import Here, planned, run
+from tests.support.study_files import resolved_yaml
 
 pytestmark = pytest.mark.slow
 

@@ -11,10 +11,11 @@ from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import load as load_scenario
 from tclearn.loading.scenario import resolve_scenario
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load, parse, resolved_yaml
+from tclearn.studies.definition.source import parse
 from tclearn.studies.threshold.designs import design_ledger_study, plan_study
 from tclearn.studies.threshold.memberships import Members
 from tests.support.studies import planned
+from tests.support.study_files import load, resolved_yaml
 
 CASES = Path(__file__).parents[2] / "cases" / "settings"
 STUDY = "study: x\nquestion: {kind: mean, of: messages}\n"

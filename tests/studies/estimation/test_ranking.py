@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 
 from tclearn.studies.definition.plan import plan as plan_study
-from tclearn.studies.definition.source import load
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.results_schema import StudyFacts
 from tests.support.places import ROOT
 from tests.support.studies import Here, planned, read_case, run
+from tests.support.study_files import load
 
 STUDY = """
 study: methods

@@ -6,13 +6,13 @@ from json import loads
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.studies.definition.source import resolved_yaml
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.measures import MEASURES, SAFETY
 from tclearn.studies.presentation.captions import name_statistics
 from tclearn.studies.presentation.conditions import list_conditions
 from tests.support.studies import planned
+from tests.support.study_files import resolved_yaml
 
 pytestmark = pytest.mark.slow
 

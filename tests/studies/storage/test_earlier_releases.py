@@ -5,13 +5,13 @@ import json
 import pytest
 
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.reproducing import read_cell
 from tclearn.studies.running import run_study
 from tclearn.studies.storage.restoring import restore_task
 from tests.support.places import ROOT
 from tests.support.studies import Here, planned
+from tests.support.study_files import load
 
 STORED = ROOT / "tests" / "cases" / "studies" / "stored-by-0.6.0"
 

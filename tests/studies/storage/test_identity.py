@@ -8,11 +8,11 @@ import pytest
 
 from tclearn.loading.scenario import FILES
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load
 from tclearn.studies.running import run_study
 from tclearn.studies.storage.identity import compute_identity, digest_tasks
 from tests.support.own_code import allowed
 from tests.support.studies import Here, files
+from tests.support.study_files import load
 
 pytestmark = pytest.mark.slow
 

@@ -5,11 +5,12 @@ import pytest
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.loading.scenario import parse as parse_scenario
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import load, parse
+from tclearn.studies.definition.source import parse
 from tclearn.studies.reproducing import replication_yaml
 from tclearn.studies.running import run_study
 from tclearn.studies.storage.kept_inputs import collect_inputs
 from tests.support.studies import Here, files, planned, read_case
+from tests.support.study_files import load
 
 ASKED = "study: s\nquestion: {kind: mean, of: messages}\n"
 

@@ -14,10 +14,7 @@ from typing import Any, Final
 from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.config.library import (
-    STUDIES,
     STUDY_SCHEMA,
-    LibraryEntry,
-    entries,
     read_schema,
 )
 from tclearn.config.mistakes import Mistake
@@ -34,8 +31,6 @@ from tclearn.config.parsing.document import (
 )
 from tclearn.config.parsing.grammar import list_schemas
 from tclearn.config.parsing.recovery import recover
-from tclearn.config.parsing.source import open_document
-from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.schema.removal import NONE
 from tclearn.config.schema.short_forms import expand_path, find_root
 from tclearn.config.user_code.plugin_refs import SUFFIX
@@ -94,15 +89,6 @@ class StudyFile:
             return self
         fidelity = choose_fidelity(self.study, self.axes, families)
         return replace(self, study=self.study.model_copy(update={"fidelity": fidelity}))
-
-
-def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
-    """Read a study file or a study of the library, with overrides such as ``replications=5``.
-
-    Raises:
-        ScenarioError: The file or an override is invalid; each problem has a line in the message.
-    """
-    return study_from(open_document(source, WHAT), overrides)
 
 
 def parse(
@@ -231,11 +217,6 @@ def _check_own_keys(document: Document) -> tuple[Study, tuple[Axis, ...]]:
     return study, axes
 
 
-def library() -> Sequence[LibraryEntry]:
-    """Return the studies that ship with tclearn, by name."""
-    return entries(STUDIES)
-
-
 def resolved(file: StudyFile) -> dict[str, Any]:
     """Return a study as a file would contain it, with the defaults that all its cells share."""
     tree: dict[str, Any] = without_none(file.study.model_dump(mode="json"))
@@ -243,11 +224,6 @@ def resolved(file: StudyFile) -> dict[str, Any]:
     spelled = spell_defaults({"scenario": file.study.name, **file.scenario}, file.axes)
     tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
     return tree
-
-
-def resolved_yaml(file: StudyFile) -> str:
-    """Write a study with its defaults spelled out; it loads back to an equal study."""
-    return as_yaml(resolved(file))
 
 
 @cache

@@ -216,33 +216,6 @@ def _check_needs(
     return needs
 
 
-def resume(
-    out: Path,
-    progress: Progress = _ignore_progress,
-    *,
-    stopping: Stopping = _never_stop,
-    data: Path | None = None,
-) -> RunResult:
-    """Resume a run that was stopped or killed, from its last barrier to its end.
-
-    Args:
-        out: The directory of the run.
-        progress: Receives each height.
-        stopping: Provides the signal that asks the run to stop.
-        data: The data that the run learns from, if they have moved.
-
-    Raises:
-        ReportError: There is no such run.
-        ScenarioError: `data` is not the data set of the run.
-        StoreError: The run is still alive, has ended, has no barrier, was made by other versions,
-            or now computes other blocks than it has recorded. It is then unchanged.
-    """
-    from .resuming import open_resumable
-
-    with open_resumable(out, data) as resumable:
-        return resume_from(resumable, progress, stopping=stopping)
-
-
 def resume_from(
     resumable: "ResumableRun",
     progress: Progress = _ignore_progress,
