@@ -22,7 +22,22 @@ Read first:
 2. `aggregation/rules.py` has the mean and the robust rules.
 3. `validation/validate.py` gives a hospital's verdict on a candidate.
 
-`semantics.py` names the behaviours in which releases differ.
+The package is layered. Each part imports only the parts in the rows below it:
+
+    round, screening, watermarking   a round's step; two extras that training does not need
+    defences, privacy, quantize      defences against poisoning; privacy; updates as integers
+    attacks                          poisoning of data and of updates
+    aggregation, validation          combining updates; a hospital's verdict on a candidate
+    training, update                 local training; the change that it makes to a model
+    evaluation                       the scores of a model, and their sampling error
+    models                           built-in networks, users' modules, and exports
+    data                             data sets, their splits, and preprocessing
+    readers, tasks                   file formats; the targets, loss and scores of each task
+    planning                         the simulated treatment that a dosing policy controls
+    errors, lru_cache, precision, row_counts, semantics
+
+The last row holds small shared modules. `semantics.py` names the behaviours in which releases
+differ.
 
 The hospital is in `tclearn.simulation.coalition.hospital`. It trains and validates through
 `tclearn.simulation.coalition.learning`.

@@ -15,8 +15,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..tasks import MILLION
-from ..validation.sampling_error import GROUPS_MAX, standard_error
 from .performance import Evaluation, Metric
+from .sampling_error import GROUPS_MAX, standard_error
 from .scoring import Score
 
 PATIENTS_MIN: Final = 30

@@ -1,1 +1,4 @@
-"""Treatment planning by reinforcement learning: patients, an environment and policies."""
+"""Treatment planning by reinforcement learning: the environment, and baselines to compare with.
+
+The patients are in `data/dose_planning.py`, and `training/policy.py` trains a policy.
+"""

@@ -9,15 +9,15 @@ import pytest
 import torch
 
 from tclearn.fl.data import Samples
+from tclearn.fl.data.dose_planning import dose_planning
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, logits, unflatten
 from tclearn.fl.planning.baselines import USUAL_GY, usual_returns
 from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning
-from tclearn.fl.planning.patients import dose_planning
-from tclearn.fl.planning.policy import improve_policies
 from tclearn.fl.tasks import CLASSIFICATION, DOSING
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin
+from tclearn.fl.training.policy import improve_policies
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.validate import evaluate
 

@@ -39,6 +39,7 @@ from tclearn.fl.data.advice.column_warnings import collect_warnings
 from tclearn.fl.data.advice.reading import with_doubts
 from tclearn.fl.data.ageing import ageing
 from tclearn.fl.data.arrivals import first_block
+from tclearn.fl.data.dose_planning import dose_planning
 from tclearn.fl.data.expert_sets import with_expert_sets
 from tclearn.fl.data.lesion_masks import lesion_masks
 from tclearn.fl.data.patient_ids import ids_in_tables
@@ -50,7 +51,6 @@ from tclearn.fl.data.sources import read_described as files_described
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.data.timeline import Timeline
 from tclearn.fl.errors import DataError, SplitError
-from tclearn.fl.planning.patients import dose_planning
 from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
 from tclearn.fl.watermarking.signed_files import check_signed

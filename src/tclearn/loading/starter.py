@@ -21,8 +21,8 @@ from tclearn.fl.data.dataset import FOR_G, FOR_T
 from tclearn.fl.data.patient_groups import count_patients_by_class, group_patients
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import SplitError
+from tclearn.fl.evaluation.sampling_error import jackknife
 from tclearn.fl.tasks import CLASSIFICATION
-from tclearn.fl.validation.sampling_error import jackknife
 
 from .data import fractions_of
 from .starter_request import StarterRequest, apply_settings

@@ -17,10 +17,10 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attacks.just_kept import sample_records
 from tclearn.fl.attacks.vote_attacks import VOTE_ATTACKS, Goal, LeaderKnowledge
 from tclearn.fl.data import Samples
+from tclearn.fl.evaluation.sampling_error import Estimate
 from tclearn.fl.models.model import unflatten
 from tclearn.fl.tasks import MILLION
 from tclearn.fl.update import add_to_base, l2_norm
-from tclearn.fl.validation.sampling_error import Estimate
 from tclearn.fl.validation.validate import (
     AcceptanceThreshold,
     score_on_global,

@@ -13,11 +13,11 @@ import torch
 
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data import Samples
+from tclearn.fl.evaluation.sampling_error import count_patients
 from tclearn.fl.models.model import flatten, from_bytes
 from tclearn.fl.quantize import Rounding
 from tclearn.fl.tasks import MILLION
 from tclearn.fl.update import apply, l2_norm, subtract_base
-from tclearn.fl.validation.sampling_error import count_patients
 from tclearn.fl.validation.step_length import measure_step, shorten_step
 from tclearn.fl.validation.validate import (
     AcceptanceThreshold,

@@ -10,9 +10,9 @@ from functools import partial
 from typing import Final
 
 from tclearn.fl.data import Samples
+from tclearn.fl.evaluation.sampling_error import Estimate, count_patients
 from tclearn.fl.validation.adaptive_thresholds import MeasuredChange
 from tclearn.fl.validation.candidate import ModelClaim
-from tclearn.fl.validation.sampling_error import Estimate, count_patients
 from tclearn.fl.validation.validate import (
     BOTH_CHECKS,
     AcceptanceThreshold,

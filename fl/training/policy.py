@@ -20,9 +20,9 @@ from numpy.typing import NDArray
 
 from ..data import Samples
 from ..models.model import ModelSpec, Weights, scores, unflatten
+from ..planning.dosing import WEEKS, DosePlanning
 from ..training.kernel import StackedSamples, train_slices
 from ..training.spec import TrainingSpec
-from .dosing import WEEKS, DosePlanning
 
 REPEATS: Final = 8
 """How often each patient is treated for one step of a policy."""

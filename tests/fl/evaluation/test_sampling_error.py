@@ -8,9 +8,9 @@ import pytest
 from scipy.stats import sem
 
 from tclearn.fl.data import Samples
+from tclearn.fl.evaluation.sampling_error import AUTO_GLOBAL, Estimate, jackknife, standard_error
 from tclearn.fl.tasks import CLASSIFICATION, TASKS, Task, survival
 from tclearn.fl.tasks.dosing import DOSING
-from tclearn.fl.validation.sampling_error import AUTO_GLOBAL, Estimate, jackknife, standard_error
 
 
 def estimate(correct, patients=None):

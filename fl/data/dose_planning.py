@@ -1,4 +1,4 @@
-"""Synthetic radiotherapy patients for `dosing`.
+"""Synthetic radiotherapy patients for `planning.dosing`.
 
 A patient's class is the best constant weekly dose. It is not used for training, only for non-IID
 splits and to break down results.
@@ -9,8 +9,8 @@ from typing import Final
 import numpy as np
 
 from ..data import Dataset
+from ..planning.dosing import DOSES_GY, OBSERVED, WEEKS, DosePlanning
 from ..tasks import DOSING
-from .dosing import DOSES_GY, OBSERVED, WEEKS, DosePlanning
 
 PATIENTS: Final = 800
 SEED: Final = 1989
