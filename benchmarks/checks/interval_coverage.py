@@ -20,8 +20,8 @@ from scipy.special import ndtr, ndtri
 
 from tclearn.config.schema.units import PPM
 from tclearn.studies.estimation.means import estimate_difference, estimate_mean
+from tclearn.studies.execution.patient_sets import leave_out_groups
 from tclearn.studies.measures import JACKKNIFE, SAMPLING
-from tclearn.studies.measures.patient_sets import leave_out_groups
 from tclearn.studies.results_schema import Origin
 
 Array: TypeAlias = NDArray[np.float64]

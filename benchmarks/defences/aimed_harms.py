@@ -18,7 +18,7 @@ from typing import Final
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
-from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.scheduling.engine import open_engine
 from tclearn.studies.threshold.aimed_attacks import measure_aimed_harms
 from tclearn.studies.threshold.aimed_contest import Attempt, Contest, Victims
 from tclearn.studies.threshold.aimed_harm import AimedHarm

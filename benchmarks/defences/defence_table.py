@@ -19,7 +19,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
 from tclearn.reports.threshold.model import describe_attack, describe_points
-from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.scheduling.engine import open_engine
 from tclearn.studies.threshold.attacks import AttackPlan, Hiding, Role, fits
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.drops import measure_drop

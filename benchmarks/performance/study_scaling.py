@@ -30,12 +30,12 @@ from tclearn.osutil.engines.engine import CALLS_PER_WORKER
 from tclearn.studies.definition.family import Cell
 from tclearn.studies.definition.plan import StudyPlan, plan
 from tclearn.studies.definition.source import study_from
-from tclearn.studies.execution import scheduler
+from tclearn.studies.estimation.stopping import choose_stopping_rule
 from tclearn.studies.execution.cell import BatchResult, encode_row, replications
-from tclearn.studies.execution.job import Job
-from tclearn.studies.execution.stopping import choose_stopping_rule
 from tclearn.studies.execution.task import CellTask
-from tclearn.studies.execution.work import Source
+from tclearn.studies.scheduling import scheduler
+from tclearn.studies.scheduling.job import Job
+from tclearn.studies.scheduling.work import Source
 from tclearn.studies.storage.store import StudyDirectory
 
 DASK_TASKS: Final = 100

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from tclearn.studies.measures import Measure
 from tclearn.studies.measures.table import TOPICS
-from tclearn.studies.presentation.captions import capitalise
+from tclearn.studies.wording.captions import capitalise
 
 INTRODUCTION = """# Metrics
 

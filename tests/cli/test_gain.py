@@ -10,7 +10,7 @@ from tclearn.loading.scenario import load
 from tclearn.reports.run.report import run_page
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.studies.measures.patient_sets import jackknife_test_set
+from tclearn.studies.execution.patient_sets import jackknife_test_set
 from tests.support.places import ROOT
 from tests.support.program import one_object, tclearn
 from tests.support.sites import SITES, make_sites

@@ -84,6 +84,21 @@ def test_a_module_that_moved_again_keeps_its_name_of_release_0_3_0(old, new):
     assert new_name(f"tclearn.{old}") == f"tclearn.{new}"
 
 
+@pytest.mark.parametrize(
+    ("old", "name", "new"),
+    [
+        ("fl.validation.sampling_error", "Estimate", "fl.evaluation.sampling_error"),
+        ("studies.execution.job", "Batch", "studies.scheduling.job"),
+        ("studies.portfolio.attacks", "Portfolio", "studies.execution.portfolio.attacks"),
+    ],
+)
+def test_a_pickle_finds_a_class_by_the_old_name_of_its_module(old, name, new, tmp_path):
+    pickled = f"ctclearn.{old}\n{name}\n.".encode()
+    code = f"import pickle; print(pickle.loads({pickled!r}).__module__)"
+    done = run_python(code, folder=tmp_path)
+    assert done.stdout == f"tclearn.{new}\n", done.stderr
+
+
 def test_the_module_that_python_loads_at_its_start_knows_every_old_package():
     assert startup.PACKAGES == PACKAGES
 

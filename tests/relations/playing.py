@@ -18,8 +18,8 @@ from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.writing import measuring, running
+from tclearn.studies.execution.outcomes import measure_run
 from tclearn.studies.execution.replication import run_replication
-from tclearn.studies.measures.outcomes import measure_run
 from tests.support.fl_only import hashing_named_models
 
 from .cases import Case, load_keys

@@ -12,11 +12,11 @@ from tclearn.reports.study.report import study_page
 from tclearn.studies.definition.axes import matches
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
-from tclearn.studies.presentation.captions import name_failure, name_statistic
 from tclearn.studies.presentation.fewest import has_failure_curves
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.tables import threshold_table
 from tclearn.studies.results import StudyResults
+from tclearn.studies.wording.captions import name_failure, name_statistic
 from tests.support.campaign import thinned, tries
 from tests.support.studies import Here, planned, run
 

@@ -15,10 +15,10 @@ from tclearn.studies.definition.plan import StudyPlan, plan_document
 from tclearn.studies.estimation.summary import summarise
 from tclearn.studies.execution import replication
 from tclearn.studies.execution.cell import BatchResult
-from tclearn.studies.execution.job import Job
-from tclearn.studies.execution.scheduler import execute_plan
-from tclearn.studies.execution.work import Source
 from tclearn.studies.measures import Row
+from tclearn.studies.scheduling.job import Job
+from tclearn.studies.scheduling.scheduler import execute_plan
+from tclearn.studies.scheduling.work import Source
 from tclearn.studies.storage.identity import compute_identity
 from tclearn.studies.storage.store import StudyDirectory
 

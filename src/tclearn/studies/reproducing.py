@@ -39,7 +39,7 @@ def record_replication(cell: Cell, index: int) -> tuple[History | None, dict[str
     """Rerun a consensus-only replication; return its history, and why each property failed."""
     task = cell.task
     if task.adversaries:
-        from .portfolio.attacks import Portfolio
+        from .execution.portfolio.attacks import Portfolio
 
         return Portfolio(task).record(index)
     return record_trial(trial_at(task, build_scenario(task, replication_seed(task.seed, index))))
@@ -69,7 +69,7 @@ def _scenario_and_instruction(cell: Cell, index: int) -> tuple[Scenario, str]:
     task = cell.task
     seed = replication_seed(task.seed, index)
     if task.adversaries:
-        from .portfolio.attacks import Portfolio
+        from .execution.portfolio.attacks import Portfolio
 
         return Portfolio(task).scenario(index)
     scenario = build_scenario(task, seed)

@@ -29,14 +29,14 @@ from .definition.source import parse, resolved
 from .errors import StudyError
 from .estimation.summary import summarise
 from .execution.cell import software_versions
-from .execution.checking import check_cells
-from .execution.engine import open_engine
-from .execution.passes import list_passes, run_pass
-from .execution.scheduler import Progress, execute_plan
 from .execution.task import merge_inputs
-from .presentation.exports import write_exports
+from .exports import write_exports
 from .results import StudyResults
 from .results_schema import StudyFacts
+from .scheduling.checking import check_cells
+from .scheduling.engine import open_engine
+from .scheduling.passes import list_passes, run_pass
+from .scheduling.scheduler import Progress, execute_plan
 from .storage.identity import compute_identity, differences, digest_tasks
 from .storage.kept_inputs import collect_inputs
 from .storage.kernels import KernelRecord, KernelsDifferError

@@ -231,7 +231,8 @@ def two_phase_study(request, folder, monkeypatch):
     seed = request.param
     if not CAMPAIGN:  # the guided search before it finds nothing, and takes most of the time
         monkeypatch.setattr(
-            "tclearn.studies.portfolio.exploring.GuidedAdversary._plan", lambda *_: (10, seed)
+            "tclearn.studies.execution.portfolio.exploring.GuidedAdversary._plan",
+            lambda *_: (10, seed),
         )
     return study(folder / "twophase.py", seed)
 

@@ -8,7 +8,7 @@ import pytest
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.simulation.consensus_only.trial import PROTOCOLS
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.portfolio.attacks import Portfolio
+from tclearn.studies.execution.portfolio.attacks import Portfolio
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.catalogue import mutant as make_mutant
 from tests.mutants.held_out import HELD_OUT

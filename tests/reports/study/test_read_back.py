@@ -23,10 +23,10 @@ from tclearn.reports.study import report
 from tclearn.reports.study.charts import estimate_parts, heat_map_parts
 from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.studies.estimation.summary import summarise_rows
+from tclearn.studies.exports import write_exports
 from tclearn.studies.faults.incentives import PRICED
 from tclearn.studies.measures import MEASURES
 from tclearn.studies.presentation.description import describe
-from tclearn.studies.presentation.exports import write_exports
 from tclearn.studies.presentation.fewest import fewest_table
 from tclearn.studies.presentation.page_words import state_thresholds
 from tclearn.studies.presentation.short_output import short_parts

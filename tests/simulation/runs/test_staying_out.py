@@ -17,7 +17,7 @@ from tclearn.simulation.runs.summary_parts.gain import (
     tabulate_gain,
 )
 from tclearn.studies.estimation.means import estimate_mean
-from tclearn.studies.measures.patient_sets import jackknife_test_set
+from tclearn.studies.execution.patient_sets import jackknife_test_set
 from tests.support.rare_outcomes import draw_patients, write_starter
 
 pytestmark = pytest.mark.slow

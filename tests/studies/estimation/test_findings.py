@@ -11,9 +11,9 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.definition.family import Family
 from tclearn.studies.estimation.brackets import ProbeCounts, threshold_result
 from tclearn.studies.estimation.findings import judge_claims
-from tclearn.studies.execution.job import Job
-from tclearn.studies.execution.work import FixedCell, ThresholdSearch, start_job
 from tclearn.studies.results_schema import StudyFacts
+from tclearn.studies.scheduling.job import Job
+from tclearn.studies.scheduling.work import FixedCell, ThresholdSearch, start_job
 from tclearn.studies.statistics import rate_interval
 from tclearn.studies.storage.store import RESULTS_FILE, as_json
 from tests.support.program import tclearn

@@ -5,7 +5,7 @@ import pytest
 
 from tclearn.config.scenario import Scenario
 from tclearn.studies.estimation.means import describe_set, estimate_difference, estimate_mean
-from tclearn.studies.measures.patient_sets import leave_out_groups
+from tclearn.studies.execution.patient_sets import leave_out_groups
 from tests.support.studies import learning_row
 
 pytestmark = pytest.mark.slow

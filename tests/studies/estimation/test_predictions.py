@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.studies.definition.theory import predict_cell
 from tclearn.studies.estimation.guarantees import Breach, is_within_bound, report_breaches
-from tclearn.studies.estimation.theory import predict_cell
 from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow

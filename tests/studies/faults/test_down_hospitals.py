@@ -6,7 +6,7 @@ import pytest
 
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals, stopping_hospitals
 from tclearn.studies.bounds.quorums import quorums_of
-from tclearn.studies.estimation.theory import predict_cell
+from tclearn.studies.definition.theory import predict_cell
 from tclearn.studies.execution.cell import build_scenario
 from tests.support.studies import Here, planned, run
 from tests.support.trust_scenarios import scenario

@@ -10,8 +10,8 @@ from tclearn.consensus.quorums.analysis import Fbas, minimum_blocking_set
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.simulation.adversaries.splitting import minimum_splitting, splits
 from tclearn.studies.errors import StudyError
+from tclearn.studies.execution.portfolio.arena import spread_liars
 from tclearn.studies.faults.placement import Placement, Purpose, place, purpose_of
-from tclearn.studies.portfolio.arena import spread_liars
 from tests.support.trust_scenarios import organisations, scenario
 
 PLACEMENTS: tuple[Placement, ...] = ("last", "first", "random", "targeted")

@@ -16,7 +16,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.splitting import find_splitting_by, splits
 from tclearn.simulation.consensus_only.wire import CHAIN_ID
 from tclearn.studies.bounds.quorums import Quorums, quorums_of
-from tclearn.studies.estimation.theory import chance_theory
+from tclearn.studies.definition.theory import chance_theory
 from tclearn.studies.faults.placement import place
 from tclearn.studies.faults.random_faults import RandomFaultModel, draw_faulty
 from tclearn.studies.statistics import _correlation, paired_rates_interval

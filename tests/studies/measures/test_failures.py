@@ -9,8 +9,8 @@ from tclearn.config.errors import ScenarioError
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.measures import MEASURES, SAFETY
-from tclearn.studies.presentation.captions import name_statistics
 from tclearn.studies.presentation.conditions import list_conditions
+from tclearn.studies.wording.captions import name_statistics
 from tests.support.studies import planned
 from tests.support.study_files import resolved_yaml
 

@@ -8,10 +8,10 @@ from math import nextafter
 import pytest
 
 from tclearn.studies.execution.cell import replications
+from tclearn.studies.execution.outcomes import measure_run
 from tclearn.studies.execution.replication import run_replication
-from tclearn.studies.execution.work import FixedCell, start_job
-from tclearn.studies.measures.outcomes import measure_run
 from tclearn.studies.running import StudyInterruptedError, run_study
+from tclearn.studies.scheduling.work import FixedCell, start_job
 from tclearn.studies.storage.kernels import KernelsDifferError
 from tests.support.own_code import allowed
 from tests.support.studies import RATES, Here, files, planned

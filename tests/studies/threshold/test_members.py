@@ -3,7 +3,7 @@
 import pytest
 
 from tclearn.loading.scenario import parse
-from tclearn.studies.estimation.theory import family_theory
+from tclearn.studies.definition.theory import family_theory
 from tclearn.studies.threshold.designs import design_ledger_study, design_short_runs, plan_study
 from tclearn.studies.threshold.failed_changes import describe_untried
 from tclearn.studies.threshold.ledger_thresholds import ACTIVE_ATTACK, find_quorum_change

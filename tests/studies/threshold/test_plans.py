@@ -10,7 +10,7 @@ from tclearn.loading.scenario import load, parse
 from tclearn.reports.threshold.model import list_plans
 from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.studies.execution.cell import replications
-from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.scheduling.engine import open_engine
 from tclearn.studies.threshold import model_threshold
 from tclearn.studies.threshold.attack_runs import read_leaders
 from tclearn.studies.threshold.attacks import NO_ATTACK, AttackPlan, Hiding, Role

@@ -8,10 +8,10 @@ from tclearn.config.errors import ScenarioError, SimulationError
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.measures import find_measure
-from tclearn.studies.presentation.captions import capitalise, name_point
 from tclearn.studies.reproducing import read_cell, record_replication
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import CellResult, StudyFacts
+from tclearn.studies.wording.captions import capitalise, name_point
 
 from ..page.parts import Absent, PageSection, Part
 from .diagram import Diagram, Diagrams, make_diagram

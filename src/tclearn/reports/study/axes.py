@@ -8,8 +8,8 @@ from types import MappingProxyType
 from typing import Final, TypeAlias, TypeVar
 
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.studies.presentation.captions import name_label, name_point
 from tclearn.studies.results_schema import CellResult, StudyFacts, ThresholdResult
+from tclearn.studies.wording.captions import name_label, name_point
 
 from ..charts.chart import Chart
 from ..page.parts import Absent, Choice, Part

@@ -3,13 +3,11 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from tclearn.studies.measures.notation import format_value
-from tclearn.studies.presentation.captions import (
-    name_measure,
-)
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.figure_words import annotate_estimate, describe_intervals
 from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts
+from tclearn.studies.wording.captions import name_measure
+from tclearn.studies.wording.notation import format_value
 
 from ..charts.chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
 from ..charts.palette import series

@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 
 from tclearn.studies.measures import MEASURES, RATE, Quantity, find_measure
-from tclearn.studies.presentation.captions import capitalise, find_quantity
 from tclearn.studies.presentation.description import describe
 from tclearn.studies.results_schema import StudyFacts
+from tclearn.studies.wording.captions import capitalise, find_quantity
 
 from ..charts.chart import ChartAxis
 

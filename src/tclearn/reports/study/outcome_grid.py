@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from typing import Final
 
-from tclearn.studies.presentation.captions import define_measure
 from tclearn.studies.presentation.conditions import list_conditions
 from tclearn.studies.presentation.figure_words import (
     annotate_outcome,
@@ -11,6 +10,7 @@ from tclearn.studies.presentation.figure_words import (
     name_outcome,
 )
 from tclearn.studies.results_schema import CellResult, StudyFacts
+from tclearn.studies.wording.captions import define_measure
 
 from ..charts.chart import GridCell, GridChart, GridPanel
 from .axes import (

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from tclearn.studies.presentation.captions import capitalise
 from tclearn.studies.presentation.description import describe_thresholds
 from tclearn.studies.presentation.figure_words import (
     LOWER_BOUNDS,
@@ -13,6 +12,7 @@ from tclearn.studies.presentation.figure_words import (
     mark_tolerated,
 )
 from tclearn.studies.results_schema import StudyFacts, ThresholdResult, parse_excerpt
+from tclearn.studies.wording.captions import capitalise
 
 from ..charts.chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart, Symbol
 from ..charts.palette import series

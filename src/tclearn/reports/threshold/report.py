@@ -17,9 +17,9 @@ from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import load_run
-from tclearn.studies.presentation.captions import capitalise
 from tclearn.studies.storage.store import THRESHOLD_FILE
 from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance, ToleranceFacts
+from tclearn.studies.wording.captions import capitalise
 
 from ..chain.blocks import read_replica
 from ..chain.branches import read_tree

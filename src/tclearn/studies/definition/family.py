@@ -1,6 +1,6 @@
 """A family: cells that differ only in the number of faulty hospitals, with their question."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -191,3 +191,12 @@ def fewest(level: float, error: float) -> int:
     while decide(count, count, level, error) is None and decide(0, count, level, error) is None:
         count += 1
     return count
+
+
+def group_rivals(families: Sequence[Family]) -> list[tuple[Family, ...]]:
+    """Group the families that differ only on the `worst_over` axis; these are called rivals."""
+    groups: dict[str, list[Family]] = {}
+    for family in families:
+        others = {k: v for k, v in family.axes.items() if k != family.question.worst_over}
+        groups.setdefault(repr(others), []).append(family)
+    return [tuple(group) for group in groups.values()]

@@ -27,7 +27,6 @@ from tclearn.loading.scenario import read_plugin_sources
 from tclearn.simulation.adversaries.expansion import find_unusable
 
 from ..errors import StudyError
-from ..estimation.theory import family_theory, verdicts_hide_forks
 from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault, find_unfit_for, parse_faults
 from ..execution.task import CellTask, replication_seed
 from ..faults.conflicts import list_kept
@@ -53,6 +52,7 @@ from .schema import (
     VerdictsSection,
 )
 from .source import StudyFile
+from .theory import family_theory, verdicts_hide_forks
 
 
 class OwnKeys(Section):

@@ -67,7 +67,7 @@ Kind: TypeAlias = Literal["rate", "mean", "quantile", "threshold", "difference"]
 BuiltInAdversary: TypeAlias = Literal[
     "split", "twins", "equivocation", "mutation", "schedules", "exploration", "guided"
 ]
-"""The adversaries of `studies.portfolio`."""
+"""The adversaries of `studies.execution.portfolio`."""
 
 ADVERSARIES: Final[tuple[BuiltInAdversary, ...]] = get_args(BuiltInAdversary)
 """The names of all built-in adversaries, which `adversaries: portfolio` selects."""

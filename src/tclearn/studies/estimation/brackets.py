@@ -8,14 +8,14 @@ from typing import Final, TypeGuard
 from tclearn.formatting.humanize import plural
 
 from ..definition.family import Family, Question
+from ..definition.theory import family_theory, predict_survival, verdicts_hide_forks
 from ..errors import StudyError
-from ..execution.stopping import count_successes, decision
 from ..faults.idle_faults import describe_idle
 from ..measures import IDLE, SAFETY, is_failure
 from ..results_schema import AttackCounts, ProbeResult, ThresholdResult
 from ..statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
 from .estimates import Rows, bound_failures, bound_rate, distinct_runs, stops_early
-from .theory import family_theory, predict_survival, verdicts_hide_forks
+from .stopping import count_successes, decision
 
 TERMINATION_RATE: Final = 0.99
 """The rate that the lower confidence limit must reach for termination to hold."""

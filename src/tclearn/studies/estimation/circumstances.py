@@ -10,13 +10,13 @@ from tclearn.simulation.adversaries.reach import is_halted_by_split, lacks_parti
 
 from ..definition.family import Cell
 from ..definition.schema import SEARCHES
+from ..definition.theory import predict_cell
 from ..execution.cell import build_scenario, choose_ledger, parse_roles
 from ..execution.task import CellTask, replication_seed
 from ..faults.placement import target_groups
 from ..measures import SAFETY
 from ..results_schema import AssumedVerdicts, CellResult, ThresholdResult
 from .lower_halts import may_leaders_outlast
-from .theory import predict_cell
 
 
 def add_circumstances(result: CellResult, cell: Cell) -> CellResult:

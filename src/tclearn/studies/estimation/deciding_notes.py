@@ -8,8 +8,8 @@ from tclearn.simulation.runs.stored.deciding import Deciding
 from ..definition.family import Cell
 from ..measures import find_measure
 from ..measures.rows import DECIDING
-from ..presentation.captions import capitalise, name_ties
 from ..results_schema import StudyFacts
+from ..wording.captions import capitalise, name_ties
 from .estimates import Rows
 
 _WORDS: Final = {

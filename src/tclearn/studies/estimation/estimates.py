@@ -6,6 +6,7 @@ from tclearn.formatting.humanize import finite_or_none
 
 from ..definition.family import Cell, Family, Question
 from ..definition.schema import PrecisionSection
+from ..definition.theory import predict_cell
 from ..measures import CURVE, MEASURES, METRIC, SAFETY, SAMPLING, counts_as, has_timed_out
 from ..measures.rows import CAUGHT, CAUGHT_MEASURES
 from ..results_schema import CellEstimate, CellResult, Curve, Estimate, MeasureSummary, Violations
@@ -19,7 +20,6 @@ from ..statistics import (
 )
 from .means import Mean, estimate_difference, estimate_mean
 from .means import Rows as Rows
-from .theory import predict_cell
 
 NAMED_MAX = 3
 """The maximum number of violating replications listed in a cell's result; the cell's file has

@@ -9,8 +9,8 @@ from ..definition.axes import matches
 from ..definition.claims import Expectation, Label, ThresholdClaim
 from ..definition.expectations import Claim
 from ..definition.selections import Selection
-from ..presentation.omissions import count_failed, describe_omitted
 from ..results_schema import CellResult, ExpectationResult, StudyFacts
+from ..wording.omissions import count_failed, describe_omitted
 from .cell_claims import Paired, judge_checks, judge_means, judge_rates
 from .judgements import Judgement, describe_where
 from .threshold_claims import judge_bounds, judge_theory

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from ..definition.selections import Selection
-from ..presentation.captions import name_point
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
+from ..wording.captions import name_point
 
 SHOWN_MAX: Final = 3
 """The maximum number of cells listed in a message."""

@@ -5,8 +5,7 @@ upwards, because more attackers need not do more harm. With `worst_over`, the at
 share the control and take turns at each number, until one of them breaks the margin.
 """
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping
 from math import inf
 from statistics import fmean
 from typing import Any, Final
@@ -15,7 +14,6 @@ from tclearn.config.schema.units import PPM
 from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell, Family, Question
-from ..execution.job import Job
 from ..faults.idle_faults import describe_idle, is_untested
 from ..faults.sizes import count_seeds_for_sizes
 from ..measures import IDLE
@@ -28,15 +26,6 @@ from .sides import Side
 COLLAPSE: Final = 0.3
 """A drop that exceeds the margin by this much in every seed breaks it without a confidence
 interval."""
-
-
-def group_rivals(families: Sequence[Family]) -> list[tuple[Family, ...]]:
-    """Group the families that differ only on the `worst_over` axis; these are called rivals."""
-    groups: dict[str, list[Family]] = {}
-    for family in families:
-        others = {k: v for k, v in family.axes.items() if k != family.question.worst_over}
-        groups.setdefault(repr(others), []).append(family)
-    return [tuple(group) for group in groups.values()]
 
 
 def compare_drop(of: str, control: Rows, rows: Rows, margin: float, confidence: float) -> Side:
@@ -56,7 +45,7 @@ def compare_drop(of: str, control: Rows, rows: Rows, margin: float, confidence: 
     return mean.on_these_patients().compare(round(margin * PPM))
 
 
-def _judge_mean(question: Question, rows: Rows, control: Rows) -> Decision | None:
+def judge_mean(question: Question, rows: Rows, control: Rows) -> Decision | None:
     """Whether the mean drop, ignoring its interval, is within the margin; None if untested."""
     scored = _pair_drops(question.of, rows, control)
     drops = [drop for drop, _ in scored]
@@ -66,57 +55,15 @@ def _judge_mean(question: Question, rows: Rows, control: Rows) -> Decision | Non
     return "broken" if fmean(drops) > margin else "held"
 
 
-@dataclass(slots=True)
-class MarginSearch:
-    """A search for the fewest faulty hospitals that lower a score by more than the margin.
-
-    It runs the control first. Then it tries every rival attack with each number of faulty
-    hospitals, from the fewest on, until the mean drop of one exceeds the margin.
-    """
-
-    rivals: tuple[Family, ...]
-    _control: Rows = ()
-    _done_count: int = 0
-    _is_over: bool = False
-    _cells: list[Cell] = field(init=False)
-
-    def __post_init__(self) -> None:
-        cells = [cell for rival in self.rivals for cell in rival.cells()]
-        attacked = [cell for cell in cells if cell.task.faulty]
-        # Every attacked run needs a partner, so the control takes the most seeds of any cell.
-        longest = max(cells, key=_count_seeds)
-        control = replace(self.family.cell(0), replications=longest.replications)
-        self._cells = [control, *sorted(attacked, key=lambda cell: cell.task.faulty)]
-
-    @property
-    def family(self) -> Family:
-        """The family whose cell without faulty hospitals is the control."""
-        return self.rivals[0]
-
-    def next(self) -> Cell | None:
-        """The next cell to be done; None once the margin is broken, or after the last number."""
-        if self._is_over or self._done_count == len(self._cells):
-            return None
-        return self._cells[self._done_count]
-
-    def learn(self, job: Job) -> None:
-        """Record a finished cell, and end the search if it broke the margin or has no score."""
-        rows = job.rows()
-        self._control = self._control or rows
-        self._done_count += 1
-        decision = _judge_mean(job.cell.question, rows, self._control)
-        # If faults were idle, more faulty hospitals may include one that acts.
-        self._is_over = decision == "broken" or (decision is None and not describe_idle(rows))
-
-
-def _count_seeds(cell: Cell) -> int:
+def count_seeds(cell: Cell) -> int:
+    """The largest number of replications that a cell may run."""
     replications = cell.replications
     return replications if isinstance(replications, int) else replications.at_most
 
 
 def _judge_probe(question: Question, rows: Rows, control: Rows) -> Side | None:
     """The side of the margin on which a drop lies; None if the runs do not test the margin."""
-    if _judge_mean(question, rows, control) is None:
+    if judge_mean(question, rows, control) is None:
         return None
     if rows is control:
         return "below"
@@ -127,7 +74,7 @@ def _judge_probe(question: Question, rows: Rows, control: Rows) -> Side | None:
 def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> ThresholdResult:
     """Return where a score breaks its margin, from rows by number of faulty hospitals."""
     question = family.question
-    control = control[: max(map(_count_seeds, family.cells()))]  # a rival may have needed more
+    control = control[: max(map(count_seeds, family.cells()))]  # a rival may have needed more
     probes = {**probes, 0: control}
     sides = {count: _judge_probe(question, probes[count], control) for count in sorted(probes)}
     untested = [count for count, side in sides.items() if side is None]

@@ -10,13 +10,12 @@ from functools import partial
 
 from tclearn.formatting.humanize import plural
 
-from ..definition.family import Cell, Question
+from ..definition.family import Cell, Question, group_rivals
 from ..definition.plan import StudyPlan
 from ..faults.idle_faults import describe_idle, find_idle_kinds
 from ..faults.sizes import count_seeds_for_sizes
 from ..measures import MEASURES, UNTIMELY
 from ..measures.rows import FAILED_BASELINES
-from ..presentation.captions import name_ties
 from ..results_schema import (
     AxisValues,
     CellResult,
@@ -26,6 +25,7 @@ from ..results_schema import (
     merge_questions,
 )
 from ..storage.store import StudyDirectory
+from ..wording.captions import name_ties
 from .brackets import count_probe, threshold_result
 from .circumstances import add_circumstances, add_placement
 from .comparisons import Comparisons
@@ -36,7 +36,7 @@ from .findings import judge_claims
 from .guarantees import Breach, find_breaches, report_breaches
 from .identical import digest_results, note_unchanging_axes
 from .lower_halts import add_lower_halts
-from .margins import group_rivals, margin_result
+from .margins import margin_result
 from .own_properties import PropertyTallies
 from .ranking import find_condition_axes
 from .unlike_scores import CellMetrics

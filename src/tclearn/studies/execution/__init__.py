@@ -1,7 +1,5 @@
-"""Schedules the replications of a study, runs them in workers, and decides when to stop.
+"""The worker of a study: runs the replications of a cell, and turns each into a row of measures.
 
-Start with `scheduler`. `work` chooses the next cell, `job` divides a cell into batches, and
-`stopping` decides when it has enough replications. A worker receives a `task.CellTask`, and
-computes a batch with `cell` and `replication`. A *trial* is a consensus-only run, and a *probe* is
-a cell that a threshold search tries.
+A worker receives a `task.CellTask`, and computes a batch with `cell` and `replication`. A *trial*
+is a consensus-only run. The coordinator's side is in `scheduling/`.
 """

@@ -1,4 +1,4 @@
-"""Presents the results of a study as text, tables and files for papers.
+"""Presents the results of a study as text and tables.
 
 Each answer has one description: the name of its statistic, and the conditions that affected it. The
 terminal, the HTML report, the exported tables and the figures all show that description. Start with

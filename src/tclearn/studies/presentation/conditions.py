@@ -7,12 +7,12 @@ from tclearn.simulation.adversaries.reach import FORK_NEEDS_PARTITION
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
 from ..measures import SCORE, find_measure, is_failure
-from ..measures.notation import format_level
 from ..measures.rows import CAUGHT_MEASURES
 from ..results_schema import CellResult, StudyFacts
 from ..statistics import runs_to_show
-from .captions import NAMED_MAX, name_cases, name_ties
-from .omissions import describe_failures
+from ..wording.captions import NAMED_MAX, name_cases, name_ties
+from ..wording.notation import format_level
+from ..wording.omissions import describe_failures
 from .placements import describe_placements, describe_stranding
 
 _COSTS: Final = frozenset(

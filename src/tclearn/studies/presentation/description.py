@@ -10,9 +10,15 @@ from tclearn.formatting.parts import Table
 
 from ..measures import MEASURES
 from ..results_schema import StudyFacts
-from .captions import name_cases, name_failure, name_measure, name_statistic, split_by_statistic
+from ..wording.captions import (
+    name_cases,
+    name_failure,
+    name_measure,
+    name_statistic,
+    split_by_statistic,
+)
+from ..wording.omissions import explain_omissions
 from .conditions import list_conditions
-from .omissions import explain_omissions
 
 
 @dataclass(frozen=True, slots=True)

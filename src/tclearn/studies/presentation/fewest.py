@@ -12,7 +12,7 @@ from ..definition.axes import FAULTY_AXIS, format_label
 from ..estimation.ranking import list_varying_axes
 from ..measures import find_measure
 from ..results_schema import CellResult, StudyFacts
-from .captions import head_axes, name_failure, name_label, name_status
+from ..wording.captions import head_axes, name_failure, name_label, name_status
 from .overview import COLUMN_GAP, fits_terminal, measure_columns, split_columns
 
 _SIZES_MAX: Final = 3

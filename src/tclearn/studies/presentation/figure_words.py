@@ -8,9 +8,8 @@ from tclearn.formatting.humanize import plural
 from ..definition.axes import format_label
 from ..estimation.ranking import list_varying_axes
 from ..measures import Quantity, find_measure
-from ..measures.notation import format_estimate, format_level, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
-from .captions import (
+from ..wording.captions import (
     Point,
     define_measure,
     describe_coverage,
@@ -19,8 +18,9 @@ from .captions import (
     name_label,
     name_point,
 )
+from ..wording.notation import format_estimate, format_level, format_value
+from ..wording.omissions import mark_omissions
 from .fewest import count_runs, find_failure_axis
-from .omissions import mark_omissions
 
 LOWER_BOUNDS: Final = "Triangles are lower bounds: at least that share was tolerated."
 NONE_TOLERATED: Final = "Crosses mean that no number was shown to be tolerated."

@@ -15,9 +15,8 @@ from ..estimation.defeats import find_winner
 from ..estimation.identical import are_identical
 from ..estimation.ranking import Method, Ranking, find_attack_axes, list_rankings
 from ..measures import find_measure
-from ..measures.notation import format_estimate, format_interval, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
-from .captions import (
+from ..wording.captions import (
     NAMED_MAX,
     capitalise,
     find_quantity,
@@ -28,9 +27,10 @@ from .captions import (
     name_ties,
     split_by_statistic,
 )
+from ..wording.notation import format_estimate, format_interval, format_value
+from ..wording.omissions import compute_failed_share
 from .description import describe
 from .fewest import FirstFailure, has_failure_curves, list_first_failures
-from .omissions import compute_failed_share
 
 KeyResult: TypeAlias = tuple[str, str, str]
 """A label, a value and a note."""

@@ -9,9 +9,8 @@ from tclearn.formatting.parts import Span, Table, Text, strip_styles
 from ..definition.axes import format_label
 from ..estimation.ranking import find_attack_axes, is_poisoned, list_varying_axes
 from ..measures import Quantity, find_measure
-from ..measures.notation import format_compactly
 from ..results_schema import CellResult, Estimate, StudyFacts
-from .captions import (
+from ..wording.captions import (
     capitalise,
     describe_means,
     has_guide,
@@ -22,7 +21,8 @@ from .captions import (
     name_measure,
     rename_baselines,
 )
-from .omissions import explain_omissions, mark_omissions
+from ..wording.notation import format_compactly
+from ..wording.omissions import explain_omissions, mark_omissions
 
 TERMINAL_WIDTH: Final = 80
 """The widest table, in characters, that is printed without splitting its columns into blocks."""

@@ -8,7 +8,7 @@ from tclearn.formatting.humanize import join_names, or_dash, percent_of_one, plu
 from tclearn.formatting.parts import Span, Table
 
 from ..results_schema import ExpectationResult, StudyFacts
-from .captions import name_confidence, name_failure, name_fidelity, name_measure
+from ..wording.captions import name_confidence, name_failure, name_fidelity, name_measure
 from .fewest import has_failure_curves
 from .figure_words import counts_outvoting
 from .tables import THRESHOLD_LEGEND, threshold_table

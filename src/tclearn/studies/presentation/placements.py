@@ -5,7 +5,7 @@ from typing import Final
 from tclearn.formatting.humanize import abbreviate_names, join_names
 
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
-from .captions import NAMED_MAX, name_cases, name_ties
+from ..wording.captions import NAMED_MAX, name_cases, name_ties
 
 _WORDS: Final = {
     "last": "the last {}s",

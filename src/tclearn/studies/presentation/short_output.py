@@ -10,13 +10,13 @@ from tclearn.formatting.parts import Part, Text, bad, dim, unsure
 from tclearn.formatting.shell import command_line
 
 from ..measures import SAFETY, SCORE
-from ..measures.notation import format_interval, format_value
 from ..results_schema import StudyFacts
-from .captions import name_baselines, name_fidelity, name_point
+from ..wording.captions import name_baselines, name_fidelity, name_point
+from ..wording.notation import format_interval, format_value
+from ..wording.omissions import describe_failures
 from .description import describe
 from .fewest import fewest_table, has_failure_curves, show_fewest
 from .headline import describe_finding, is_table_enough
-from .omissions import describe_failures
 from .overview import difference_table, fits_terminal, has_overview, split_columns
 from .pivot import ROWS_MAX
 from .short_table import choose_table, fit_estimates

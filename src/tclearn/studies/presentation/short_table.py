@@ -8,17 +8,17 @@ from typing import Final
 from tclearn.formatting.parts import Table
 
 from ..estimation.ranking import find_attack_axes, list_rankings, list_varying_axes
-from ..measures.notation import format_estimate, format_value
 from ..results_schema import StudyFacts, ThresholdResult
-from .captions import (
+from ..wording.captions import (
     capitalise,
     find_quantity,
     name_confidence,
     name_statistic,
     name_statistics,
 )
+from ..wording.notation import format_estimate, format_value
+from ..wording.omissions import explain_omissions, mark_omissions
 from .fewest import write_bracket
-from .omissions import explain_omissions, mark_omissions
 from .overview import fits_terminal, has_overview, mean_table, split_columns
 from .pivot import ROWS_MAX, Entry, pivot
 from .tables import cell_table, worst_table

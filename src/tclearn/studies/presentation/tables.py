@@ -23,10 +23,9 @@ from tclearn.formatting.shell import command_line, quote_word
 from ..definition.axes import format_label
 from ..estimation.brackets import limit_words, shows_limit
 from ..measures import SAFETY, find_measure
-from ..measures.notation import format_estimate, format_value
 from ..results_schema import ExpectationResult, StudyFacts, ThresholdResult
 from ..storage.store import EXPORTS
-from .captions import (
+from ..wording.captions import (
     capitalise,
     define_measure,
     find_quantity,
@@ -39,9 +38,10 @@ from .captions import (
     name_statistic,
     name_statistics,
 )
+from ..wording.notation import format_estimate, format_value
+from ..wording.omissions import explain_omissions, mark_omissions
 from .fewest import fewest_table, has_failure_curves, show_fewest
 from .headline import describe_finding
-from .omissions import explain_omissions, mark_omissions
 from .overview import TERMINAL_WIDTH, has_overview, overview_tables, split_columns
 
 VIOLATION_COUNT_MAX = 8

@@ -15,7 +15,7 @@ from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 
 from ..definition.family import Family
 from ..definition.plan import StudyPlan
-from ..estimation.theory import family_theory
+from ..definition.theory import family_theory
 from ..execution.cell import build_scenario
 from ..execution.task import replication_seed
 from ..faults.placement import sets_of

@@ -30,12 +30,12 @@ from tclearn.osutil.engines.engine import Engine
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
-from ..execution.engine import open_engine
 from ..execution.replication import full_outcome
-from ..execution.scheduler import Progress
 from ..results import StudyResults
 from ..results_schema import StudyFacts
 from ..running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_command
+from ..scheduling.engine import open_engine
+from ..scheduling.scheduler import Progress
 from ..storage.store import THRESHOLD_FILE
 from .aimed_attacks import AIMED_ATTACKS
 from .aimed_breaks import ShownHarms, explain_no_backdoor, find_threshold_and_harms

@@ -9,10 +9,10 @@ import pytest
 from tclearn.formatting.terminal import plain
 from tclearn.studies import running
 from tclearn.studies.errors import StudyError
-from tclearn.studies.execution.scheduler import Progress
 from tclearn.studies.presentation.short_output import short_parts
 from tclearn.studies.results import load_study
 from tclearn.studies.running import StudyInterruptedError, run_study
+from tclearn.studies.scheduling.scheduler import Progress
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.studies import RATES, SMALL, Here, files, planned, run
 

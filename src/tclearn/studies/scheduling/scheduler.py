@@ -17,10 +17,10 @@ from ..definition.axes import name_cell
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
+from ..execution.cell import BatchResult, replications, software_versions
 from ..results_schema import StudyFacts
 from ..storage.kernels import KernelRecord
 from ..storage.store import StudyDirectory
-from .cell import BatchResult, replications, software_versions
 from .job import Batch, Job
 from .work import Source, list_sources, start_job
 

@@ -7,7 +7,7 @@ from itertools import takewhile
 
 from ..definition.family import Cell
 from ..estimation.estimates import Rows
-from .stopping import Rule, count_successes
+from ..estimation.stopping import Rule, count_successes
 
 
 @dataclass(frozen=True, slots=True)

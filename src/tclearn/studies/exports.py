@@ -10,9 +10,12 @@ from tclearn.formatting.latex import latex_table
 from tclearn.formatting.markdown import markdown
 from tclearn.formatting.parts import Table
 
-from ..results import StudyResults, iter_curves, iter_recalls
-from ..results_schema import StudyFacts
-from ..storage.store import (
+from .presentation.description import add_conditions
+from .presentation.fewest import fewest_table, has_failure_curves
+from .presentation.overview import has_overview, overview_tables
+from .results import StudyResults, iter_curves, iter_recalls
+from .results_schema import StudyFacts
+from .storage.store import (
     CSV_FILE,
     CURVES_FILE,
     LATEX_FILE,
@@ -20,9 +23,6 @@ from ..storage.store import (
     RECALLS_FILE,
     StudyDirectory,
 )
-from .description import add_conditions
-from .fewest import fewest_table, has_failure_curves
-from .overview import has_overview, overview_tables
 
 
 def write_exports(directory: StudyDirectory, results: StudyResults) -> None:

@@ -3,8 +3,8 @@
 from math import floor, isfinite, log10
 from typing import Final
 
+from ..measures.definition import Quantity
 from ..results_schema import Estimate
-from .definition import Quantity
 
 _DECIMALS_MAX: Final = 6
 _SIGNIFICANT_DIGITS: Final = 4

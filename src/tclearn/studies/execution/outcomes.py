@@ -20,7 +20,7 @@ from tclearn.simulation.runs.measurements.performance_files import group_by_site
 
 from ..faults.empty_slots import account_for_time_limit
 from ..faults.idle_faults import count_idle_faults
-from . import (
+from ..measures import (
     CURVE,
     JACKKNIFE,
     MEASURES,
@@ -33,9 +33,9 @@ from . import (
     Row,
     Value,
 )
+from ..measures.rows import CAUGHT, CAUGHT_MEASURES, DECIDING, FAILED_BASELINES
+from ..measures.run_readings import RunReadings
 from .patient_sets import count_class_patients, count_patients, describe_sets, jackknife_test_set
-from .rows import CAUGHT, CAUGHT_MEASURES, DECIDING, FAILED_BASELINES
-from .run_readings import RunReadings
 
 
 def measure_run(

@@ -25,9 +25,9 @@ from tclearn.osutil.engines.local import RESTARTS_MAX, LocalEngine
 from tclearn.studies.definition.family import Cell
 from tclearn.studies.errors import StudyError
 from tclearn.studies.execution.cell import BatchResult, replications, versions
-from tclearn.studies.execution.engine import open_engine
-from tclearn.studies.execution.scheduler import execute_plan
 from tclearn.studies.execution.task import CellTask
+from tclearn.studies.scheduling.engine import open_engine
+from tclearn.studies.scheduling.scheduler import execute_plan
 from tclearn.studies.storage.identity import compute_identity
 from tclearn.studies.storage.store import StudyDirectory
 from tclearn.system import WORKERS_MAX

@@ -14,10 +14,10 @@ from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.text import command
 from tclearn.simulation.consensus_only.trial import Trial, build_trial
 
-from ..execution.replication import measure_trial
-from ..execution.task import CellTask, replication_seed
-from ..faults.empty_slots import account_for_time_limit
-from ..faults.idle_faults import count_idle_faults
+from ...faults.empty_slots import account_for_time_limit
+from ...faults.idle_faults import count_idle_faults
+from ..replication import measure_trial
+from ..task import CellTask, replication_seed
 from .arena import AttackContext
 from .exploring import GuidedAdversary, TwinsAdversary
 from .schemes import choose_scheme

@@ -28,8 +28,8 @@ from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.simulation.consensus_only.properties import FalseAccusation, Property, Violation
 from tclearn.simulation.engine.protocols import protocol_kind
 
-from ..execution.task import CellTask
-from ..measures import SAFETY, measures_of
+from ...measures import SAFETY, measures_of
+from ..task import CellTask
 
 RUNS_PER_ATTACK: Final = 5
 """The guided runs for each attack of the budget, with four hospitals of which some lie."""

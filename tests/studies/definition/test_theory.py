@@ -18,8 +18,8 @@ from tclearn.studies.bounds.formula import AtLeast, satisfying_counts
 from tclearn.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.studies.bounds.search import Subsets, least_overlap
 from tclearn.studies.definition.family import Family, Question
+from tclearn.studies.definition.theory import family_theory, predict_cell
 from tclearn.studies.errors import StudyError
-from tclearn.studies.estimation.theory import family_theory, predict_cell
 from tclearn.studies.execution.replication import protocol_row
 from tclearn.studies.execution.task import CellTask
 from tclearn.studies.faults.placement import Placement, place, purpose_of

@@ -17,8 +17,8 @@ from ..definition.axes import name_cell
 from ..definition.family import Cell, Family
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
+from ..execution.cell import BatchResult, replications
 from ..storage.kernels import KernelRecord
-from .cell import BatchResult, replications
 
 
 def check_cells(

@@ -7,13 +7,19 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from ..definition.family import Cell, Family
-from ..estimation.margins import MarginSearch, group_rivals
-from ..estimation.theory import family_theory
+from ..definition.family import Cell, Family, group_rivals
+from ..definition.theory import family_theory
+from ..estimation.stopping import (
+    CONTROL_ATTACKS,
+    FixedCountStop,
+    choose_stopping_rule,
+    decision,
+    limit_rule,
+)
 from ..measures import SAFETY
 from ..statistics import Decision, Probe, bracket_threshold, next_probe
 from .job import Job
-from .stopping import CONTROL_ATTACKS, FixedCountStop, choose_stopping_rule, decision, limit_rule
+from .margin_search import MarginSearch
 
 
 class Source(Protocol):

@@ -12,12 +12,12 @@ from tclearn.osutil.engines.engine import Engine
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..estimation.estimates import Rows
+from ..estimation.stopping import choose_stopping_rule
 from ..estimation.summary import summarise_rows
 from ..results_schema import StudyFacts
 from ..storage.store import StudyDirectory
 from .job import Job
 from .scheduler import Progress, execute_plan
-from .stopping import choose_stopping_rule
 from .work import Source
 
 QUICK_PASSES: Final = (1, 2)

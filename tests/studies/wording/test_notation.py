@@ -15,8 +15,8 @@ from tclearn.reports.study.report import study_page
 from tclearn.studies.estimation.means import estimate_mean
 from tclearn.studies.measures import MEASURES, SCORE, convert_units
 from tclearn.studies.measures.definition import TIME
-from tclearn.studies.measures.notation import format_compactly, format_estimate
 from tclearn.studies.running import run_study
+from tclearn.studies.wording.notation import format_compactly, format_estimate
 from tests.support.studies import SMALL, Here, planned
 
 STUDY = """
