@@ -24,7 +24,7 @@ from time import process_time
 from typing import Any, Final, NamedTuple
 from unittest.mock import patch
 
-from tclearn.config.parsing.source import open_document
+from tclearn.config.source import open_document
 from tclearn.osutil.engines.cluster import QUEUED_MAX
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
 from tclearn.studies.definition.family import Cell

@@ -2,7 +2,7 @@
 
 from tclearn.config.constraints.feature_checks import opponents_of, providers_of
 from tclearn.config.constraints.features import FEATURES
-from tclearn.config.constraints.needs import NEEDS, Need
+from tclearn.config.needs import NEEDS, Need
 
 INTRODUCTION = """\
 # What works with what

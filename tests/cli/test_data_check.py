@@ -218,8 +218,8 @@ def test_a_later_key_that_is_used_changes_the_digest() -> None:
 
 
 def test_a_misnamed_later_key_is_refused() -> None:
+    from tclearn.config.digest_defaults import later_keys
     from tclearn.config.schema.data_section import DataSection
-    from tclearn.config.schema.digest_defaults import later_keys
 
     with pytest.raises(LookupError, match="DataSection has no key 'expert_fraction_ppm'"):
         later_keys({DataSection: {"expert_fraction_ppm": 0}})

@@ -8,8 +8,8 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
+from tclearn.config.names.vocabulary import SECTION_EXAMPLES, TOPICS
 from tclearn.config.parsing.grammar import list_paths, list_schemas, list_words
-from tclearn.config.parsing.vocabulary import SECTION_EXAMPLES, TOPICS
 from tclearn.config.schema.removal import REMOVABLE
 from tclearn.loading.scenario import grammar, parse
 from tclearn.loading.scenario import load as load_scenario

@@ -11,8 +11,8 @@ import yaml
 from tclearn.config.notes.setting_notes import note_settings, note_weak_baselines
 from tclearn.config.overrides.fault_pruning import prune_and_check
 from tclearn.config.parsing.document import read_document
-from tclearn.config.parsing.source import open_document
 from tclearn.config.schema.timeouts import LEAST_LENGTHS
+from tclearn.config.source import open_document
 from tclearn.loading.scenario import (
     grammar,
     library,

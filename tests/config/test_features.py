@@ -7,8 +7,8 @@ import pytest
 
 from tclearn.config.constraints.feature_checks import find_features, opponents_of, providers_of
 from tclearn.config.constraints.features import FEATURES
-from tclearn.config.constraints.needs import NEEDS, Need
 from tclearn.config.errors import ScenarioError
+from tclearn.config.needs import NEEDS, Need
 from tclearn.config.parsing.grammar import list_schemas
 from tclearn.loading.scenario import grammar, parse, parse_document, validate_document
 from tests.support.covering import (

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.names.vocabulary import KEY_SYNONYMS, SECTION_EXAMPLES, TOPICS
 from tclearn.config.parsing.grammar import list_keys
-from tclearn.config.parsing.vocabulary import KEY_SYNONYMS, SECTION_EXAMPLES, TOPICS
 from tclearn.loading.scenario import grammar, parse
 from tclearn.studies.definition.source import grammar as study_grammar
 

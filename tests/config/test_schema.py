@@ -7,9 +7,9 @@ from pydantic import ValidationError
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
+from tclearn.config.names.vocabulary import WEIGHTS_ADVICE
 from tclearn.config.networks.network import Constant, Lognormal
 from tclearn.config.parsing.error_messages import describe_errors
-from tclearn.config.parsing.vocabulary import WEIGHTS_ADVICE
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import grammar, json_schema, parse

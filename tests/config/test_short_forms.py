@@ -4,8 +4,8 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from tclearn.config.errors import DroppedSettingWarning
-from tclearn.config.parsing.source import read_python_source
 from tclearn.config.parsing.yaml_loader import read_yaml
+from tclearn.config.source import read_python_source
 from tclearn.loading.scenario import grammar, load, parse, scenario_digest, scenario_from
 from tclearn.studies.definition import source as studies
 from tclearn.studies.definition.plan import plan

@@ -7,8 +7,9 @@ from typing import get_type_hints
 import pytest
 
 import tclearn as api
-from tclearn.config.parsing import document, source
-from tclearn.config.parsing.source import read_python_source
+from tclearn.config import source
+from tclearn.config.parsing import document
+from tclearn.config.source import read_python_source
 from tests.support.program import one_object, tclearn
 from tests.support.studies import RATES
 

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from tclearn.config.library import STUDIES, LibraryEntry, entries
-from tclearn.config.parsing.source import open_document
 from tclearn.config.parsing.yaml_loader import as_yaml
+from tclearn.config.source import open_document
 from tclearn.studies.definition.source import WHAT, StudyFile, resolved, study_from
 
 

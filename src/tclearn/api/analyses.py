@@ -17,7 +17,7 @@ from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
 from tclearn.analysis.replay.auditing import plan_audit
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.analysis.replay.replay_run import Replay, replay
-from tclearn.config.parsing.source import Source, is_named, read_python_source
+from tclearn.config.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from tclearn.config.overrides.python_overrides import Settings, to_cli_settings
 from tclearn.config.overrides.seed_setting import with_seed
 from tclearn.config.parsing.document import Document
-from tclearn.config.parsing.source import UNNAMED, Kind, Source, is_named, read_python_source
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import NAME_PATTERN
+from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.loading.data import scenario_warnings
 from tclearn.loading.scenario import announce_notes, scenario_from

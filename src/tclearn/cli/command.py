@@ -11,7 +11,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 from typer.models import OptionInfo
 
-from tclearn.config.parsing.pinning import pinned_inputs
+from tclearn.config.inputs.pinning import pinned_inputs
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.formatting.parts import Output
 

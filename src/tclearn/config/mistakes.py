@@ -4,7 +4,11 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TypeAlias
 
-_Path: TypeAlias = tuple[str | int, ...]
+Path: TypeAlias = tuple[str | int, ...]
+"""The keys and indices that lead to a value of a scenario file."""
+
+Problem: TypeAlias = tuple[Path, str]
+"""A cross-field error: its YAML path and a message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +48,7 @@ class MistakeKind(Enum):
 class Mistake:
     """One error of a file."""
 
-    path: _Path
+    path: Path
     """The keys and indices that lead to the value; empty if the mistake is in no single value."""
     sentence: str
     """The error message: what was expected and found, and what to write instead."""

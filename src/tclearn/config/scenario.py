@@ -20,12 +20,15 @@ from .constraints.checks import (
 )
 from .constraints.feature_checks import problems_in_features
 from .constraints.guide import with_guide_defaults
+from .constraints.notice_checks import problems_in_notices
 from .constraints.protection_checks import (
     problems_in_masked_slices,
     problems_in_proof,
     problems_in_protection,
 )
+from .constraints.recall_checks import problems_in_recall, problems_in_thefts
 from .constraints.record_checks import RecordContext, problems_in_records
+from .constraints.review_checks import problems_in_review
 from .constraints.selection import problems_in_selection, with_selection_defaults
 from .constraints.task_checks import (
     problems_in_cox_batches,
@@ -35,10 +38,10 @@ from .constraints.task_checks import (
 )
 from .faults import Fault, Twin, twin_of
 from .faults.base import FaultContext, problems_in_faults
+from .names.hints import standard_key
+from .names.vocabulary import WEIGHT_WORDS, WEIGHTS_ADVICE
 from .networks.network import NetworkSection
 from .networks.network_checks import problems_in_network
-from .parsing.hints import standard_key
-from .parsing.vocabulary import WEIGHT_WORDS, WEIGHTS_ADVICE
 from .schema.data_section import PLANNING, DataSection
 from .schema.fields import (
     NAME_PATTERN,
@@ -63,10 +66,10 @@ from .schema.learning_sections import (
     ValidationSection,
 )
 from .schema.models import Model, ModelName
-from .schema.notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
-from .schema.recalls import RecallSection, problems_in_recall, problems_in_thefts
+from .schema.notices import NOTICES_MAX, Notice, founders_of
+from .schema.recalls import RecallSection
 from .schema.removal import drop_removed
-from .schema.reviews import ReviewSection, problems_in_review
+from .schema.reviews import ReviewSection
 from .schema.sections import (
     Expectations,
     LedgerSection,

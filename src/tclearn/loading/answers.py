@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 from tclearn.config.errors import sanitise_input
-from tclearn.config.parsing.pinning import file_input
+from tclearn.config.inputs.pinning import file_input
 from tclearn.config.schema.units import PPM
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.delimited import read_delimited

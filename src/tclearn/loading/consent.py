@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tclearn.config.constraints.checks import Path
 from tclearn.config.errors import DataMismatchError
-from tclearn.config.parsing.pinning import file_input
+from tclearn.config.inputs.pinning import file_input
+from tclearn.config.mistakes import Path
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import PPM

@@ -8,9 +8,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.errors import DataMismatchError, ScenarioError
-from tclearn.config.parsing.site_names import name_hospitals_by_site
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.names.site_names import name_hospitals_by_site
 from tclearn.config.rng import stream, stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection

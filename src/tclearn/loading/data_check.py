@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from tclearn.config.constraints.source_checks import describe_unsupported_file
 from tclearn.config.errors import ScenarioError
+from tclearn.config.inputs.input_files import is_folder
 from tclearn.config.parsing.document import read_document
-from tclearn.config.parsing.input_files import is_folder
 from tclearn.config.scenario import BY_SITE, Scenario
 from tclearn.config.schema.data_section import DATA_SETS, DataSection
 from tclearn.fl.data import Dataset, Preparation

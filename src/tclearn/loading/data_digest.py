@@ -5,8 +5,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from tclearn.config.parsing.input_files import hash_file
-from tclearn.config.parsing.pinning import Input, InputKey, file_input
+from tclearn.config.inputs.input_files import hash_file
+from tclearn.config.inputs.pinning import Input, InputKey, file_input
 from tclearn.config.schema.data_section import DataSection
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics

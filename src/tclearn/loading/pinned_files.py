@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.pinning import RESTORE, Input, InputKey, Pins, current_pins, file_input
+from tclearn.config.inputs.pinning import RESTORE, Input, InputKey, Pins, current_pins, file_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_checkpoints import find_input_checkpoints, may_write

@@ -11,8 +11,8 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from tclearn.config.constraints.checks import PROFILE_SUFFIX, problems_in_data
-from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.constraints.task_checks import problems_in_targets
+from tclearn.config.digest_defaults import drop_unused
 from tclearn.config.errors import (
     DataMismatchError,
     DroppedSettingWarning,
@@ -20,12 +20,16 @@ from tclearn.config.errors import (
     sanitise_input,
 )
 from tclearn.config.faults import EQUIVOCATION_TARGETS, LIARS, Equivocate, PluginLie
+from tclearn.config.inputs.input_files import FILE_SIZE_MAX, is_file, is_folder
 from tclearn.config.library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.names.hints import suggest_known
+from tclearn.config.names.site_names import hospital_name, name_hospitals_by_site
 from tclearn.config.networks.network_files import FILE_SUFFIXES, check_files
 from tclearn.config.notes.setting_notes import note_settings
+from tclearn.config.overrides.changes import override, read_overrides
 from tclearn.config.overrides.fault_pruning import prune_and_check
 from tclearn.config.overrides.optional_proofs import drop_proofs
-from tclearn.config.parsing.changes import override, read_overrides
 from tclearn.config.parsing.document import (
     Document,
     anchor_paths,
@@ -38,17 +42,12 @@ from tclearn.config.parsing.document import (
     without_none,
 )
 from tclearn.config.parsing.error_messages import list_mistakes
-from tclearn.config.parsing.hints import suggest_known
-from tclearn.config.parsing.input_files import FILE_SIZE_MAX, is_file, is_folder
 from tclearn.config.parsing.recovery import Recovery, recover
 from tclearn.config.parsing.selectors import resolve_selectors
-from tclearn.config.parsing.site_names import hospital_name, name_hospitals_by_site
-from tclearn.config.parsing.source import open_document
 from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
 from tclearn.config.schema.data_section import DataSection
-from tclearn.config.schema.digest_defaults import drop_unused
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.schema.learning_sections import CLASSIFICATION
 from tclearn.config.schema.notices import ANSWER_SUFFIXES
@@ -56,6 +55,7 @@ from tclearn.config.schema.removal import drop_removed
 from tclearn.config.schema.short_forms import allow_paths
 from tclearn.config.schema.timeouts import list_held_defaults
 from tclearn.config.schema.withdrawals import LIST_SUFFIXES
+from tclearn.config.source import open_document
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.config.user_code.plugin_refs import SUFFIX, file_part, is_plugin
 from tclearn.config.user_code.plugins import (

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.input_files import is_folder
+from tclearn.config.inputs.input_files import is_folder
 from tclearn.fl.data.arrays import ROW_COUNT_MIN
 from tclearn.fl.data.images.folders import DEPTH_MAX, ENTRY_COUNT_MAX
 from tclearn.fl.data.sources import read_stored_table

@@ -9,7 +9,7 @@ from tclearn.config.constraints.feature_checks import list_conflicting
 from tclearn.config.constraints.features import Feature
 from tclearn.config.constraints.task_checks import TASK_OF_KEY
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.changes import override, read_overrides
+from tclearn.config.overrides.changes import override, read_overrides
 from tclearn.config.parsing.document import Document
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import BY_SITE

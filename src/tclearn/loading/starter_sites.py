@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from tclearn.config.parsing.site_names import NAME_MAX, hospital_name, name_hospitals_by_site
+from tclearn.config.names.site_names import NAME_MAX, hospital_name, name_hospitals_by_site
 from tclearn.fl.data import Dataset, Fractions
 from tclearn.fl.data.dataset import FOR_T
 from tclearn.fl.data.merged_sites import spell_site

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tclearn import system
-from tclearn.config.parsing.pinning import pinned_inputs
+from tclearn.config.inputs.pinning import pinned_inputs
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.config.user_code.plugins import seeded_for_code
 from tclearn.fl.training.process_settings import borrowed_settings

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.config.errors import InputChangedError, sanitise_input
-from tclearn.config.parsing.pinning import current_pins, pinned_inputs
+from tclearn.config.inputs.pinning import current_pins, pinned_inputs
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.errors import is_out_of_memory, raise_if_out_of_memory

@@ -14,8 +14,8 @@ from PIL import Image
 
 import tclearn
 from tclearn.config.errors import InputChangedError
+from tclearn.config.inputs.pinning import Input, pinned_inputs
 from tclearn.config.networks.network_files import read_graph
-from tclearn.config.parsing.pinning import Input, pinned_inputs
 from tclearn.config.schema.data_section import DataSection
 from tclearn.loading import data, data_digest
 from tclearn.loading.pinned_files import pin_checkpoints

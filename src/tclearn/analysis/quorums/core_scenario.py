@@ -9,9 +9,9 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.scenario import HOSPITALS_MAX
+from tclearn.config.schema.quorum_sets import DEFAULT
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final, Never, TypeAlias
 
 from tclearn.config.errors import sanitise_input
-from tclearn.config.parsing.input_files import read_file
+from tclearn.config.inputs.input_files import read_file
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.readers.text import normalise_text

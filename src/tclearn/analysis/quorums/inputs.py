@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError, sanitise_input
+from tclearn.config.names.site_names import hospital_name
 from tclearn.config.parsing.document import Document
-from tclearn.config.parsing.site_names import hospital_name
-from tclearn.config.parsing.source import open_document
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.schema.notices import MembershipChange
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.config.schema.units import PPM, parse_duration, parse_fraction
+from tclearn.config.source import open_document
 from tclearn.consensus.quorums.analysis import (
     Deadline,
 )

@@ -16,7 +16,7 @@ from typing import Any, Final
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from tclearn.config.errors import sanitise_input
-from tclearn.config.parsing.input_files import read_file
+from tclearn.config.inputs.input_files import read_file
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 

@@ -6,11 +6,11 @@ Slices are listed as in Mazières, The Stellar Consensus Protocol (2015), sectio
 from collections.abc import Mapping
 from typing import Any, Final
 
-from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.errors import sanitise_input
+from tclearn.config.names.hints import explain, suggest_known
 from tclearn.config.parsing.document import Document, at
-from tclearn.config.parsing.hints import explain, suggest_known
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import DEFAULT
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import abbreviate_names

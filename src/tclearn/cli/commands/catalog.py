@@ -104,7 +104,7 @@ def show(
 
 def _load_valid(name: str, overrides: Sequence[str], *, study: bool) -> tuple[str, dict[str, Any]]:
     """The text of a valid scenario or study, and its values with all defaults."""
-    from tclearn.config.parsing.source import document_kind, open_document
+    from tclearn.config.source import document_kind, open_document
     from tclearn.loading import scenario as scenarios
 
     document = open_document(name, "study" if study else None)

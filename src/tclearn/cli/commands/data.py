@@ -60,7 +60,7 @@ def check(
 
     Exit status: 0 usable, 2 not usable.
     """
-    from tclearn.config.parsing.source import open_document
+    from tclearn.config.source import open_document
     from tclearn.loading.data import check_data
     from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data, is_data_file
     from tclearn.loading.scenario import scenario_from
@@ -95,7 +95,7 @@ def split(scenario: ScenarioArgument, overrides: SetOption = None) -> Output:
 
     Exit status: 0 split, 2 the data cannot be split.
     """
-    from tclearn.config.parsing.source import open_document
+    from tclearn.config.source import open_document
     from tclearn.loading.data import read_data
     from tclearn.loading.scenario import scenario_from
     from tclearn.reports.console.split import split_output

@@ -85,7 +85,7 @@ def study(
 
         text = replication_yaml(Path(source), *show)
         return Output([Verbatim(text)], {"scenario": text})
-    from tclearn.config.parsing.source import open_document
+    from tclearn.config.source import open_document
     from tclearn.studies.definition.plan import plan_document
     from tclearn.studies.presentation.short_output import short_parts
     from tclearn.studies.running import StudyInterruptedError, run_study, study_command

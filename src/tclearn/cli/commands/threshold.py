@@ -61,7 +61,7 @@ def threshold(
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided
     on these data, as with --quick.
     """
-    from tclearn.config.parsing.source import open_document
+    from tclearn.config.source import open_document
     from tclearn.loading.scenario import announce_notes, scenario_from
     from tclearn.reports.threshold.report import write_tolerance
     from tclearn.reports.threshold.summary import tolerance_parts

@@ -20,7 +20,7 @@ def unlearning(
     overrides: SetOption = None,
 ) -> Output:
     """Test unlearning by membership inference, against a model retrained from scratch."""
-    from tclearn.config.parsing.source import open_document
+    from tclearn.config.source import open_document
     from tclearn.loading.scenario import scenario_from
 
     document = open_document(scenario)

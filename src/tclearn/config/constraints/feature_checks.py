@@ -5,11 +5,11 @@ from functools import cache
 from itertools import islice
 from typing import Any
 
+from ..mistakes import Path, Problem
+from ..needs import NEEDS, Need
 from ..schema.fields import Section
 from ..schema.removal import REMOVABLE
-from .checks import Path, Problem
 from .features import FEATURES, Feature
-from .needs import NEEDS, Need
 
 
 def providers_of(need: Need) -> list[str]:

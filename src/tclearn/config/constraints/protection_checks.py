@@ -5,9 +5,9 @@ from collections.abc import Iterator, Sequence
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.protection import MEMBERS_MAX, MEMBERS_MIN
 
+from ..mistakes import Problem
 from ..schema.quorum_sets import build_quorum_sets
 from ..schema.sections import ProofSection, ProtectionSection, ProtocolSection
-from .checks import Problem
 
 
 def problems_in_protection(

@@ -7,10 +7,11 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.data_blocks import DATA_BLOCKS_MAX
 
 from ..faults import Fault, IgnoreConsent
+from ..mistakes import Problem
+from ..names.name_checks import unknown_hospital
 from ..schema.data_section import DataSection
 from ..schema.notices import Notice, Unlearn
 from ..schema.withdrawals import Withdrawal
-from .checks import Problem, unknown_hospital
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,8 +5,8 @@ from typing import Final
 
 from tclearn.ledger.format.selection import count_faulty
 
+from ..mistakes import Problem
 from ..schema.learning_sections import SelectionSection, TrainingSection
-from .checks import Problem
 
 HOSPITALS_MIN: Final = 4
 """The smallest coalition in which one hospital is less than a third."""

@@ -6,7 +6,9 @@ from typing import Final
 from pydantic import ValidationError
 
 from ..errors import sanitise_input
-from ..parsing.hints import suggestion
+from ..mistakes import Problem
+from ..names.hints import suggestion
+from ..names.name_checks import find_repeats
 from ..schema.data_section import DataSection
 from ..schema.fields import AUTO
 from ..schema.learning_sections import (
@@ -16,7 +18,6 @@ from ..schema.learning_sections import (
     ValidationSection,
 )
 from ..user_code.plugin_refs import is_plugin
-from .checks import Problem, find_repeats
 from .source_checks import table_settings
 
 IMAGES_AT_ONCE: Final = 8

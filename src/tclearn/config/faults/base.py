@@ -10,8 +10,9 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..constraints.checks import Problem, find_repeats, unknown_hospital
-from ..constraints.needs import Need
+from ..mistakes import Problem
+from ..names.name_checks import find_repeats, unknown_hospital
+from ..needs import Need
 from ..schema.fields import (
     Section,
 )

@@ -21,9 +21,10 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..constraints.checks import Problem, unknown_hospital
 from ..errors import sanitise_input
-from ..parsing.hints import suggest_known, suggestion
+from ..mistakes import Problem
+from ..names.hints import suggest_known, suggestion
+from ..names.name_checks import unknown_hospital
 from ..schema.fields import (
     FaultyHospital,
     FractionPpm,
@@ -33,8 +34,9 @@ from ..schema.fields import (
     Round,
     yaml_default,
 )
+from ..schema.plugin_fields import reference_validator
 from ..schema.units import PPM
-from ..user_code.plugin_refs import is_plugin, reference_validator
+from ..user_code.plugin_refs import is_plugin
 from ..user_code.plugins import STEP_SECONDS_MAX, load_plugin
 from .base import BaseFault, Delivery, FaultContext, distinct_names, hospital_of
 from .equivocation import equivocate_statement

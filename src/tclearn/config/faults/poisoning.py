@@ -1,13 +1,15 @@
 """Attacks on training data and updates. Poisoning alone does not make a hospital Byzantine."""
 # ruff: noqa: D102 (overrides are described in BaseFault)
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Annotated, ClassVar, Literal, TypeAlias
 
 from pydantic import AfterValidator, Field, Tag
 
-from ..constraints.checks import Problem
-from ..constraints.needs import Need
+from tclearn.crypto.keys.identity import NodeId
+
+from ..mistakes import Problem
+from ..needs import Need
 from ..schema.data_section import Word
 from ..schema.fields import (
     FACTOR_MAX,
@@ -19,7 +21,7 @@ from ..schema.fields import (
     Round,
     yaml_default,
 )
-from ..user_code.plugin_refs import reference_validator
+from ..schema.plugin_fields import reference_validator
 from .base import BaseFault, FaultContext
 
 _Auto: TypeAlias = Annotated[Literal["auto"], Tag("(word)")]
@@ -403,3 +405,10 @@ Attack: TypeAlias = Annotated[
     | PluginAttack,
     Field(discriminator="attack"),
 ]
+
+
+def hospitals_with_stolen_keys(faults: Iterable[BaseFault]) -> list[NodeId]:
+    """The hospitals whose first key is stolen, sorted."""
+    return sorted(
+        {each.hospital for each in faults if isinstance(each, Poison) and each.stolen_key}
+    )

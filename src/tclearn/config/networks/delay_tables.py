@@ -11,8 +11,8 @@ from tclearn.fl.readers.small_tables import read_rows
 from tclearn.fl.readers.text_rows import Row
 
 from ..errors import ScenarioError
-from ..parsing.input_files import read_bytes
-from ..parsing.pinning import file_input
+from ..inputs.input_files import read_bytes
+from ..inputs.pinning import file_input
 
 DELAYS_SIZE_MAX: Final = 4 * 2**20
 """The largest file of delays, in bytes."""

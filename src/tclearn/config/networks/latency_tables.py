@@ -18,7 +18,7 @@ from tclearn.fl.readers.missing_values import is_missing_marker
 from tclearn.fl.readers.text import fold_text, split_words
 
 from ..errors import ScenarioError, sanitise_input
-from ..parsing.site_names import hospital_name
+from ..names.site_names import hospital_name
 from ..schema import units
 from .delay_tables import DELAY_NAME, Line, count_trips, read_lines, refuse_ambiguous_points
 from .delay_units import choose_unit, find_unit_column

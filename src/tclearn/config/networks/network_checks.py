@@ -5,9 +5,10 @@ Each function yields its errors as pairs of a YAML path and a message.
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ..constraints.checks import Path, Problem, unknown_hospital
 from ..errors import sanitise_input
-from ..parsing.hints import suggest_known
+from ..mistakes import Path, Problem
+from ..names.hints import suggest_known
+from ..names.name_checks import unknown_hospital
 from .network import (
     DELAYS_SUFFIXES,
     Constant,

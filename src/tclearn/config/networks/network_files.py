@@ -18,12 +18,12 @@ from xml.etree import ElementTree
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.readers.text import fold_text, split_words
 
-from ..constraints.checks import Path as YamlPath
 from ..errors import ScenarioError, sanitise_input
-from ..parsing.hints import suggestion
-from ..parsing.input_files import read_bytes, read_file
-from ..parsing.pinning import file_input
-from ..parsing.site_names import hospital_name
+from ..inputs.input_files import read_bytes, read_file
+from ..inputs.pinning import file_input
+from ..mistakes import Path as YamlPath
+from ..names.hints import suggestion
+from ..names.site_names import hospital_name
 from ..schema import units
 from .delay_files import read_delays
 from .delay_tables import count_trips

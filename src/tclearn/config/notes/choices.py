@@ -12,11 +12,11 @@ from typing import Any, Final
 from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
 from tclearn.formatting.humanize import join_names
 
-from ..constraints.checks import Path
 from ..constraints.guide import with_guide_defaults
 from ..constraints.selection import with_selection_defaults
 from ..constraints.task_checks import with_task_defaults
 from ..errors import sanitise_input
+from ..mistakes import Path
 from ..overrides.kind_changes import KIND_KEYS, list_keys_of_kind
 from ..parsing.document import Assignment, Document, find
 from ..parsing.grammar import JsonSchema, default_at

@@ -13,8 +13,8 @@ from warnings import warn
 
 from pydantic import ValidationError
 
-from ..constraints.checks import Path as YamlPath
 from ..errors import DroppedSettingWarning, sanitise_input
+from ..mistakes import Path as YamlPath
 from ..parsing.document import Document, at, remap_entries
 from ..parsing.error_messages import describe_errors
 from ..parsing.grammar import JsonSchema

@@ -7,8 +7,8 @@ from typing import Any, Final
 from tclearn.formatting.humanize import join_names
 
 from ..errors import sanitise_input
+from ..names.hints import suggestion
 from ..parsing.document import find
-from ..parsing.hints import suggestion
 from ..schema.data_section import DATA_SETS, DataSection
 
 FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")

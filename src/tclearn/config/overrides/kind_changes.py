@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from ..constraints.checks import Path as YamlPath
+from ..mistakes import Path as YamlPath
 from ..parsing.grammar import JsonSchema, default_at, list_keys, list_schemas
 from ..parsing.yaml_loader import Tree
 

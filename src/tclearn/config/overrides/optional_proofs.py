@@ -8,8 +8,8 @@ digest, or of the copy that a run stores.
 from collections.abc import Iterator
 from warnings import warn
 
-from ..constraints.checks import Path as YamlPath
 from ..errors import DroppedSettingWarning
+from ..mistakes import Path as YamlPath
 from ..parsing.document import Document, at, matches
 
 

@@ -14,13 +14,13 @@ from typing import Any, Final
 from tclearn.fl.readers.suffixes import DATA_SUFFIXES, FOLDER_SUFFIX
 from tclearn.fl.readers.text import normalise_text
 
-from ..constraints.checks import Path as YamlPath
 from ..errors import DataMismatchError, ScenarioError, sanitise_input
+from ..inputs.input_files import exists, is_folder
 from ..mistakes import Mistake, Place
+from ..mistakes import Path as YamlPath
 from ..schema.data_section import DATA_SETS
 from ..schema.fields import describe_value
 from ..user_code.plugin_refs import file_part
-from .input_files import exists, is_folder
 from .yaml_loader import Tree, dotted, read_yaml
 
 ERRORS_MAX: Final = 10

@@ -11,8 +11,8 @@ from typing import Final
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
-from ..constraints.checks import Path, Problem
-from ..mistakes import Mistake, MistakeKind
+from ..mistakes import Mistake, MistakeKind, Path, Problem
+from ..names.vocabulary import LATENCY_EXAMPLE
 from ..schema.fields import NEVER, describe_value
 from .grammar import JsonSchema, find_meaning, follow, list_words
 from .guesses import (
@@ -25,7 +25,6 @@ from .guesses import (
     advise_on_word,
     show_example,
 )
-from .vocabulary import LATENCY_EXAMPLE
 from .yaml_loader import dotted
 
 _NO_MAPPING: Final = frozenset({"dict_type", "mapping_type", "model_type", "model_attributes_type"})

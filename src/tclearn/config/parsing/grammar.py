@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, TypeAlias
 
-from ..constraints.checks import Path
+from ..mistakes import Path
 
 JsonSchema: TypeAlias = Mapping[str, Any]
 """A JSON Schema."""

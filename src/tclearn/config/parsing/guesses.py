@@ -1,30 +1,17 @@
 """Guesses what the user meant by an invalid key or value, and says how to write that.
 
 Most advice follows from the grammar (the JSON Schema): a key may belong to another section, and a
-value to a neighbouring key. `vocabulary` adds the terms of other tools. The advice starts with a
-semicolon, and is appended to the error message.
+value to a neighbouring key. `names.vocabulary` adds the terms of other tools. The advice starts
+with a semicolon, and is appended to the error message.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from ..constraints.checks import Path
 from ..errors import sanitise_input
-from ..schema.removal import is_removable
-from .grammar import (
-    FILLS_HOSPITALS,
-    JsonSchema,
-    descend,
-    find_meaning,
-    follow,
-    index_fields,
-    list_keys,
-    list_paths,
-    list_schemas,
-    list_words,
-)
-from .hints import (
+from ..mistakes import Path
+from ..names.hints import (
     explain,
     find_fitting,
     find_slips,
@@ -35,8 +22,7 @@ from .hints import (
     suggest_known,
     suggestion,
 )
-from .trial import find_prerequisites
-from .vocabulary import (
+from ..names.vocabulary import (
     ATTACK_EXAMPLES,
     COMPANIONS,
     COUNT_WORDS,
@@ -52,6 +38,20 @@ from .vocabulary import (
     TOPICS,
     FaultExample,
 )
+from ..schema.removal import is_removable
+from .grammar import (
+    FILLS_HOSPITALS,
+    JsonSchema,
+    descend,
+    find_meaning,
+    follow,
+    index_fields,
+    list_keys,
+    list_paths,
+    list_schemas,
+    list_words,
+)
+from .trial import find_prerequisites
 from .yaml_loader import dotted
 
 _VAGUE: Final = frozenset({"all", "any", "auto", "never", "none", "random"})

@@ -12,10 +12,9 @@ from typing import Any, Final, Generic, TypeVar
 
 from pydantic import ValidationError
 
-from ..constraints.checks import Path
 from ..errors import DataMismatchError, ScenarioError
 from ..faults import hospital_of
-from ..mistakes import Mistake, MistakeKind
+from ..mistakes import Mistake, MistakeKind, Path
 from ..schema.short_forms import insert
 from .document import ERRORS_MAX, Document, find, locate_all, remap_entries
 from .error_messages import list_mistakes

@@ -11,14 +11,15 @@ from typing import Any, Final
 
 from pydantic_core import PydanticCustomError
 
-from ..constraints.checks import DEFAULT, DEPTH_MAX
-from ..constraints.checks import Path as YamlPath
+from ..constraints.checks import DEPTH_MAX
 from ..errors import DataMismatchError, UnknownTagError, sanitise_input
+from ..mistakes import Path as YamlPath
+from ..names.hints import suggest_known
+from ..names.site_names import hospital_name
 from ..scenario import FAULTS_MAX, expand_hospital_count
 from ..schema.fields import NAME_PATTERN
+from ..schema.quorum_sets import DEFAULT
 from .document import Document, at, find, matches, remap_entries
-from .hints import suggest_known
-from .site_names import hospital_name
 from .yaml_loader import Tree
 
 _SIGN: Final = "="

@@ -7,14 +7,14 @@ full spelling. An ambiguous form is left as it is, and later rejected with a hin
 import re
 from typing import Any, Final
 
-from ..constraints.checks import Path
 from ..errors import ScenarioError
+from ..mistakes import Path
+from ..names.hints import fold_name
 from ..schema.fields import NAME_PATTERN
 from ..schema.short_forms import expand_latency, expand_setting, insert, is_fault
 from ..user_code.plugin_refs import is_plugin
 from .document import Document
 from .grammar import JsonSchema, descend, list_keys, list_schemas, list_words
-from .hints import fold_name
 from .yaml_loader import DEPTH_MAX
 
 _OWN_WORDS: Final = frozenset({"score", "what"})

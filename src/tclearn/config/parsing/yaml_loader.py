@@ -30,8 +30,8 @@ from ruamel.yaml.resolver import VersionedResolver
 
 from tclearn.fl.readers.text import normalise_text
 
-from ..constraints.checks import Path
 from ..errors import ScenarioError, sanitise_input
+from ..mistakes import Path
 from ..schema.removal import is_removable
 
 DEPTH_MAX: Final = 32

@@ -1,6 +1,6 @@
 """The notices of a scenario file: governance requests and their rounds."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Annotated, Final, Literal, TypeAlias
 
 from pydantic import Field
@@ -8,7 +8,6 @@ from pydantic import Field
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
-from ..constraints.checks import DEFAULT, Path, Problem, problems_in_quorum_sets, unknown_hospital
 from .fields import (
     PATH_MAX,
     FractionPpm,
@@ -20,7 +19,7 @@ from .fields import (
     yaml_default,
 )
 from .quorum_sets import build_quorum_sets
-from .sections import ProtocolSection, QuorumSetSection
+from .sections import QuorumSetSection
 
 NOTICES_MAX: Final = 10_000
 ANSWER_SUFFIXES: Final = (".csv", ".tsv", ".txt")
@@ -162,72 +161,3 @@ def declared_after(change: MembershipChange, before: QuorumSets) -> QuorumSets:
         members.remove(change.hospital)
     unchanged = {each: before[each] for each in sorted(members) if each in before}
     return unchanged | build_quorum_sets(change.quorum_sets, sorted(members))
-
-
-def problems_in_notices(
-    notices: Sequence[Notice], hospitals: Sequence[NodeId], rounds: int, protocol: ProtocolSection
-) -> Iterator[Problem]:
-    """Check that notices name existing hospitals and rounds, and fit the quorum rule."""
-    hospital_names = frozenset(hospitals)
-    if hospitals and not founders_of(hospitals, notices):
-        yield ("notices",), "every hospital joins later; at least one must be a founding member"
-    for index, notice in enumerate(notices):
-        path: Path = ("notices", index)
-        yield from unknown_hospital((*path, "hospital"), notice.hospital, hospital_names)
-        for place, name in enumerate(notice.against):
-            yield from unknown_hospital((*path, "against", place), name, hospital_names)
-        if notice.from_round > rounds:
-            problem = f"at most {rounds}, found {notice.from_round}"
-            yield (*path, "from_round"), f"expected a round of the run, {problem}"
-        if isinstance(notice, Join | Leave) and notice.hospital == protocol.authority:
-            yield (
-                (*path, "hospital"),
-                f"'{notice.hospital}' is the authority and must stay a member",
-            )
-        if isinstance(notice, Opinion) and notice.answers is not None:
-            yield from _breaks_in_answers((*path, "answers"), notice, notices)
-        if isinstance(notice, Replace):
-            yield from _breaks_in_loss(path, notice, notices, protocol)
-        if isinstance(notice, MembershipChange):
-            yield from _breaks_in_trust(path, notice, hospital_names, protocol)
-
-
-def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Problem]:
-    if not str(notice.answers).lower().endswith(ANSWER_SUFFIXES):
-        yield path, f"expected a file whose name ends in {', '.join(ANSWER_SUFFIXES)}"
-    if notice.rating_ppm is not None:
-        yield path, "give either a rating or an answer file"
-    if sum(isinstance(each, Opinion) and each.hospital == notice.hospital for each in notices) > 1:
-        yield path, f"'{notice.hospital}' has other opinions; put them all into this file"
-
-
-def _breaks_in_loss(
-    path: Path, notice: Replace, notices: Sequence[Notice], protocol: ProtocolSection
-) -> Iterator[Problem]:
-    """The lost key must be unambiguous: the first key of a member that never changed."""
-    name = notice.hospital
-    if name == protocol.authority:
-        yield (*path, "hospital"), f"'{name}' is the authority and must keep its key"
-    others = (each for each in notices if each is not notice and each.hospital == name)
-    if any(isinstance(each, MembershipChange | Rotate | Replace) for each in others):
-        yield (*path, "hospital"), f"'{name}' loses its key; remove its other changes of membership"
-
-
-def _breaks_in_trust(
-    path: Path, notice: MembershipChange, hospitals: Collection[str], protocol: ProtocolSection
-) -> Iterator[Problem]:
-    declares = protocol.rule == "quorum-sets"
-    if isinstance(notice, Trust) and not declares:
-        yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
-    elif declares and not notice.quorum_sets:
-        yield (*path, "quorum_sets"), "missing; give the quorum sets after the change"
-    elif (
-        declares
-        and not isinstance(notice, Leave)
-        and not {notice.hospital, DEFAULT} & notice.quorum_sets.keys()
-    ):
-        missing = f"missing '{notice.hospital}'; give its quorum set or a default"
-        yield (*path, "quorum_sets"), missing
-    elif notice.quorum_sets and not declares:
-        yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"
-    yield from problems_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, hospitals)

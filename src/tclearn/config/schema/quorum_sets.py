@@ -2,13 +2,16 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
+from typing import Final
 
 from tclearn.consensus.protocols.authority import authority_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, sort_quorum_set, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 
-from ..constraints.checks import DEFAULT
 from .sections import ProtocolSection, QuorumSetSection
+
+DEFAULT: Final = "default"
+"""The quorum set of every hospital that has none of its own."""
 
 
 def declared_quorum_sets(

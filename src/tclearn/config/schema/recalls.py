@@ -1,14 +1,10 @@
 """The `recall` section of a scenario: how hospitals watch the models that they have accepted."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from typing import Annotated, Literal
 
 from pydantic import Field
 
-from tclearn.crypto.keys.identity import NodeId
-
-from ..constraints.checks import Problem, unknown_hospital
-from ..faults import Fault, Poison
 from .data_section import Word
 from .fields import (
     FACTOR_MAX,
@@ -19,7 +15,6 @@ from .fields import (
     Section,
     yaml_default,
 )
-from .notices import MembershipChange, Notice, Replace, Rotate
 
 _Watched = Literal["backdoor", "harm", "key"]
 _Value = Annotated[float, Field(ge=-FACTOR_MAX, le=FACTOR_MAX)]
@@ -67,39 +62,3 @@ class RecallSection(Section):
 
     trust: Annotated[tuple[HospitalRef, ...], Listed] = ()
     """The hospitals whose findings the others accept even if they cannot confirm them."""
-
-
-def hospitals_with_stolen_keys(faults: Iterable[Fault]) -> list[NodeId]:
-    """The hospitals whose first key is stolen, sorted."""
-    return sorted(
-        {each.hospital for each in faults if isinstance(each, Poison) and each.stolen_key}
-    )
-
-
-def problems_in_recall(
-    recall: RecallSection | None, hospitals: Sequence[NodeId]
-) -> Iterator[Problem]:
-    """Check that the hospitals exist."""
-    if recall is None:
-        return
-    hospital_names = frozenset(hospitals)
-    for index, name in enumerate(recall.trust):
-        yield from unknown_hospital(("recall", "trust", index), name, hospital_names)
-    for index, report in enumerate(recall.reported):
-        for place, name in enumerate(report.to):
-            yield from unknown_hospital(
-                ("recall", "reported", index, "to", place), name, hospital_names
-            )
-
-
-def problems_in_thefts(faults: Sequence[Fault], notices: Sequence[Notice]) -> Iterator[Problem]:
-    """Check that a stolen key is a founder's only key."""
-    changing = {
-        each.hospital for each in notices if isinstance(each, MembershipChange | Rotate | Replace)
-    }
-    for index, fault in enumerate(faults):
-        if not isinstance(fault, Poison) or not fault.stolen_key:
-            continue
-        path = ("faults", index, "stolen_key")
-        if fault.hospital in changing:
-            yield path, f"'{fault.hospital}' also changes its key or membership; remove that notice"

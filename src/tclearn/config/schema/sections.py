@@ -11,8 +11,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias, get_args
 from pydantic import AfterValidator, ConfigDict, Field, WithJsonSchema, model_validator
 
 from ..errors import sanitise_input
-from ..parsing.hints import suggestion
-from ..user_code.plugin_refs import or_plugin
+from ..names.hints import suggestion
 from .fields import (
     FractionPpm,
     HospitalRef,
@@ -25,6 +24,7 @@ from .fields import (
     yaml_default,
 )
 from .models import Argument
+from .plugin_fields import or_plugin
 from .short_forms import SHARE_PATTERN, OrName, expand_quorum
 from .timeouts import SectionWithTimeouts, TimeoutUs, timeout_field
 

@@ -14,7 +14,7 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from ..errors import ScenarioError
-from ..parsing.input_files import exists
+from ..inputs.input_files import exists
 from .permission import code_read, code_received
 
 SIBLINGS_MAX: Final = 200

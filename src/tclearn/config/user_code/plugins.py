@@ -30,8 +30,8 @@ from tclearn.fl.models.generators import seeded
 from tclearn.fl.training.process_settings import pin_torch
 
 from ..errors import ScenarioError, sanitise_input
-from ..parsing.input_files import read_bytes
-from ..parsing.pinning import file_input
+from ..inputs.input_files import read_bytes
+from ..inputs.pinning import file_input
 from .permission import code_executed, code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
 from .plugin_refs import PluginReference, is_plugin, parse_reference

@@ -9,7 +9,7 @@ from functools import lru_cache, partial
 from time import process_time
 from typing import Any, Final, TypeVar
 
-from tclearn.config.parsing.pinning import Pins, current_pins, pinned_inputs
+from tclearn.config.inputs.pinning import Pins, current_pins, pinned_inputs
 from tclearn.config.user_code.permission import code_read
 from tclearn.errors import Error
 

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.parsing.input_files import is_file, read_bytes
+from tclearn.config.inputs.input_files import is_file, read_bytes
 
 from .engine import DaskClient, EngineError, Scheduler
 

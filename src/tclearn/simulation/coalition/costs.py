@@ -9,8 +9,8 @@ from functools import lru_cache
 from pathlib import Path
 
 from tclearn.config.errors import ScenarioError, sanitise_input
-from tclearn.config.parsing.input_files import read_file
-from tclearn.config.parsing.pinning import file_input
+from tclearn.config.inputs.input_files import read_file
+from tclearn.config.inputs.pinning import file_input
 from tclearn.config.parsing.yaml_loader import read_yaml
 from tclearn.crypto.keys.algorithm import Algorithm
 

@@ -1,9 +1,9 @@
 """Gives each hospital its own part of a `Coalition`, and sets up the batched training."""
 
 from tclearn.config.faults import IgnoreConsent, hospital_of
+from tclearn.config.faults.poisoning import hospitals_with_stolen_keys
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.notices import Join, Opinion, Replace, Rotate
-from tclearn.config.schema.recalls import hospitals_with_stolen_keys
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.genesis import Member
 from tclearn.ledger.format.notice import Action

@@ -18,7 +18,7 @@ from functools import lru_cache, partial
 from typing import Any, Final, Generic, TypeVar
 from uuid import UUID, uuid4
 
-from tclearn.config.parsing.pinning import Pins, pinned_inputs
+from tclearn.config.inputs.pinning import Pins, pinned_inputs
 from tclearn.config.user_code.permission import allow_code, code_executed
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.stopwatch import Stopwatch, add_training, timing_training

@@ -11,8 +11,8 @@ from itertools import combinations
 from math import comb, floor
 from typing import Final, Literal, TypeAlias
 
-from tclearn.config.constraints.checks import DEFAULT
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.quorum_sets import DEFAULT
 from tclearn.config.schema.sections import ProtocolSection, QuorumSetSection
 from tclearn.simulation.engine.network import find_relay_graph
 

@@ -21,7 +21,7 @@ from tclearn.config.faults import (
     SignFlip,
     hospital_of,
 )
-from tclearn.config.parsing.pinning import Pins, pinned_inputs
+from tclearn.config.inputs.pinning import Pins, pinned_inputs
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import format_fraction

@@ -9,9 +9,9 @@ from typing import Any, Final
 from ruamel.yaml import YAML
 
 from tclearn.config.errors import ScenarioError, sanitise_input
+from tclearn.config.inputs.input_files import read_file
+from tclearn.config.inputs.pinning import file_input
 from tclearn.config.parsing.document import read_document
-from tclearn.config.parsing.input_files import read_file
-from tclearn.config.parsing.pinning import file_input
 from tclearn.config.schema.units import PPM
 from tclearn.simulation.consensus_only.trial import Verdicts
 

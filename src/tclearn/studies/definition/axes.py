@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any, Final
 
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.mistakes import Problem
 from tclearn.config.schema.fields import LINE_MAX, describe_value
 from tclearn.config.schema.short_forms import expand_path
 

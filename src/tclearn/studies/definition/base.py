@@ -8,19 +8,19 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.errors import ScenarioError
 from tclearn.config.library import SCENARIOS, is_shipped
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.overrides.changes import Setter
 from tclearn.config.overrides.kind_changes import KIND_KEYS, is_complete
 from tclearn.config.overrides.optional_proofs import has_optional_proofs
-from tclearn.config.parsing.changes import Setter
 from tclearn.config.parsing.document import Document, at, find
 from tclearn.config.parsing.grammar import default_at, list_schemas
-from tclearn.config.parsing.source import open_document
 from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.parsing.yaml_loader import Tree, dotted
 from tclearn.config.schema.removal import NONE
 from tclearn.config.schema.short_forms import expand_for_changes, expand_section
+from tclearn.config.source import open_document
 from tclearn.loading.scenario import complete_document, grammar, read_base
 
 OWNED: Final[Mapping[str, str]] = {

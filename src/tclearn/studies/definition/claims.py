@@ -5,9 +5,9 @@ from typing import Annotated, Any, Final, Literal, TypeAlias, get_args
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem
 from tclearn.config.errors import ScenarioError, sanitise_input
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.mistakes import Problem
 from tclearn.config.scenario import HOSPITALS_MAX
 from tclearn.config.schema.fields import Line, Section, describe_value, refusal
 from tclearn.config.schema.units import parse_duration, parse_fraction

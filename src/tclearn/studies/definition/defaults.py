@@ -15,9 +15,9 @@ from pydantic import ValidationError
 
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.mistakes import Place
+from tclearn.config.overrides.changes import put
 from tclearn.config.overrides.fault_pruning import prune_and_check
 from tclearn.config.overrides.kind_changes import KIND_KEYS
-from tclearn.config.parsing.changes import put
 from tclearn.config.parsing.document import Document
 from tclearn.config.parsing.grammar import default_at
 from tclearn.config.scenario import BY_SITE

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.mistakes import Problem
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.schema.units import PPM
 

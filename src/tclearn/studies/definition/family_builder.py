@@ -10,12 +10,13 @@ from typing import Any, TypeGuard
 from pydantic import ValidationError
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem, unknown_hospital
 from tclearn.config.errors import DataMismatchError, ScenarioError, SimulationError
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.mistakes import Problem
+from tclearn.config.names.hints import suggest_known
+from tclearn.config.names.name_checks import unknown_hospital
 from tclearn.config.parsing.document import Document, refuse_all
 from tclearn.config.parsing.error_messages import list_mistakes
-from tclearn.config.parsing.hints import suggest_known
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import Section
 from tclearn.config.schema.units import PPM

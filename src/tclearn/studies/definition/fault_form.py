@@ -4,13 +4,12 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Annotated, Any, Final
 
-from tclearn.config.constraints.checks import Problem
 from tclearn.config.faults import Fault
-from tclearn.config.mistakes import MistakeKind
+from tclearn.config.mistakes import MistakeKind, Problem
+from tclearn.config.names.vocabulary import COUNT_WORDS
 from tclearn.config.parsing.document import Document, at
 from tclearn.config.parsing.grammar import FILLS_HOSPITALS, JsonSchema
 from tclearn.config.parsing.recovery import recover
-from tclearn.config.parsing.vocabulary import COUNT_WORDS
 from tclearn.config.schema.fields import Listed, Section
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.loading.scenario import grammar

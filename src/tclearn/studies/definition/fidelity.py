@@ -7,8 +7,8 @@ notes advise only a fidelity that can run it.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, get_args
 
-from tclearn.config.constraints.checks import Problem
 from tclearn.config.faults import Fault, Poison
+from tclearn.config.mistakes import Problem
 from tclearn.config.notes.conditions import LEFT_OUT
 from tclearn.config.notes.setting_notes import is_within
 from tclearn.config.schema.short_forms import expand_path

@@ -6,10 +6,9 @@ from copy import deepcopy
 from itertools import chain
 from typing import TypeAlias
 
-from tclearn.config.constraints.checks import Problem
 from tclearn.config.errors import DataMismatchError, ScenarioError
-from tclearn.config.mistakes import Mistake
-from tclearn.config.parsing.changes import put
+from tclearn.config.mistakes import Mistake, Problem
+from tclearn.config.overrides.changes import put
 from tclearn.config.parsing.document import ERRORS_MAX, Document, anchor_paths, find, read_mistakes
 from tclearn.config.parsing.guesses import advise_on_axis
 from tclearn.config.parsing.recovery import recover

@@ -3,8 +3,8 @@
 from typing import Final
 
 from tclearn.config.errors import sanitise_input
+from tclearn.config.names.hints import explain, find_fitting, offer, suggest_known, suggestion
 from tclearn.config.notes.conditions import OF_TRAINING
-from tclearn.config.parsing.hints import explain, find_fitting, offer, suggest_known, suggestion
 
 from ..measures import FAILURES, MEASURES, measures_of
 from ..measures.failures import MODEL_FAILURE

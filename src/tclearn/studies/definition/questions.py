@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Final
 
-from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.errors import DataMismatchError
-from tclearn.config.parsing.hints import suggest_known
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.names.hints import suggest_known
 
 from ..measures import FAILURES, MEASURES, SAFETY, find_measure, measures_of
 from ..measures.failures import MODEL_FAILURE, MODEL_MARGIN_PPM, MODEL_SCORE

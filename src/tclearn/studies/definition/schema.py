@@ -18,8 +18,8 @@ from pydantic import (
 )
 from pydantic_core import InitErrorDetails
 
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.mistakes import Problem
 from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
 from tclearn.config.schema.fields import (
     NAME_PATTERN,
@@ -34,8 +34,8 @@ from tclearn.config.schema.fields import (
     refusal,
     yaml_default,
 )
+from tclearn.config.schema.plugin_fields import or_plugin
 from tclearn.config.schema.short_forms import allow_paths
-from tclearn.config.user_code.plugin_refs import or_plugin
 
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection

@@ -5,10 +5,10 @@ from functools import cached_property
 from itertools import groupby, product
 from typing import Any, TypeAlias
 
-from tclearn.config.constraints.checks import Path as YamlPath
-from tclearn.config.constraints.checks import Problem
 from tclearn.config.errors import sanitise_input
-from tclearn.config.parsing.hints import suggest_known
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.mistakes import Problem
+from tclearn.config.names.hints import suggest_known
 
 from .axes import FAULTY_AXIS, matches
 from .claims import Label

@@ -11,14 +11,14 @@ from itertools import filterfalse
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.constraints.checks import Path as YamlPath
 from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.config.library import (
     STUDY_SCHEMA,
     read_schema,
 )
 from tclearn.config.mistakes import Mistake
-from tclearn.config.parsing.changes import Override, override, read_overrides
+from tclearn.config.mistakes import Path as YamlPath
+from tclearn.config.overrides.changes import Override, override, read_overrides
 from tclearn.config.parsing.document import (
     Document,
     anchor_paths,

@@ -3,7 +3,7 @@
 import json
 from typing import Any
 
-from tclearn.config.constraints.checks import Path as YamlPath
+from tclearn.config.mistakes import Path as YamlPath
 from tclearn.config.parsing.document import Document, at, find
 from tclearn.config.parsing.grammar import JsonSchema, list_keys, list_schemas
 from tclearn.config.parsing.spelling import set_twice, spell_out

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
-from tclearn.config.constraints.checks import Problem
 from tclearn.config.faults import Crash, Firewall, Partition, Silence
+from tclearn.config.mistakes import Problem
 from tclearn.simulation.adversaries.expansion import find_unusable
 from tclearn.simulation.adversaries.fault_model import crashing_hospitals
 

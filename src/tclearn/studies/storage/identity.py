@@ -12,8 +12,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.parsing.input_files import FILE_SIZE_MAX, is_file, is_folder
-from tclearn.config.parsing.pinning import file_input
+from tclearn.config.inputs.input_files import FILE_SIZE_MAX, is_file, is_folder
+from tclearn.config.inputs.pinning import file_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_refs import file_part, is_plugin

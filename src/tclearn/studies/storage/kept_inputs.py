@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.parsing.input_files import FILE_SIZE_MAX
+from tclearn.config.inputs.input_files import FILE_SIZE_MAX
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.config.user_code.plugins import read_content
 from tclearn.crypto.digest import sha256

@@ -11,9 +11,9 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Protocol
 
 from tclearn.config.faults import Fault, Partition
+from tclearn.config.inputs.pinning import file_input
 from tclearn.config.networks.network import NetworkSection
 from tclearn.config.networks.network_files import files_in
-from tclearn.config.parsing.pinning import file_input
 from tclearn.config.scenario import Scenario
 
 from ..clock import Courier

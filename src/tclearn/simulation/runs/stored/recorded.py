@@ -13,8 +13,8 @@ from pathlib import Path
 
 from tclearn import system
 from tclearn.config.errors import ScenarioError
+from tclearn.config.inputs.input_files import FILE_SIZE_MAX, is_folder, read_file
 from tclearn.config.parsing.document import at
-from tclearn.config.parsing.input_files import FILE_SIZE_MAX, is_folder, read_file
 from tclearn.config.parsing.yaml_loader import as_yaml, dotted
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection

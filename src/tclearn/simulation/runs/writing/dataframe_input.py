@@ -19,6 +19,8 @@ from ruamel.yaml import YAML
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.mistakes import Place
+from tclearn.config.names.hints import suggest_known
+from tclearn.config.overrides.changes import put
 from tclearn.config.overrides.frame_section import (
     FILE_KEYS,
     fit_to_frame,
@@ -26,9 +28,7 @@ from tclearn.config.overrides.frame_section import (
     note_absent_columns,
     repartition,
 )
-from tclearn.config.parsing.changes import put
 from tclearn.config.parsing.document import Assignment, Document, find
-from tclearn.config.parsing.hints import suggest_known
 from tclearn.config.parsing.spelling import spell_out
 from tclearn.config.schema.data_section import DataSection
 from tclearn.fl.data.spec import TableSpec

@@ -1,6 +1,6 @@
 """The requirements ("needs") that a feature can place on the rest of a scenario.
 
-`features` says which features have, provide or rule out each need.
+`constraints.features` says which features have, provide or rule out each need.
 """
 
 from collections.abc import Mapping

@@ -12,12 +12,12 @@ from typing import Any, Final, Literal, TypeAlias
 
 from tclearn.formatting.shell import command_line
 
-from ..errors import ScenarioError, sanitise_input
-from ..library import SCENARIOS, STUDIES, is_shipped
-from ..overrides.python_overrides import as_text
-from ..schema.fields import NAME_PATTERN
-from .document import Document, read_document
-from .input_files import exists, read_file
+from .errors import ScenarioError, sanitise_input
+from .inputs.input_files import exists, read_file
+from .library import SCENARIOS, STUDIES, is_shipped
+from .overrides.python_overrides import as_text
+from .parsing.document import Document, read_document
+from .schema.fields import NAME_PATTERN
 
 Source: TypeAlias = str | Path | Mapping[str, Any]
 """A library name, a path, YAML text, or keys and values."""

@@ -7,9 +7,9 @@ from warnings import warn
 
 from tclearn.fl.readers.text import normalise_text
 
-from ..constraints.checks import Path as YamlPath
 from ..errors import DroppedSettingWarning, ScenarioError, sanitise_input
 from ..mistakes import Mistake, Place
+from ..mistakes import Path as YamlPath
 from ..overrides.kind_changes import (
     KIND_KEYS,
     find_implied_kind,
@@ -17,16 +17,16 @@ from ..overrides.kind_changes import (
     find_stale_keys,
     find_unfit_keys,
 )
+from ..parsing.document import Assignment, Document, refuse_all
+from ..parsing.grammar import JsonSchema, default_at
+from ..parsing.spelling import spell_choice, spell_out
+from ..parsing.yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 from ..schema.data_section import find_source_keys
 from ..schema.fields import describe_value
 from ..schema.removal import NONE
 from ..schema.sections import QUORUM
 from ..schema.short_forms import expand_for_changes, expand_setting, find_root, fit_steps, is_fault
 from ..schema.withdrawals import without_ids
-from .document import Assignment, Document, refuse_all
-from .grammar import JsonSchema, default_at
-from .spelling import spell_choice, spell_out
-from .yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 
 OVERRIDES_MAX: Final = 1000
 """The most overrides of one file."""

@@ -1,0 +1,40 @@
+"""Checks the `recall` section, and stolen keys, against the rest of a scenario."""
+
+from collections.abc import Iterator, Sequence
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..faults import Fault, Poison
+from ..mistakes import Problem
+from ..names.name_checks import unknown_hospital
+from ..schema.notices import MembershipChange, Notice, Replace, Rotate
+from ..schema.recalls import RecallSection
+
+
+def problems_in_recall(
+    recall: RecallSection | None, hospitals: Sequence[NodeId]
+) -> Iterator[Problem]:
+    """Check that the hospitals exist."""
+    if recall is None:
+        return
+    hospital_names = frozenset(hospitals)
+    for index, name in enumerate(recall.trust):
+        yield from unknown_hospital(("recall", "trust", index), name, hospital_names)
+    for index, report in enumerate(recall.reported):
+        for place, name in enumerate(report.to):
+            yield from unknown_hospital(
+                ("recall", "reported", index, "to", place), name, hospital_names
+            )
+
+
+def problems_in_thefts(faults: Sequence[Fault], notices: Sequence[Notice]) -> Iterator[Problem]:
+    """Check that a stolen key is a founder's only key."""
+    changing = {
+        each.hospital for each in notices if isinstance(each, MembershipChange | Rotate | Replace)
+    }
+    for index, fault in enumerate(faults):
+        if not isinstance(fault, Poison) or not fault.stolen_key:
+            continue
+        path = ("faults", index, "stolen_key")
+        if fault.hospital in changing:
+            yield path, f"'{fault.hospital}' also changes its key or membership; remove that notice"
