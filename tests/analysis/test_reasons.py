@@ -21,8 +21,8 @@ from tclearn.analysis.history.steps import StepKind
 from tclearn.analysis.history.trial import record_trial
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Externalized, ViewCommit
+from tclearn.reports.run.sequence_part import draw_slots
 from tclearn.reports.sequence.picture import narrate_step
-from tclearn.reports.sequence.slots import draw_slots
 from tclearn.simulation.consensus_only.trial import Trial
 from tests.support.fbas_random import quorums_despite, subsets
 from tests.support.trials import coalition, silent

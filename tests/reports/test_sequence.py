@@ -17,7 +17,7 @@ from tclearn.reports.page.parts import Absent, Page, PageSection, Verdict
 from tclearn.reports.sequence.diagram import LANES_CHOSEN, STEPS_MAX, Diagrams, make_diagram
 from tclearn.reports.sequence.layout import place_steps
 from tclearn.reports.sequence.picture import draw_figure
-from tclearn.reports.sequence.replications import failure_sections
+from tclearn.reports.study.sequence_part import failure_sections
 from tclearn.simulation.consensus_only.trial import Trial
 from tests.support.browser import chromium, opened
 from tests.support.program import one_object, tclearn

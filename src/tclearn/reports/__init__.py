@@ -1,8 +1,18 @@
-"""Reports of runs and studies: one HTML page, and figures for a paper.
+"""Reports of runs and studies: HTML pages, figures for a paper, and text for the terminal.
 
-A chart is a value (`charts`). `run`, `study` and `threshold` build charts from results; `page` puts
-them into a file that needs no network, and `drawing` draws them for a paper. `console` has the text
-for the terminal. Reports only read results and decide nothing.
+Reports only read results, and decide nothing. Charts and pages are first built as values, and then
+drawn. Start with `page/parts.py`, and then read `study/report.py`, which fills such a page.
 
-Start with `page/parts.py`, and then read `study/report.py`, which fills such a page.
+The package is layered. Each part imports only the parts in the rows below it:
+
+    writing, comparison_report     writes a result's page and figures; the page of a comparison
+    console                        results as text and JSON, for the terminal
+    threshold                      the report of `tclearn threshold`
+    run, study, data               the reports of a run, a study and a data check
+    counterexample, quorum_graph   the pages of `tclearn explore` and `tclearn quorums`
+    audit, run_charts              the report of an audit; the charts of a run's tables
+    page, notebook                 a page as one HTML file; charts in a notebook
+    drawing                        draws charts and diagrams as SVG, or as files for a paper
+    chain, sequence                pictures of a ledger's blocks; sequence diagrams of consensus
+    charts                         charts as values, with their colours and layouts
 """

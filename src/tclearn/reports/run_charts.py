@@ -15,9 +15,9 @@ from tclearn.simulation.runs.summary_parts.performance import name_metric
 from .chain.blocks import read_steps
 from .charts.chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
 from .charts.downsampling import PLACES_MAX, POINTS_MAX, label_heights, split_into_groups
+from .charts.fault_bands import bands
 from .charts.palette import series
 from .page.parts import Absent, Part
-from .run.setup_part import bands
 
 if TYPE_CHECKING:
     import pandas as pd

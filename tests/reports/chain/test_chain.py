@@ -13,10 +13,10 @@ from tclearn.reports.chain.branches import read_tree
 from tclearn.reports.chain.explorer import draw_explorer
 from tclearn.reports.chain.picture import draw_chain
 from tclearn.reports.page.document import render
+from tclearn.reports.run import sequence_part as slots
 from tclearn.reports.run.key_numbers import list_ledger_numbers, list_model_numbers
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.shared_report import shared_page
-from tclearn.reports.sequence import slots
 from tests.support.browser import chromium, opened
 from tests.support.reporting import HOSTILE
 

@@ -12,10 +12,10 @@ from tclearn.simulation.runs.summary_parts.performance import name_metric
 from ..chain.annotations import Annotations, OpenSlot
 from ..chain.branches import ChainTree
 from ..charts.chart import Band
+from ..charts.fault_bands import bands
 from ..page.parts import PageSection
-from ..sequence.slots import list_diagrams
 from .ending_text import list_attackers
-from .setup_part import bands
+from .sequence_part import list_diagrams
 
 _OUTCOMES: Final = {LedgerStatus.HALTED: "never decided", LedgerStatus.UNFINISHED: "time ran out"}
 """The outcome of the undecided last slot, by the status of the ledger."""

@@ -1,20 +1,13 @@
-"""A scenario's faults as a table, and as shaded bands in charts."""
+"""A scenario's faults as a table."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from tclearn.config.faults import Crash, Fault, Firewall, Partition
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import abbreviate_names, join_names, seconds
 from tclearn.formatting.parts import Table
 
-from ..charts.chart import Band
-
-if TYPE_CHECKING:
-    import pandas as pd
-
-BANDS_MAX: Final = 6
-"""The most bands in one chart: more would hide each other."""
 NAMES_MAX: Final = 6
 """The most hospitals of a group that are named."""
 _SHOWN_ELSEWHERE: Final = frozenset(
@@ -83,38 +76,3 @@ def _value(value: Any) -> str:
     if isinstance(value, Mapping):
         return join_names([f"{name} = {each}" for name, each in value.items()])
     return join_names([str(each) for each in value]) if isinstance(value, list) else str(value)
-
-
-def bands(scenario: Scenario, rounds: "pd.DataFrame") -> tuple[Band, ...]:
-    """Return a scenario's partitions and crashes as shaded bands on an axis of heights."""
-    heights = [0, *(int(each) for each in rounds["height"])]
-    times = [0, *(int(each) for each in rounds["decided_us"])]
-    return tuple(
-        Band(name, _place(start, heights, times), _place(end, heights, times))
-        for name, start, end in list(_spans(scenario))[:BANDS_MAX]
-        if start < times[-1]
-    )
-
-
-def _spans(scenario: Scenario) -> Iterator[tuple[str, int, int | None]]:
-    for fault in scenario.faults:
-        match fault:
-            case Partition(from_round=None):
-                yield (
-                    f"partition into {len(fault.groups)} groups",
-                    fault.start_us,
-                    fault.heal_us,
-                )
-            case Crash():
-                yield f"{fault.hospital} down", fault.at_us, fault.recover_us
-            case _:
-                pass  # lasts for whole rounds, or for the run
-
-
-def _place(time_us: int | None, heights: Sequence[int], times: Sequence[int]) -> float:
-    """The position of a time on the axis of heights, by interpolation."""
-    if time_us is None or time_us >= times[-1]:
-        return heights[-1]
-    after = next(index for index, each in enumerate(times) if each > time_us)
-    share = (time_us - times[after - 1]) / (times[after] - times[after - 1])
-    return heights[after - 1] + share * (heights[after] - heights[after - 1])

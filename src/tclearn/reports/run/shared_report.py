@@ -16,11 +16,11 @@ from ..audit.verdict import head_audit
 from ..chain.blocks import ReplicaBlocks, read_replica, remark_on_choice
 from ..chain.branches import read_tree
 from ..chain.fork import chart_audited_fork
-from ..chain.ledger_part import ledger_section
 from ..charts.chart import ChartAxis, Line, LineChart
 from ..charts.downsampling import POINTS_MAX
 from ..page.parts import Page, PageSection
 from .key_numbers import list_ledger_numbers
+from .ledger_part import ledger_section
 
 
 def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:

@@ -27,10 +27,10 @@ from tclearn.studies.storage.store import SUMMARY_FILE, read_json
 
 from ..charts.chart import BarChart, Chart, FootnotedChart
 from ..page.parts import Absent, Choice, KeyNumber, Page, PageSection, Part, Verdict, unfold_charts
-from ..sequence.replications import failure_sections
 from .attackers import attacker_parts, panel_parts
 from .charts import estimate_parts, heat_map_parts, other_parts
 from .curves import curve_parts
+from .sequence_part import failure_sections
 from .thresholds import threshold_parts
 from .votes import chart_votes
 

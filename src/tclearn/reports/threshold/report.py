@@ -24,14 +24,14 @@ from tclearn.studies.wording.captions import capitalise
 from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
 from ..chain.fork import chart_audited_fork
-from ..chain.ledger_part import ledger_section
 from ..charts.address_space import explain_address_limit
 from ..charts.chart import BarChart, Bars, ChartAxis, LineChart
 from ..charts.one_third import ONE_THIRD
 from ..drawing import PAPER_PX, svg
 from ..page.document import render
 from ..page.parts import Absent, KeyNumber, Listing, Page, PageSection, Part, Verdict
-from ..sequence.slots import draw_slots, link_slots
+from ..run.ledger_part import ledger_section
+from ..run.sequence_part import draw_slots, link_slots
 from .answer import (
     explain_doubt,
     find_weakest_of_ledger,

@@ -9,10 +9,10 @@ from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import plural
 from tclearn.osutil.files import cannot_write, write_page
 
-from ..drawing import write_figures
-from ..page.document import render
-from ..page.parts import Page, PageSection, Verdict, collect_diagrams
-from .diagram import Diagrams, make_diagram
+from .drawing import write_figures
+from .page.document import render
+from .page.parts import Page, PageSection, Verdict, collect_diagrams
+from .sequence.diagram import Diagrams, make_diagram
 
 
 def write_case(

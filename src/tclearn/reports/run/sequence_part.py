@@ -19,7 +19,7 @@ from ..audit.answers import describe_faults
 from ..chain.blocks import StoredBlock, block_anchor, block_look
 from ..chain.branches import ChainTree
 from ..page.parts import Absent, PageSection
-from .diagram import Diagram, Diagrams, make_diagram
+from ..sequence.diagram import Diagram, Diagrams, make_diagram
 
 SLOTS_MAX: Final = 16
 """The most slots that a page draws, in addition to the requested ones."""

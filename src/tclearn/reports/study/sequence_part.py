@@ -14,7 +14,7 @@ from tclearn.studies.results_schema import CellResult, StudyFacts
 from tclearn.studies.wording.captions import capitalise, name_point
 
 from ..page.parts import Absent, PageSection, Part
-from .diagram import Diagram, Diagrams, make_diagram
+from ..sequence.diagram import Diagram, Diagrams, make_diagram
 
 PROPERTIES: Final = ("agreement", "validity", "consistency", "termination")
 """The properties whose violation a diagram can show."""

@@ -4,8 +4,8 @@ from pathlib import Path
 
 from tclearn.formatting.shell import quote_word
 
+from ..chain.branches import ChainTree
 from ..page.parts import Absent, PageSection
-from .branches import ChainTree
 
 
 def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
