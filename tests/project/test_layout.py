@@ -4,7 +4,9 @@ import ast
 import re
 import subprocess
 import sys
+import tomllib
 from graphlib import TopologicalSorter
+from importlib import import_module
 from pathlib import Path
 
 import grimp
@@ -44,3 +46,19 @@ def test_the_docstring_of_each_package_names_files_that_exist() -> None:
         names = re.findall(r"`([\w/]+(?:\.py|/))`", docstring)
         missing += [name for name in names if not any((home / name).exists() for home in homes)]
     assert missing == []
+
+
+@pytest.mark.parametrize("package", ["fl", "studies", "config", "reports"])
+def test_the_docstring_of_a_large_package_lists_its_layers_in_order(package: str) -> None:
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
+    contracts = settings["tool"]["importlinter"]["contracts"]
+    (contract,) = (each for each in contracts if each.get("containers") == [f"tclearn.{package}"])
+    depths = {
+        part: depth for depth, layer in enumerate(contract["layers"]) for part in layer.split(" | ")
+    }
+    docstring = str(import_module(f"tclearn.{package}").__doc__)
+    rows = re.findall(r"^    ([a-z_]+(?:, [a-z_]+)*)", docstring, re.MULTILINE)
+    listed = [part for row in rows for part in row.split(", ")]
+    assert contract["exhaustive"]
+    assert sorted(listed) == sorted(depths)
+    assert listed == sorted(listed, key=depths.__getitem__)
