@@ -162,7 +162,7 @@ def test_a_packed_run_is_audited_replayed_and_reported_as_by_the_commands() -> N
     audit = tclearn.audit(archive, level="L5", anchor=run.anchor, tolerance=0.001)
     assert "VALID within a tolerance of 0.1 %" in str(audit)
     assert audit.replayed["trainings"] == 1
-    assert str(tclearn.replay(archive)).rstrip().endswith("same")
+    assert str(tclearn.replay(archive)).splitlines()[-1].startswith("same: ")
     assert "Audit: VALID" in tclearn.report(archive).read_text("utf-8")
     with pytest.raises(tclearn.Error, match="expected one of L0"):
         tclearn.audit(run, level=5)

@@ -18,6 +18,15 @@ def test_the_help_lists_every_command_once_and_the_main_ones_first():
     assert listed[:6] == ["run", "audit", "threshold", "study", "report", "list"]
 
 
+def test_the_help_lists_the_article_demonstrations_after_the_core():
+    core, demonstrations = tclearn("--help").stdout.split("\nArticle demonstrations")
+    for names, part in (
+        ({"run", "audit", "threshold", "study", "quorums"}, core),
+        ({"classical", "principles", "vault"}, demonstrations),
+    ):
+        assert names <= set(re.findall(r"^  ([a-z-]+)  ", part, re.MULTILINE))
+
+
 def test_list_shows_a_dozen_starting_points_and_json_everything():
     library = one_object(tclearn("list", "--json").stdout)
     names = {each["name"] for kind in library.values() for each in kind}

@@ -85,6 +85,10 @@ def test_an_anchor_of_another_run_does_not_fit(run: Path, twins: Path, tmp_path:
     found = {finding["code"] for finding in one_object(audited.stdout)["findings"]}
     assert audited.returncode == 1
     assert {"GENESIS_REPLACED", "REPLICA_MISSING"} <= found
+    text = " ".join(tclearn("audit", run, "--anchor", "other.json", cwd=tmp_path).stdout.split())
+    mismatched, _, rest = text.partition(" not match your anchor")
+    assert ".twin" not in mismatched
+    assert ".twin is in your anchor or earlier record, but not here." in rest
 
 
 @pytest.mark.parametrize(

@@ -67,7 +67,7 @@ def test_a_run_is_the_same_again(small: Path, replayed: Replayed) -> None:
 def test_the_program_says_so_to_people_and_to_machines(small: Path, tmp_path: Path) -> None:
     done = tclearn("replay", small, cwd=tmp_path)
     assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.splitlines()[-1] == "same"
+    assert done.stdout.splitlines()[-1].startswith("same: ")
     done = tclearn("replay", small, "--json", cwd=tmp_path)
     assert done.returncode == 0
     assert one_object(done.stdout)["verdict"] == "same"
@@ -241,7 +241,7 @@ def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
     full = lines[lines.index("slot 4 in full") + 1 :]
     assert any("validates       reject (global-score), G " in line for line in full)
     assert any("rejected at height 4" in line for line in full)
-    assert lines[-1] == "same"
+    assert lines[-1].startswith("same: ")
 
 
 def test_what_is_too_long_is_left_out_and_said(

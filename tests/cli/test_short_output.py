@@ -13,7 +13,7 @@ from tclearn.formatting.terminal import plain
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import load
 from tclearn.reports.console.rounds import OTHER_BRANCH, opening_lines, round_line
-from tclearn.reports.console.run import run_output
+from tclearn.reports.console.run import ONE_BRANCH, run_output
 from tclearn.simulation.coalition.outcome import RoundRow
 from tclearn.simulation.runs.reading.results import RunResult
 from tests.support.program import one_object, summary, tclearn, unwrapped
@@ -61,6 +61,34 @@ def test_the_demo_fits_one_screen_and_names_its_attacker(demo):
     assert len(audited.splitlines()) <= 12
     echoed_count = 2  # `make demo` prints both commands
     assert len((text + audited).splitlines()) + echoed_count <= 35
+
+
+def test_the_demo_does_not_present_its_lead_over_pooled_training_as_a_result(demo):
+    run = load_run(demo[0] / "r")
+    scores = run.facts.test_score
+    assert scores["coalition"] > scores["pooled"]
+    assert "may be chance" in read_answers(demo[1])["model"]
+    level = replace(run.facts, test_score={**scores, "pooled": scores["coalition"]})
+    assert "may be chance" not in plain(run_output(RunResult(run.path, {}, level), "").parts)
+
+
+def test_the_summary_of_the_tour_has_at_most_ten_lines_with_its_conditions(tmp_path):
+    text = tclearn("run", "tour", "--out", "r", cwd=tmp_path, variables=SCREEN).stdout
+    blocks, closing = text.split("\n\n")
+    assert len(closing.splitlines()) <= 10
+    assert max(map(len, text.splitlines())) <= 80
+    answers = read_answers(text)
+    assert "rounds 3 and 4" in answers["attack"]
+    assert "95 % CI" in answers["model"]
+    assert re.search(r"\(95 % CI .*\) over local training that includes G", answers["gain"])
+    assert re.search(r"up to 2 colluders, but sums can leak.* 4 % of", answers["privacy"])
+
+    # Block 4 records evidence, so block 5 is the only one whose round has another number.
+    for table in (blocks, tclearn("ledger", "log", "r", cwd=tmp_path).stdout):
+        assert re.findall(r"^ *(\d+) .*round (\d+)", table, re.MULTILINE) == [("5", "4")]
+    tclearn("report", "r", "--out", "r.html", cwd=tmp_path)
+    page = (tmp_path / "r.html").read_text(encoding="utf-8")
+    assert re.findall(r"Block (\d+) \(round (\d+)\)", page) == [("5", "4")]
 
 
 def test_the_scores_of_the_blocks_stand_under_the_name_of_their_metric():
@@ -123,6 +151,7 @@ def test_the_table_of_a_fork_ends_with_the_scored_branch(tmp_path, slow):
     expected = [(row.type, row.proposer) if row.proposer else ("empty", "-") for row in scored]
     assert read_blocks(text)[: len(expected)] == expected
     assert (OTHER_BRANCH in text) == (slow == 3)
+    assert f"\n{ONE_BRANCH}\n\nledger " in text
     assert "ran a second node" in read_answers(text)["attack"]
 
 

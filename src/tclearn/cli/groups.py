@@ -13,12 +13,17 @@ USES: Final = (
 COMMAND_GROUPS: Final[Mapping[str, Sequence[str]]] = {
     "Start here": ("run", "audit", "threshold", "study", "report", "list"),
     "Scenarios and data": ("show", "data", "examples", "schema", "calibrate", "doctor"),
-    "Ledgers": ("ledger", "replay", "compare", "share", "pack", "anchor", "evidence", "principles"),
-    "Agreement": ("quorums", "explore"),
-    "Models": ("export-model", "check-model", "watermark", "unlearning"),
-    "Privacy": ("sees", "proof", "screen", "vault", "classical"),
+    "Runs, ledgers and models": (
+        *("ledger", "replay", "compare", "sees", "share", "pack"),
+        *("anchor", "evidence", "export-model", "check-model"),
+    ),
+    "Quorums and consensus": ("quorums", "explore"),
+    "Article demonstrations (separate from the core commands above)": (
+        *("classical", "proof", "principles"),
+        *("screen", "vault", "watermark", "unlearning"),
+    ),
 }
-"""Commands by topic."""
+"""Commands by topic. All groups but the last form the core of the program."""
 
 FIRST_SCENARIOS: Final = (
     "quickstart",

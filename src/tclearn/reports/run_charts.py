@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Literal
 
+from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.formatting.humanize import duration, percent, plural, size
 from tclearn.formatting.parts import Role
 from tclearn.ledger.format.labels import EMPTY, label_block
@@ -206,14 +207,14 @@ def _scores(
         key=f"scores-{on}",
         title=f"Scores on {letter}",
         about=f"Each hospital's measurement on {letter}, {whose}.{lowest} A cross marks a "
-        "rejection. A gap means that the hospital computed no score.",
+        "rejection, a circle that no proposal came in time, and a gap that no score was computed.",
         x=ChartAxis("block"),
         y=ChartAxis(""),
         columns=tuple(str(group[0]) for group in slots),
         rows=tuple(hospitals),
         values=tuple(map(tuple, values)),
         unit=ChartAxis("score", min(0.5, *present) if present else 0.0, 1.0, percent=True),
-        marks=tuple(tuple("✕" if each else "" for each in row) for row in reasons),
+        marks=tuple(tuple(map(_mark_reasons, row)) for row in reasons),
         notes=tuple(
             tuple(
                 _score_note(hospital, letter, *cell) for cell in zip(slots, row, why, strict=True)
@@ -225,6 +226,10 @@ def _scores(
         why = "all hospitals that scored a model got the same score; the section Learning plots it"
         return Absent(chart.title, why, chart)
     return chart
+
+
+def _mark_reasons(reasons: Sequence[str]) -> str:
+    return "○" if reasons == [REASON_DEADLINE] else "✕" if reasons else ""
 
 
 def _lowest(scores: Sequence[int | None]) -> float | None:
@@ -267,6 +272,17 @@ def _as_integers(column: "pd.Series[int]") -> list[int | None]:
     return [None if gap else int(each) for each, gap in zip(column, missing, strict=True)]
 
 
+def _count_verdicts(run: RunResult) -> Iterator[tuple[str, Role, list[int]]]:
+    """Yield each kind of verdict with its count per block; an empty block has no rejections."""
+    rounds = run.rounds
+    is_empty = [name.startswith(EMPTY) for name in _name_blocks(run)]
+    against = rounds["reject_count"]
+    yield "accept", "accepted", list(map(int, rounds["accept_count"]))
+    yield "reject", "rejected", list(map(int, against.mask(is_empty, 0)))
+    if any(is_empty):
+        yield "empty block", "neutral", list(map(int, against.where(is_empty, 0)))
+
+
 def _votes(run: RunResult) -> BarChart:
     rounds = run.rounds
     heights = tuple(int(each) for each in rounds["height"])
@@ -285,24 +301,20 @@ def _votes(run: RunResult) -> BarChart:
         x=ChartAxis("block", whole=True),
         y=ChartAxis("verdicts"),
         categories=heights,
-        bars=(
-            Bars("accept", tuple(map(int, rounds["accept_count"])), "accepted", notes),
-            Bars("reject", tuple(map(int, rounds["reject_count"])), "rejected", notes),
-        ),
+        bars=tuple(Bars(name, tuple(n), role, notes) for name, role, n in _count_verdicts(run)),
         stacked=True,
     )
 
 
 def _summed_votes(run: RunResult) -> BarChart:
-    heights, accepting, refusing = (
-        split_into_groups([int(each) for each in run.rounds[column]], PLACES_MAX)
-        for column in ("height", "accept_count", "reject_count")
-    )
-    in_favour = tuple(map(sum, accepting))
-    against = tuple(map(sum, refusing))
+    heights = split_into_groups([int(each) for each in run.rounds["height"]], PLACES_MAX)
+    sums = [
+        (name, role, tuple(map(sum, split_into_groups(counts, PLACES_MAX))))
+        for name, role, counts in _count_verdicts(run)
+    ]
     notes = tuple(
         f"{label_heights(group)}\n{yes} for, {no} against"
-        for group, yes, no in zip(heights, in_favour, against, strict=True)
+        for group, yes, no in zip(heights, sums[0][2], sums[1][2], strict=True)
     )
     return BarChart(
         key="votes",
@@ -311,10 +323,7 @@ def _summed_votes(run: RunResult) -> BarChart:
         x=ChartAxis("block", whole=True),
         y=ChartAxis("verdicts"),
         categories=tuple(group[0] for group in heights),
-        bars=(
-            Bars("accept", in_favour, "accepted", notes),
-            Bars("reject", against, "rejected", notes),
-        ),
+        bars=tuple(Bars(name, counts, role, notes) for name, role, counts in sums),
         stacked=True,
     )
 

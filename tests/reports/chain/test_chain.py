@@ -17,6 +17,7 @@ from tclearn.reports.run import sequence_part as slots
 from tclearn.reports.run.key_numbers import list_ledger_numbers, list_model_numbers
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.shared_report import shared_page
+from tclearn.reports.run_charts import judgement_charts
 from tests.support.browser import chromium, opened
 from tests.support.reporting import HOSTILE
 
@@ -165,3 +166,15 @@ def test_names_of_replicas_stay_text(forked):
 def test_a_round_without_a_candidate_is_no_refused_model(forked, file):
     assert "block 3: empty" in file.read_text("utf-8")
     assert "refused" not in repr([*list_model_numbers(forked.facts)])
+
+
+def test_an_empty_block_has_no_mark_of_a_rejection(forked):
+    tree = read_tree(forked.path, None, audit_run(forked.path))
+    for drawn in (draw_chain(tree), draw_explorer(tree)):
+        without_legend = drawn.partition("<figcaption")[0]
+        assert "no proposal" in without_legend
+        assert "✕" not in without_legend
+
+    *_, votes = judgement_charts(forked)
+    totals = {bars.name: sum(bars.values) for bars in votes.bars}
+    assert totals["reject"] == 0 < totals["empty block"]

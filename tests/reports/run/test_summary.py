@@ -20,7 +20,7 @@ def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) 
     settings = ["rounds=3", "signature=Ed25519", "training.baselines=none"]
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=settings)
     assert summarise_run(found, read_ending(found)).startswith(
-        "hospital-4 poisoned round 3, but had to clip the poison to the norm bound; "
+        "hospital-4 poisoned round 3, but had to clip the poison to pass the norm proof; "
         "the update was rejected; hospital-4 validated honestly"
     )
 

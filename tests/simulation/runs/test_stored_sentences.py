@@ -22,6 +22,7 @@ OBSTACLES = {
 SLOTS = {
     "3 of 4 rounds lost, up to 3 in a row; the limit of 1 was passed in slot 4": 4,
     "3 of 4 rounds lost, up to 3 in a row; the limit is 1 in a row, and slot 4 broke it": 4,
+    "3 of 4 rounds lost, up to 3 in a row; the limit of 1 in a row was exceeded at block 4": 4,
     "in slot 3 hospital-1 decided 80aeafb7 and hospital-2 decided c6cc4d76": 3,
     "at height 12 hospital-1 recorded 80aeafb7 and hospital-3 recorded c6cc4d76 (accepted)": 12,
     "hospital-1 recorded at height 5 an accepted model with the poisoned update of hospital-4": 5,

@@ -28,7 +28,7 @@ _HONEST_MEMBERS_ONLY: Final = (
     "Encrypted updates are hidden from outsiders and from members that follow the protocol, "
     "but not from a member that cheats"
 )
-_SUM_LEAKS: Final = "their sum can still leak information"
+_SUM_LEAKS: Final = "sums can leak data"
 
 
 class Reader(StrEnum):

@@ -80,10 +80,7 @@ def describe_change(change: Change) -> Iterator[str]:
         return
     elif change.forgeries:
         yield from _describe_forgeries(change.forgeries)
-        counts = [sum(count for _, count in forgery.signed) for forgery in change.forgeries]
-        if len(counts) == 1 and 0 < counts[0] < change.holder_count:
-            yield "No further replica has that signature, which is normal if it arrived late."
-        if any(counts):
+        if any(count for forgery in change.forgeries for _, count in forgery.signed):
             return
     elif change.cause is not None and change.cause.height == change.height:
         yield _FLAWS.get(change.cause.code, f"That block breaks the rule {code}.")

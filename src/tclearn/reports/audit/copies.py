@@ -9,11 +9,11 @@ from tclearn.ledger.audit import AuditReport, Judgement, Level
 from tclearn.ledger.audit.causes import find_cause
 from tclearn.ledger.audit.finding import Branch, Change
 from tclearn.ledger.codes import Cause, Code
-from tclearn.ledger.storage.folder_names import TWIN_SUFFIX, is_replica_name, owner_of
+from tclearn.ledger.storage.folder_names import TWIN_SUFFIX, is_replica_name, owner_of, replica_name
 
 from .changes import describe_change, describe_files
 
-_KEPT: Final = "the anchor or other record that it was compared with"
+_KEPT: Final = "your anchor or earlier record"
 _NAMES_MAX: Final = 7
 _PLACES_MAX: Final = 5
 """The most changes or branches that are described; the full report has all."""
@@ -32,9 +32,12 @@ def describe_copies(report: AuditReport) -> Iterator[str]:
     all_misfits = list_misfits(report)
     yield from _describe_changes(report, all_misfits)
     yield from describe_files(report)
-    if misfits := all_misfits - {damage.replica for damage in report.damaged}:
-        subject = _name_replicas(misfits, "does", "do")
-        yield f"{subject} not fit {_KEPT}."
+    damaged = {damage.replica for damage in report.damaged}
+    absent = {each.node or "" for each in report.findings if each.code == Code.REPLICA_MISSING}
+    if misfits := all_misfits - damaged - absent:
+        yield f"{_name_replicas(misfits, 'does', 'do')} not match {_KEPT}."
+    if absent := absent - set(map(replica_name, report.missing)):
+        yield f"{_name_replicas(absent, 'is', 'are')} in {_KEPT}, but not here."
     if report.missing:
         yield f"{_name_replicas(report.missing, 'is', 'are')} missing."
     if unread := _list_unread(report):
@@ -48,6 +51,8 @@ def describe_copies(report: AuditReport) -> Iterator[str]:
     elif report.damaged and not unread and report.level >= Level.L1:
         yield "No replica is intact."
     twins = [replica.node for replica in report.replicas if replica.node.endswith(TWIN_SUFFIX)]
+    if damaged:  # an intact twin has nothing to do with the damage
+        twins = [name for name in twins if name in damaged]
     if owners := [owner_of(name) for name in twins if is_replica_name(name)]:
         yield f"{join_names(owners)} kept a second replica, whose name ends in {TWIN_SUFFIX}."
     if report.replicas[0].covered.anchor and not report.findings and not report.gaps:

@@ -17,7 +17,7 @@ _CLAUSES: Final[Mapping[Cause, str]] = {
     Cause.DAMAGE: "the ledger is damaged, or breaks its rules",
     Cause.LINE_ENDS: "the line ends of checkpoints were changed, as git does on Windows",
     Cause.FORK: "the ledger has forked",
-    Cause.ANCHOR: "the ledger does not fit the anchor or other record that it was compared with",
+    Cause.ANCHOR: "the ledger does not match your anchor or earlier record",
     Cause.STEP_LIMIT: "an accepted model exceeds the step limit",
     Cause.CONSENT: "a committed training set has withdrawn patients",
     Cause.SCENARIO: "the genesis does not fit the scenario",

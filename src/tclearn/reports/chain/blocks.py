@@ -1,12 +1,14 @@
 """The blocks of one replica, with their proposers, verdicts and exclusions."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.formatting.parts import Role
+from tclearn.ledger import chain
 from tclearn.ledger.audit.owners import identify_replica
 from tclearn.ledger.audit.reference import Reference
 from tclearn.ledger.errors import StoreError, Violation
@@ -33,7 +35,7 @@ POISONED: Final = BlockLook("☠\N{VARIATION SELECTOR-15}", "accepted poison", "
 _LOOKS: Final[dict[str, BlockLook]] = {
     EMPTY: BlockLook("○", EMPTY, "undecided"),
     POSTPONED: BlockLook("…", "postponed end", "neutral"),
-    DECLINED: BlockLook("✕", "declined notice", "rejected"),
+    DECLINED: BlockLook("✕", "declined request", "rejected"),
     RecordType.GENESIS: BlockLook("◆", "genesis", "neutral"),
     RecordType.ACCEPTED: BlockLook("✓", "accepted model", "accepted"),
     RecordType.REJECTED: BlockLook("✕", "rejected model", "rejected"),
@@ -98,6 +100,23 @@ def read_steps(reference: Reference | None) -> Iterator[ChainStep]:
     """Yield the sound blocks of the chosen replica, as far as it can be read."""
     if reference is not None:
         yield from walk_sound(reference.directory)
+
+
+def name_rounds(blocks: Iterable[tuple[Block, Digest]]) -> dict[int, str]:
+    """By height, name the round that a block ends, if its number differs from the height.
+
+    Args:
+        blocks: The blocks of a chain from the genesis on, with their core hashes.
+    """
+    names = {}
+    state = None
+    with suppress(Violation):  # blocks after an invalid one belong to no round
+        for block, core_hash in blocks:
+            count_before = 0 if state is None else state.round_count
+            state = chain.advance(state, block, core_hash)
+            if count_before < state.round_count != state.height:
+                names[state.height] = f"round {state.round_count}"
+    return names
 
 
 def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:

@@ -19,7 +19,15 @@ from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.storage.folder_names import owner_of
 
-from .blocks import POISONED, BlockLook, ReplicaBlocks, StoredBlock, block_look, read_blocks
+from .blocks import (
+    POISONED,
+    BlockLook,
+    ReplicaBlocks,
+    StoredBlock,
+    block_look,
+    name_rounds,
+    read_blocks,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +44,10 @@ class Branch:
     """The index of the branch from which this one diverges."""
     holders: list[str] = field(default_factory=list)
     """The hospitals with a replica that ends on this branch and on no other."""
+
+    def name_rounds(self) -> dict[int, str]:
+        """By height, name the round that a block ends, if its number differs from the height."""
+        return name_rounds((stored.block, stored.core_hash) for stored in self.blocks)
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from tclearn.analysis.ending.tables import list_poisoners
+from tclearn.consensus.statements import NO_CANDIDATE
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import percent, plural, seconds, size
 from tclearn.formatting.markup import Markup, html, join, tag
@@ -44,6 +45,7 @@ def draw_explorer(tree: ChainTree) -> Markup:
     poisoned = (height for height in heights if height in tree.poisoned)
     opening = next(iter((*tree.split_heights, *poisoned, *rejected)), min(1, heights[-1]))
 
+    rounds = [branch.name_rounds() for branch in tree.branches]
     items = []
     articles = []
     for height, index, stored in blocks:
@@ -51,6 +53,8 @@ def draw_explorer(tree: ChainTree) -> Markup:
         anchor = block_anchor(stored)
         split = len(tree.branches) > 1 and height >= tree.split_heights[0]
         name = f"{height}, branch {index + 1}" if split else str(height)
+        if height in rounds[index]:
+            name += f" ({rounds[index][height]})"
         sign = tag("span", look.sign, class_=f"role-{look.role}", aria_hidden="true")
         items.append(tag("li", tag("a", sign, f" {name}: {look.words}", href=f"#{anchor}")))
         facts = _list_facts(tree, index, height, anchors)
@@ -136,13 +140,19 @@ def _tabulate_verdicts(tree: ChainTree, stored: StoredBlock) -> Markup | None:
     rows: list[tuple[Text, ...]] = [
         (
             each.node,
-            Span("✓ accepts", "accepted") if each.accept else Span("✕ rejects", "rejected"),
+            _name_verdict(each),
             *(Span(percent(dict(each.scores).get(on)), number=True) for on in ("global", "local")),
             _describe_reason(tree, each, stored),
         )
         for each in sorted(stored.block.seal.verdicts, key=lambda each: natural_sort_key(each.node))
     ]
     return html(Table(("hospital", "verdict", "on G", "on L", "reason"), rows)) if rows else None
+
+
+def _name_verdict(verdict: VerdictSeal) -> Span:
+    if verdict.candidate == NO_CANDIDATE:
+        return Span("○ no proposal", "undecided")
+    return Span("✓ accepts", "accepted") if verdict.accept else Span("✕ rejects", "rejected")
 
 
 def _describe_reason(tree: ChainTree, verdict: VerdictSeal, stored: StoredBlock) -> Text:

@@ -8,7 +8,6 @@ from tclearn.formatting.humanize import abbreviate_names, percent, plural
 from tclearn.formatting.markup import Markup, join, tag
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.format.labels import EMPTY, label_block
 from tclearn.ledger.format.notice import RollBackNotice
 
 from ..charts.chart import Band
@@ -53,7 +52,7 @@ def draw_chain(tree: ChainTree, annotations: Annotations = NO_ANNOTATIONS) -> Ma
     if scores:
         legend["Line"] = _explain_scores(tree, heights, annotations.score_name)
     if any(stored.block.seal.verdicts for _, _, stored in tree.own_blocks(heights)):
-        legend["Verdicts"] = _explain_verdicts(tree, heights)
+        legend["Verdicts"] = _explain_verdicts(tree)
     if open_slot is not None and open_slot.states:
         legend[f"Last column{UNAUDITED_SIGN}"] = (
             "It shows who was down, silent, or waiting for a quorum when the run stopped."
@@ -88,6 +87,7 @@ def _describe_outages(outages: Sequence[Band]) -> str:
 
 
 def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup]:
+    rounds = tree.branches[0].name_rounds()
     for height, index, stored in tree.own_blocks(list(columns)):
         look = tree.look_of(stored)
         link = tag(
@@ -103,9 +103,8 @@ def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup
         place = f"grid-area:{_row(index)}/{columns[height]}"
         yield tag("div", link, class_=f"link {joint}", style=place)
         if len(tree.branches) == 1 and len(columns) <= _LABELS_MAX:
-            yield tag(
-                "div", _name_look(look), class_="kind", style=f"grid-area:1/{columns[height]}"
-            )
+            kind = ", ".join(filter(None, (_name_look(look), rounds.get(height))))
+            yield tag("div", kind, class_="kind", style=f"grid-area:1/{columns[height]}")
 
 
 def _name_look(look: BlockLook) -> str:
@@ -228,10 +227,8 @@ def _explain_blocks(tree: ChainTree, heights: Sequence[int]) -> str:
     return f"{legend}.{gaps}"
 
 
-def _explain_verdicts(tree: ChainTree, heights: Sequence[int]) -> str:
+def _explain_verdicts(tree: ChainTree) -> str:
     words = VOTES_LEGEND
-    if any(label_block(stored.block.core) == EMPTY for _, _, stored in tree.own_blocks(heights)):
-        words += " ✕ can also mean that no proposal came in time, which leaves a block empty."
     if tree.false_voters:
         words += " A verdict with ! contradicts its own scores."
     return words

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from tclearn.consensus.statements import NO_CANDIDATE
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import plural
 from tclearn.formatting.markup import Markup, tag
@@ -23,9 +24,9 @@ ROWS_MAX: Final = 16
 """The most rows of all branches together; beyond it, hospitals that voted alike share a row."""
 _UNSCORED: Final = "\N{EN DASH}"
 VOTES_LEGEND: Final = (
-    "Each hospital checks a model on G (left mark) and on its own patients, L (right mark): "
-    f"✓ accepts, ✕ rejects, {_UNSCORED} check skipped. A cell has only one mark if the verdict "
-    "used no score, as on an end block. It is blank if the block has no verdict of that hospital."
+    "Each hospital checks a model on the shared validation set G (left mark) and on its local one, "
+    f"L (right mark): ✓ accepts, ✕ rejects, {_UNSCORED} check skipped, ○ no proposal in time. "
+    "A verdict that uses no score has one mark. A blank cell means that no verdict was recorded."
 )
 
 
@@ -99,6 +100,8 @@ def _read_cells(tree: ChainTree, block: Block | None) -> dict[str, _Cell]:
         signs = _choose_signs(verdict)
         if contradiction := tree.explain_false_verdict(verdict, block.core):
             cells[verdict.node] = _Cell(f"{signs}!", "false", contradiction)
+        elif verdict.candidate == NO_CANDIDATE:
+            cells[verdict.node] = _Cell("○", "role-undecided", f"no proposal ({verdict.reason})")
         else:
             words = "accepts" if verdict.accept else f"rejects ({verdict.reason})"
             look = "yes" if verdict.accept else "no"

@@ -45,6 +45,7 @@ from tclearn.simulation.runs.reading.history import (
 )
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
+from ..chain.blocks import name_rounds
 from ..chain.submitted import describe_submitted
 from .chain_state import describe_time
 from .genesis import describe_genesis, list_hospitals
@@ -66,6 +67,7 @@ def log_output(replica: Path) -> Output:
     """Show the history of a replica, one block per line."""
     blocks: list[dict[str, Any]] = []
     rows = []
+    rounds = name_rounds((entry.block, entry.core_hash) for entry in entries(replica))
     for entry in entries(replica):
         row = block_row(entry)
         blocks.append(row | {"proof": _describe_proofs(entry)})
@@ -74,7 +76,7 @@ def log_output(replica: Path) -> Output:
                 str(row["height"]),
                 label_block(entry.block.core),
                 row["proposer"] or "-",
-                _describe_content(row),
+                _describe_content(row, rounds.get(row["height"])),
                 str(row["accepting"]),
                 seconds(row["time_us"]),
                 short_digest(row["core_hash"]),
@@ -92,9 +94,10 @@ def log_output(replica: Path) -> Output:
     return Output(parts, {"replica": unescape(identify_replica(replica)), "blocks": blocks})
 
 
-def _describe_content(row: dict[str, Any]) -> str:
+def _describe_content(row: dict[str, Any], round_name: str | None) -> str:
     score = row["global_score"]
-    return row["about"] or ("-" if score is None else f"G {percent(score)}")
+    content = row["about"] if score is None else f"G {percent(score)}"
+    return ", ".join(filter(None, (round_name, content))) or "-"
 
 
 def block_output(replica: Path, height: int, run: Path) -> Output:

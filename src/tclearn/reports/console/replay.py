@@ -38,6 +38,11 @@ _VERDICTS: Mapping[int, Span] = {
     ExitStatus.FAILED: bad("differs"),
     ExitStatus.UNDECIDED: unsure("incomplete"),
 }
+_MEANINGS: Mapping[int, str] = {
+    ExitStatus.OK: "the replay matches the recorded run",
+    ExitStatus.FAILED: "the replay does not match the recorded run",
+    ExitStatus.UNDECIDED: "not everything could be compared",
+}
 _PARTIAL_COMPARISON_NOTES = {
     True: "the replay stopped early (--until); later slots were not compared",
     False: "the recorded run did not finish; it was compared up to its end",
@@ -131,7 +136,7 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
         yield "To accept small differences of rounding:"
         yield Span(replay.rounding_command, code=True)
     yield from map(Paragraph, replay.limits)
-    yield from ("", _VERDICTS[replay.exit_status])
+    yield from ("", (_VERDICTS[replay.exit_status], f": {_MEANINGS[replay.exit_status]}"))
 
 
 def _ends(pair: ReplicaPair, *, whole: bool, is_altered: bool) -> tuple[Text, Text]:

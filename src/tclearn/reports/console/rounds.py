@@ -107,6 +107,8 @@ def round_line(row: "RoundRow", scenario: Scenario, *, verbose: bool = False) ->
         for words, hospitals in absences:
             if names := [short_names.get(hospital, hospital) for hospital in hospitals]:
                 clauses.append(f"{words} {abbreviate_names(names, _NAMES_MAX)}")
+    if row.ends_round and row.round_count != row.height:
+        clauses.insert(0, f"round {row.round_count}")
     if verbose and row.weights:
         shares = (f"{short_names.get(name, name)} {row.weights[name]:.2f}" for name in row.weights)
         clauses.append(f"weights {', '.join(shares)}")

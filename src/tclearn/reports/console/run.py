@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Final
 
-from tclearn.analysis.ending.run_ending import read_ending
+from tclearn.analysis.ending.run_ending import LedgerStatus, read_ending
 from tclearn.analysis.leakage.readers import find_readers
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
@@ -40,6 +40,7 @@ from .run_answers import describe_attack, describe_ledger, describe_model, descr
 
 TRACE_LINES_MAX: Final = 40
 """The most lines shown of a minimal trace; the command that repeats it shows all."""
+ONE_BRANCH: Final = "The ledger forked. The blocks above and the scores below show only one branch."
 
 _STYLES: Final = {"held": good, "violated": bad}
 _QUESTIONS: Final = {"public": "privacy"}
@@ -86,11 +87,13 @@ def _summarise(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part]:
     """Yield the table of the sites, and then the answer to each question under its label."""
     scenario = result.scenario
     facts = result.facts
+    ending = read_ending(result)
+    if ending.ledger is LedgerStatus.FORKED:
+        yield Paragraph(bold(ONE_BRANCH))
     if facts.gain is not None and facts.gain.sites:
         table = tabulate_gain(facts.gain)
         yield from ("", Paragraph(table.title), table, "", Paragraph(dim(table.about)))
 
-    ending = read_ending(result)
     # An empty list keeps the place of a measurement that only some runs have.
     answers: dict[str, list[Text]] = {
         "ledger": [*describe_ledger(result, ending)],

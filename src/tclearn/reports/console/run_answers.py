@@ -1,6 +1,7 @@
 """The closing lines of a run: on its ledger, attack, model and privacy."""
 
 from collections.abc import Iterator
+from typing import Final
 
 from tclearn.analysis.ending.run_ending import LedgerStatus, RunEnding
 from tclearn.analysis.leakage.readers import find_readers
@@ -23,6 +24,9 @@ from ..run.failed_fork import describe_failed_fork, describe_undivided, find_fai
 from ..run.key_numbers import format_test_score, name_test_score
 from .fork import explain_fork
 
+_NOTABLE_LEAD_PPM: Final = 10_000
+"""A lead over pooled training from which readers would conclude that federation is better."""
+
 
 def describe_ledger(run: RunResult, ending: RunEnding) -> Iterator[Text]:
     """Say whether the ledger forked or halted, and what it recorded."""
@@ -32,7 +36,6 @@ def describe_ledger(run: RunResult, ending: RunEnding) -> Iterator[Text]:
     if ending.ledger is LedgerStatus.FORKED:
         yield from explain_fork(run)
         yield from describe_disagreement(run)
-        yield "the table above and the scores below show only one of the branches"
     if ending.ledger in (LedgerStatus.FORKED, LedgerStatus.INTERRUPTED):
         return
 
@@ -96,6 +99,8 @@ def describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
         if key in scores
     ]
     yield "; ".join((score, *baselines))
+    if "pooled" in scores and scores["coalition"] - scores["pooled"] >= _NOTABLE_LEAD_PPM:
+        yield "this lead may be chance; it does not show that federation is better"
 
 
 def describe_privacy(scenario: Scenario, facts: Summary) -> Iterator[str]:

@@ -32,11 +32,14 @@ _UNKNOWN: Final = "absent members are not listed, because the chain is broken; s
 
 def count_verdicts(verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | None) -> str:
     """Count the members that accepted, that rejected for each reason, and that are absent."""
-    reasons = Counter(verdict.reason for verdict in verdicts if not verdict.accept)
-    counts = [f"{len(verdicts) - reasons.total()} accepted"]
+    on_candidate = [verdict for verdict in verdicts if verdict.candidate != NO_CANDIDATE]
+    reasons = Counter(verdict.reason for verdict in on_candidate if not verdict.accept)
+    counts = [f"{len(on_candidate) - reasons.total()} accepted"]
     counts += [
         f"{count} rejected ({_REASONS.get(why, why)})" for why, count in reasons.most_common()
     ]
+    if waiting_count := len(verdicts) - len(on_candidate):
+        counts.append(f"{waiting_count} had no proposal in time")
     if absent:
         counts.append(f"{len(absent)} absent")
     return ", ".join(counts)

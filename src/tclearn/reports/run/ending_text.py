@@ -109,7 +109,7 @@ def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
         who = name_or_count(poisoners, "hospital")
         yield f"{who} validated honestly, and a bad update proves no misconduct"
     if others := [name for name in unconvicted if name not in poisoners]:
-        yield f"there is no signed evidence against {name_or_count(others, 'hospital')}"
+        yield f"no signed evidence implicates {name_or_count(others, 'hospital')}"
 
 
 def list_attackers(run: RunResult) -> list[str]:

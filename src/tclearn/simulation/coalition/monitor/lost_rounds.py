@@ -84,5 +84,7 @@ def judge_learning(rounds: Sequence[LostRound | None]) -> InvariantFinding:
         reason += f", up to {longest} in a row"
     if violation is None:
         return InvariantFinding(Status.HELD, reason)
-    reason += f"; the limit is {violation.streak_max} in a row, and slot {violation.slot} broke it"
+    reason += (
+        f"; the limit of {violation.streak_max} in a row was exceeded at block {violation.slot}"
+    )
     return InvariantFinding(Status.VIOLATED, reason, violation.time_us)

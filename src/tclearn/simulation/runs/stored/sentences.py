@@ -25,7 +25,7 @@ _OBSTACLES: Final = {
     "stalled: the verdicts on every proposal are split": Obstacle.VETO,
     "stalled: every proposal or its verdicts come too late": Obstacle.LATENESS,
 }
-_SLOT: Final = re.compile(r"\b(?:height|slot) (\d{1,9})\b")
+_SLOT: Final = re.compile(r"\b(?:height|slot|exceeded at block) (\d{1,9})\b")
 _FAILED_BASELINE: Final = re.compile(r"the baseline '([^']+)' failed, and is left out")
 
 

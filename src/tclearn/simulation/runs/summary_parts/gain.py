@@ -13,7 +13,7 @@ from .performance import name_metric
 
 BASELINE_NAMES: Final = {
     "local": "local training",
-    "local_with_global": "local training on own patients and G",
+    "local_with_global": "local training that includes G",
     "pooled": "pooled training",
 }
 """The words for each baseline, by its key in a run's test scores."""
@@ -85,17 +85,16 @@ def describe_gain(gain: Gain) -> str:
     lead = gain.total.joining
     if lead.gain is None:
         return f"unknown: no site has enough test patients for the {gain.metric}"
-    subject = "site" if gain.sites else "hospital"
     rival = name_rival(gain)
-    answer = {
-        "gains": f"a {subject} gains over {rival}",
-        "loses": f"a {subject} loses against {rival}",
-        "cannot tell": f"no clear gain over {rival}",
+    interval = "too few patients" if lead.interval is None else f"95 % CI {_describe_ends(lead)}"
+    amount = f"{_points(lead.gain)} points ({interval})"
+    text = {
+        "gains": f"{amount} over {rival}",
+        "loses": f"a loss against {rival}; {amount}",
+        "cannot tell": f"no clear gain over {rival}; {amount}",
     }[lead.answer]
     if lead.answer == "cannot tell" and lead.interval is not None and lead.interval[0] > 0:
-        answer = f"the gain over {rival} is in doubt, because most rounds were rejected"
-    interval = "too few patients" if lead.interval is None else f"95 % CI {_describe_ends(lead)}"
-    text = f"{answer}; {_points(lead.gain)} points ({interval})"
+        text = f"the gain over {rival} is in doubt, because most rounds were rejected; {amount}"
     scored_count = sum(row.gain is not None for row in gain.sites)
     if scored_count < len(gain.sites):
         text += f", at the {scored_count} of {len(gain.sites)} sites with a score"
@@ -118,7 +117,7 @@ def _explain_total(total: GainRow) -> str:
     if lead.answer != "gains" or from_g <= 0:
         return ""
     amount = "as much" if from_g >= lead.gain else f"{_points(from_g, sign='')} of these points"
-    return f"; it would gain {amount} by adding the shared set G to its local training"
+    return f"; a site would gain {amount} by adding the shared set G to its local training"
 
 
 def _find_rival(gain: Gain) -> str:
