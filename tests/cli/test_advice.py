@@ -143,7 +143,7 @@ def test_a_veto_is_blamed_on_the_faults_and_not_on_protocol_or_tolerance(tmp_pat
 def test_an_attack_that_was_edited_away_is_named_with_the_new_expectation(tmp_path):
     settings = ["signature=Ed25519", "training.baselines=none", "protocol.name=scp"]
     said = unwrapped(run(tmp_path, "two-faced-leader", settings).stdout)
-    assert "expects termination to be violated, but nothing broke it" in said
+    assert "expects termination to be violated, but that did not happen" in said
     assert "try --set expect.termination=held" in said
 
 

@@ -70,7 +70,7 @@ def test_a_flipped_vote_is_shown_beside_the_signed_one(scene):
     assert original.startswith("3 other replicas hold its signed acceptance")
     assert (
         consequence
-        == "The damaged replica does not fit its checkpoint (a signed hash of its blocks)."
+        == "The damaged replica does not match its checkpoint (a signed hash of its blocks)."
     )
     assert draw(report) == {"h1": "✓✕??", "h2": "✓✓✓✓", "h3": "✓✓✓✓", "h4": "✓✓✓✓"}
 

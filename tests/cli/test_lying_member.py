@@ -107,7 +107,7 @@ def test_no_command_believes_a_rewritten_replica(untouched, tmp_path, lie):
     log, true_log = (tclearn("ledger", "log", "run", cwd=each) for each in (tmp_path, untouched))
     exported = tclearn("export-model", "run", cwd=tmp_path)
     if "coalition" in lie.__name__:
-        assert "another genesis" in log.stderr
+        assert "a different genesis" in log.stderr
         assert exported.returncode == 2
         assert "different genesis blocks" in exported.stderr
     else:

@@ -68,4 +68,4 @@ def test_the_bar_of_a_run_counts_the_work_after_its_rounds(monkeypatch, baseline
 def test_a_run_shows_each_round_of_the_trial_for_its_step_limit(monkeypatch, tmp_path):
     monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
     _, _, said = called("run", "honest", "--set", "rounds=3", "--out", tmp_path / "run")
-    assert re.findall(r"trial on G, round (\d) of 3", said) == ["1", "2", "3"]
+    assert re.findall(r"calibrating the step limit, round (\d) of 3", said) == ["1", "2", "3"]

@@ -196,7 +196,7 @@ def test_what_cannot_be_shared_is_refused_and_leaves_nothing(clinic, tmp_path):
     checkpoint = run / "ledger/west/checkpoint"
     checkpoint.unlink()
     checkpoint.symlink_to(run / "hospitals/north/records.json")
-    assert "behind a link" in refusal(run, "--out", out)
+    assert "through a link" in refusal(run, "--out", out)
     checkpoint.unlink()
     checkpoint.mkdir()
     assert "cannot copy" in refusal(run, "--out", out)

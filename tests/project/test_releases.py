@@ -349,7 +349,7 @@ def test_a_run_of_a_release_is_shared_but_never_with_unkeyed_record_lists(stored
     if not format_of(stored).keys_records:
         words = "share", "runs/fedavg", "--consent", "--out", tmp_path / "ids"
         refused = tclearn(*words, cwd=stored)
-        assert (refused.returncode, "gives away" in refused.stderr) == (2, True)
+        assert (refused.returncode, "reveals the" in refused.stderr) == (2, True)
 
 
 def test_commands_end_with_the_statuses_of_the_release(stored, written_today):

@@ -254,7 +254,9 @@ def _warn_of_unused_roles(roles: Mapping[str, str | None]) -> None:
     """
     for role, column in roles.items():
         if column is not None:
-            write_stderr(f"'{role}' is ignored without a frame; give 'data', or set data.{role}")
+            write_stderr(
+                f"'{role}' is ignored without a DataFrame; give 'data', or set data.{role}"
+            )
 
 
 def _read_name(source: Source, kind: Kind) -> str:

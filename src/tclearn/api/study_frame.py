@@ -69,13 +69,13 @@ def _check_uses_frame(file: StudyFile) -> None:
     """Reject a study that would ignore the data frame, so that its results cannot mislead."""
     if file.study.fidelity == "protocol":
         raise StudyError(
-            f"{file.document.file}: the fidelity 'protocol' trains no model, so it cannot use the "
-            "frame; omit 'data', or choose a study of the fidelity 'learning' or 'full'"
+            f"{file.document.file}: at 'protocol' fidelity no model is trained, so the DataFrame "
+            "cannot be used; omit 'data', or choose a study at 'learning' or 'full' fidelity"
         )
     for setting in list_settings(file.axes):
         names_source = isinstance(setting.value, str) or find(setting.value, ("source",))
         if setting.path == "data.source" or (setting.path == "data" and names_source):
             raise StudyError(
-                f"{file.document.where(setting.origin)}: this axis would replace the frame; "
+                f"{file.document.where(setting.origin)}: this axis would replace the DataFrame; "
                 "remove the axis, or omit 'data'"
             )

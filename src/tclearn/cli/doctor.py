@@ -22,7 +22,7 @@ _TORCH_HINT: Final = (
 
 PARTS: Final[Mapping[str, str]] = MappingProxyType(
     {
-        "reports": "pages and figures: tclearn report, tclearn quorums --html",
+        "reports": "HTML reports and figures: tclearn report, tclearn quorums --html",
         "solvers": "large networks in seconds: tclearn quorums",
         "parquet": "data in Parquet files",
         "formats": "data in .xls files of old Excel",

@@ -76,12 +76,14 @@ SeedOption = Annotated[str | None, typer.Option(metavar="N", help="Short for --s
 QuietOption = Annotated[bool, typer.Option("--quiet", "-q", help="Print errors only.")]
 VerboseOption = Annotated[bool, typer.Option("--verbose", help="Print every detail.")]
 GenesisOption = Annotated[
-    Path, typer.Option(help="The first segment of a replica that you trust."), MAY_BE_PACKED
+    Path, typer.Option(help="The first .seg file of a replica that you trust."), MAY_BE_PACKED
 ]
 WorkersOption = Annotated[
     int | None,
     typer.Option(
-        metavar="N", help="Local workers; by default one per CPU if the model is large, else none."
+        metavar="N",
+        help="Processes that train in parallel; by default one per CPU, but small models train in "
+        "the main process.",
     ),
 ]
 EngineOption = Annotated[

@@ -47,7 +47,9 @@ class RunProgress:
     def trial(self, done: int, total: int) -> None:
         """Show the progress of the calibration run that sets the limit on the size of a step."""
         is_over = done == total
-        self._description = "first round" if is_over else f"trial on G, round {done + 1} of {total}"
+        self._description = (
+            "first round" if is_over else f"calibrating the step limit, round {done + 1} of {total}"
+        )
         self._draw()
 
     def introduce(self) -> None:

@@ -29,7 +29,7 @@ def comparison_page(comparison: Comparison) -> Page:
     ]
 
     parting = "" if comparison.parting is None else f" {comparison.parting.sentence}"
-    about = f"{LEGEND}.{parting} The security metrics prove nothing."
+    about = f"{LEGEND}.{parting} The security metrics are not a proof of security."
     radar = [radar_chart(measures)] if security else []
     parts: tuple[Part, ...] = (comparison_table(comparison), *radar)
     title = join_names(names)

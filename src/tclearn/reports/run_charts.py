@@ -223,7 +223,7 @@ def _scores(
         ),
     )
     if on == "global" and (table.nunique(axis="columns") <= 1).all():
-        why = "all hospitals that scored a model got the same score; the section Learning plots it"
+        why = "all hospitals that scored a model got the same score; the Learning section plots it"
         return Absent(chart.title, why, chart)
     return chart
 

@@ -242,8 +242,7 @@ def pretend(monkeypatch, **changes):
 def test_an_edited_score_on_t_is_found_by_any_version_on_any_machine(run, monkeypatch):
     edit_summary(run, test_score=read_summary(run).test_score | {"coalition": 999_000})
     assert any(
-        "stated by the run, and were not checked: the test scores," in each
-        for each in tclearn.audit(run).limits
+        "(self-reported by the run): the test scores," in each for each in tclearn.audit(run).limits
     )
     assert found_in(tclearn.audit(run, level="L5")) == [("SUMMARY_DIFFERS", "run.json")]
     assert "expected test_score.coalition 9" in tclearn.replay(run).differences[0]
@@ -314,7 +313,7 @@ def test_an_edited_epsilon_is_found_or_else_listed_as_stated(tmp_path, monkeypat
     (gap,) = tclearn.audit(run, level="L5").incomplete_because
     assert "privacy.epsilon.hospital-1 " in gap
     assert any(
-        "stated by the run" in each and "epsilon" in each
+        "self-reported by the run" in each and "epsilon" in each
         for each in tclearn.audit(run, level="L4").limits
     )
 

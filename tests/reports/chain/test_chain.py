@@ -169,7 +169,7 @@ def test_a_round_without_a_candidate_is_no_refused_model(forked, file):
 
 
 def test_an_empty_block_has_no_mark_of_a_rejection(forked):
-    tree = read_tree(forked.path, None, audit_run(forked.path))
+    tree = read_tree(forked.path, read_replica(forked.reference), audit_run(forked.path))
     for drawn in (draw_chain(tree), draw_explorer(tree)):
         without_legend = drawn.partition("<figcaption")[0]
         assert "no proposal" in without_legend

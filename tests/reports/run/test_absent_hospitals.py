@@ -34,5 +34,5 @@ def run(tmp_path_factory):
 
 def test_a_verdict_without_a_candidate_verifies_no_proof(run):
     shown = tclearn("ledger", "show", run, "1").stdout
-    assert "1 rejected (the deadline passed)" in shown
+    assert "1 had no proposal in time" in shown
     assert "verified by  hospital-1, hospital-2, hospital-3 (by" in shown

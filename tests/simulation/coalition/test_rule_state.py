@@ -135,7 +135,7 @@ def test_the_state_leaves_a_run_only_on_request(scenario, tmp_path):
     for names in (load_file(exported), result.model().state_dict()):
         assert names
         assert not [name for name in names if "~" in name]
-    with pytest.raises(StoreError, match="state of your rule"):
+    with pytest.raises(StoreError, match="state of a custom rule"):
         tclearn.share(result.path, tmp_path / "copy")
     assert not (tmp_path / "copy").exists()
     assert "state" in " ".join(tclearn.share(result.path, tmp_path / "copy", force=True).warnings)
@@ -151,7 +151,7 @@ def test_a_reader_of_the_models_gets_updates_from_a_state_or_a_sole_weight(
     (reader,) = (row for row in rows if "shared copy" in row["observer"])
     assert (reader["updates"], reader["updates_of"]) == (exposed, 8)
     warnings = tclearn.share(tmp_path / "run", tmp_path / "copy", force=True).warnings
-    assert any("single updates" in warning for warning in warnings) == bool(exposed)
+    assert any("individual updates" in warning for warning in warnings) == bool(exposed)
 
 
 @pytest.mark.parametrize(

@@ -54,7 +54,7 @@ def test_a_warm_up_is_advised_to_run_longer_or_lift_the_limit(with_rate):
 
 def test_a_limit_that_stifles_all_training_is_named(with_rate):
     loop = with_rate("0.0001 if round.hospital == 'baseline' else 0.1")
-    assert "the step limit left the median honest update" in warnings_of(loop)
+    assert "the step limit clipped the median honest update" in warnings_of(loop)
 
 
 def test_a_trial_that_learns_nothing_is_named(with_rate):

@@ -109,9 +109,9 @@ def test_rounds_that_are_short_already_leave_only_selection(unlike):
     ("setting", "words"),
     [
         ("training.weight_decay=10", "no setting is known"),
-        ("training.batch_size=32", "no remedy was measured"),
-        ("training.client_momentum=0.9", "no remedy was measured"),
-        ("training.server={}", "no remedy was measured"),
+        ("training.batch_size=32", "no remedy is known"),
+        ("training.client_momentum=0.9", "no remedy is known"),
+        ("training.server={}", "no remedy is known"),
     ],
 )
 def test_a_run_without_a_known_remedy_advises_no_setting(unlike, setting, words):

@@ -42,8 +42,8 @@ def audit(
         str,
         typer.Option(
             metavar="LEVEL",
-            help="L0 structure, L1 chain, L2 signatures, L3 models, L4 repeats validation,"
-            " L5 repeats training.",
+            help="L0 structure, L1 chain, L2 signatures, L3 models, L4 recomputes validation, L5 "
+            "recomputes training.",
         ),
     ] = "L3",
     anchor: Annotated[Path | None, typer.Option(help="An anchor kept outside the run.")] = None,
@@ -68,7 +68,7 @@ def audit(
     ] = None,
     report: Annotated[
         Path | None,
-        typer.Option(help="Write a report (.html or .md), with the evidence beside it."),
+        typer.Option(help="Write a report (.html or .md), with the evidence next to it."),
     ] = None,
     threads: Annotated[
         int, typer.Option(min=1, max=256, help="Threads that verify signatures.")
@@ -78,8 +78,8 @@ def audit(
         str | None,
         typer.Option(
             metavar="SHARE",
-            help="At L5, accept models this close to the retrained ones, as a share of the round's"
-            " step, such as 0.1%.",
+            help="At L5, how far a model may be from the retrained one, relative to the round's "
+            "update, such as 0.1%.",
         ),
     ] = None,
     workers: WorkersOption = None,
@@ -137,9 +137,7 @@ def share(
     ] = False,
     force: Annotated[
         bool,
-        typer.Option(
-            "--force", help="Copy although the seed or a rule's state may reveal updates."
-        ),
+        typer.Option("--force", help="Copy even if the seed or a rule's state may reveal updates."),
     ] = False,
 ) -> Output:
     """Copy the public files of a run for an outsider, and audit the copy.

@@ -34,7 +34,7 @@ commands = typer.Typer()
 def list_(
     everything: Annotated[bool, typer.Option("--all", help="List the whole library.")] = False,
 ) -> Output:
-    """List built-in scenarios and studies: some to start with, or all."""
+    """List built-in scenarios and studies, starting with the introductory ones."""
     scenarios, studies = (
         {each.name: each.description for each in entries(library)}
         for library in (SCENARIOS, STUDIES)
@@ -124,7 +124,7 @@ def examples(
         "examples"
     ),
 ) -> Output:
-    """Write a commented first scenario, and examples of your own code and data."""
+    """Write a commented first scenario, and examples of custom code and data."""
     from tclearn.ledger.errors import StoreError
     from tclearn.osutil.files import write_new
 

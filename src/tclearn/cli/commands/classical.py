@@ -34,18 +34,21 @@ def classical(
     ] = "classical",
     tamper: Annotated[
         Literal["certificate", "session-key", "batch", "hash", "signature", "model"] | None,
-        typer.Option(help="Tamper with this step in the main run, not only in a trial."),
+        typer.Option(help="Tamper with this step in the main run, not only in its self-test."),
     ] = None,
     certificates: Annotated[
         Path | None, typer.Option(metavar="DIR", help="Write the certificates as PEM files.")
     ] = None,
     seed: Annotated[
-        int, typer.Option(metavar="N", min=0, max=2**63 - 1, help="Selects records and keys.")
+        int,
+        typer.Option(
+            metavar="N", min=0, max=2**63 - 1, help="The random seed for records and keys."
+        ),
     ] = 42,
 ) -> Output:
-    """Send encrypted, signed records to one learner: the six steps before federated learning.
+    """Demonstrate centralised learning on encrypted, signed records.
 
-    Exit status: 0 all tampering was refused, 1 some was not, 2 usage or I/O.
+    Exit status: 0 all tampering was detected, 1 some was not, 2 usage or I/O.
     """
     from ssl import DER_cert_to_PEM_cert
 

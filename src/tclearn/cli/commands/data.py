@@ -50,7 +50,7 @@ def check(
         Path | None,
         typer.Option(
             metavar="OUT",
-            help="Write a page with some images of each site and class; it shows patients.",
+            help="Write an HTML page with some images of each site and class; it shows patients.",
         ),
     ] = None,
 ) -> Output:
@@ -123,7 +123,7 @@ def mark(
         ),
     ] = False,
     decimal: DecimalOption = None,
-    out: Annotated[Path | None, typer.Option(help="The file of the copy.")] = None,
+    out: Annotated[Path | None, typer.Option(help="The file to write.")] = None,
 ) -> Output:
     """Write a watermarked copy of a data file that can be traced to its recipient."""
     from tclearn.analysis.watermarking.data_files import (
@@ -192,7 +192,7 @@ def seal(
     inside: Annotated[
         bool, typer.Option("--inside", help="Embed the signature in the images, reversibly.")
     ] = False,
-    out: Annotated[Path | None, typer.Option(help="The file of the seal.")] = None,
+    out: Annotated[Path | None, typer.Option(help="The seal file to write.")] = None,
 ) -> Output:
     """Sign a data file, so that its users can detect changes."""
     from tclearn.analysis.watermarking.data_files import encode_arrays, find_images
@@ -251,7 +251,7 @@ def check_seal(
 def unseal(
     file: FileArgument,
     signer: SignerOption,
-    out: Annotated[Path | None, typer.Option(help="The file of the originals.")] = None,
+    out: Annotated[Path | None, typer.Option(help="The file to write.")] = None,
 ) -> Output:
     """Verify the seal embedded in images, and restore the originals.
 

@@ -107,7 +107,7 @@ def members_at(
 
 @command(commands, "ledger data-at runs/arrivals 'year 3'")
 def data_at(directory: LedgerArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
-    """Show the blocks of data that the members and the shared set had at a height or time."""
+    """Show the data batches of the members and the shared set at a height or time."""
     from tclearn.reports.console.chain_state import data_output, explain_time
     from tclearn.simulation.runs.reading.chain_position import bound_decisions, state_at
 

@@ -128,7 +128,7 @@ def embed(
     owner: Annotated[str, typer.Option(metavar="MEMBER", help="The owner of the watermark.")],
     key: Annotated[Path, typer.Option(help="The secret key; generated if the file is missing.")],
     bits: BitsOption = 256,
-    out: Annotated[Path | None, typer.Option(help="The file of the watermarked model.")] = None,
+    out: Annotated[Path | None, typer.Option(help="The file to write.")] = None,
 ) -> Output:
     """Embed an owner's watermark in an exported model, and register it with the run."""
     from tclearn.analysis.watermarking.models import embed_mark
@@ -158,7 +158,7 @@ def extract(
     ] = None,
     run: Annotated[
         Path | None,
-        typer.Option(metavar="RUN", help="The run whose register settles claims."),
+        typer.Option(metavar="RUN", help="The run whose register decides ownership."),
         MAY_BE_PACKED,
     ] = None,
     original: Annotated[

@@ -20,7 +20,7 @@ def demo(
 ) -> Output:
     """Prove and verify a random update, and reject five forgeries. Prints times and sizes.
 
-    Exit status: 0 all verdicts are right, 1 one is wrong.
+    Exit status: 0 every proof was judged correctly, 1 one was not.
     """
     from .. import norm_proof
 

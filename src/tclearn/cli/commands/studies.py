@@ -55,7 +55,7 @@ def study(
         bool, typer.Option("--resume", help="Keep finished cells of a stopped or corrected study.")
     ] = False,
     quick: Annotated[
-        bool, typer.Option("--quick", help="Stop after the first passes: provisional thresholds.")
+        bool, typer.Option("--quick", help="Stop early, with provisional thresholds.")
     ] = False,
     out: Annotated[
         Path | None, typer.Option(help="The directory of the study; by default in ./studies.")
@@ -74,7 +74,7 @@ def study(
 ) -> Output:
     """Run a scenario over a parameter grid; report thresholds or estimates with intervals.
 
-    Thresholds are found in passes, so a long study prints a provisional table.
+    A long study prints provisional thresholds while it refines them.
     Replications are saved as they finish, so --resume continues a stopped or killed study.
     The results do not depend on workers, engine or interruptions.
 
@@ -152,7 +152,7 @@ def calibrate(
         typer.Option(min=1, metavar="N", help="Local worker processes; by default one per CPU."),
     ] = None,
     out: Annotated[
-        Path | None, typer.Option(help="A new file, for the key `calibration` of a study.")
+        Path | None, typer.Option(help="A new file, for a study's `calibration` key.")
     ] = None,
     seed: SeedOption = None,
     overrides: SetOption = None,
@@ -187,7 +187,7 @@ def calibrate(
         return Output(
             status=signal_status(stop.signal()), notes=["interrupted; nothing was written"]
         )
-    usage_hint = "to save     use --out FILE, for the key `calibration` of a study"
+    usage_hint = "to save     use --out FILE, for a study's `calibration` key"
     if out is not None:
         usage_hint = f"saved       {out}; in a study:  calibration: {out}"
         try:

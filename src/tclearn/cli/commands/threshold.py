@@ -34,7 +34,7 @@ def threshold(
         int | None,
         typer.Option(
             metavar="N",
-            help="The training runs behind each mean score; by default 5 to 80, as needed.",
+            help="Training runs per mean score; by default 5 to 80, as needed.",
         ),
     ] = None,
     quick: Annotated[
@@ -74,7 +74,7 @@ def threshold(
     loaded = scenario_from(document, with_seed(overrides, seed))
     notes = announce_notes(document, loaded, write_stderr)
     with (
-        stop_on_signal("stopping; the rows that are known are kept") as stop,
+        stop_on_signal("stopping; finished results are saved") as stop,
         progress_bar(remaining=True, hidden=quiet) as bar,
     ):
         try:

@@ -67,7 +67,9 @@ def add(
     decimal: DecimalOption = None,
     model: Annotated[
         Path | None,
-        typer.Option(metavar="FILE", help="Read cells as this encrypted model's training data."),
+        typer.Option(
+            metavar="FILE", help="Parse values in the same way as this model's training data."
+        ),
     ] = None,
 ) -> Output:
     """Owner: encrypt visits into a vault."""
@@ -223,7 +225,7 @@ def volunteer(
     ] = None,
     age: Annotated[
         str | None,
-        typer.Option(metavar="A,B", help="Columns to put in decades; by default the ages."),
+        typer.Option(metavar="A,B", help="Columns to group in ranges of ten; by default the ages."),
     ] = None,
     identifying: Annotated[
         str | None,

@@ -45,7 +45,7 @@ def describe_misconduct(report: AuditReport) -> Iterator[str]:
     recomputed = list(describe_recomputed(report))
     yield from recomputed
     if recomputed:
-        yield "That convicts nobody, because only someone with the data can check it."
+        yield "That convicts nobody, because it cannot be verified without the data."
     elif not faults:
         unsigned = ": damage does not show who caused it" if report.damaged else ""
         yield f"No hospital is convicted{unsigned}."

@@ -24,13 +24,13 @@ _ITEMS_MAX: Final = 3
 _FLAWS: Final[Mapping[Code, str]] = {
     Code.BAD_MAGIC: "The header of that record is damaged.",
     Code.BAD_LENGTH: "The length of that record is wrong.",
-    Code.BAD_CRC: "The bytes of that record do not fit their checksum.",
+    Code.BAD_CRC: "The bytes of that record do not match their checksum.",
     Code.BAD_ENCODING: "That record cannot be decoded.",
     Code.BAD_SCHEMA: "That record is not a well-formed block.",
-    Code.BAD_PREV: "That block does not fit the one before it; either may have been changed.",
-    Code.BAD_CHAIN: "That block does not fit the genesis; either may have been changed.",
-    Code.BAD_POSSESSION: "That block is not what the owners of the keys in it have signed.",
-    Code.BAD_PROPOSAL: "That block does not fit its signed proposal.",
+    Code.BAD_PREV: "That block does not match the one before it; either may have been changed.",
+    Code.BAD_CHAIN: "That block does not match the genesis; either may have been changed.",
+    Code.BAD_POSSESSION: "That block differs from what the owners of its keys signed.",
+    Code.BAD_PROPOSAL: "That block does not match its signed proposal.",
     Code.NO_QUORUM: "The votes in that block do not form a quorum.",
     Code.UNJUSTIFIED: "The verdicts in that block do not justify its outcome.",
 }

@@ -87,7 +87,7 @@ def _name_place(change: Change) -> str:
         return f" from block {change.height} on"
     if change.damage.height is not None:
         return f" in block {change.damage.height} or a later one"
-    return " in a checkpoint or another file beside the blocks"
+    return " in a checkpoint or another auxiliary file"
 
 
 def _state_consequences(report: AuditReport, change: Change, misfits: set[str]) -> Iterator[str]:
@@ -104,7 +104,7 @@ def _state_consequences(report: AuditReport, change: Change, misfits: set[str]) 
     sources = ["its checkpoint (a signed hash of its blocks)"] if checkpoint_findings else []
     if name in misfits:
         sources.append(_KEPT)
-    clauses = [f"the damaged replica does not fit {', nor '.join(sources)}"] if sources else []
+    clauses = [f"the damaged replica does not match {', nor '.join(sources)}"] if sources else []
 
     # The findings about the file of a checkpoint have no offset.
     block_findings = [

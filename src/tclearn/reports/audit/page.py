@@ -77,7 +77,7 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
         key="audit",
         title="Audit",
         answers=(*_label_answers(report), ("Checked", f"At {'; '.join(describe_checks(report))}.")),
-        words="This page is not signed, so it proves nothing. To repeat the audit yourself:",
+        words="This report is not signed, so it proves nothing. To repeat the audit yourself:",
         parts=(
             *([tabulate_copies(report)] if report.changes or report.changed_models else []),
             *list_details(report, place),

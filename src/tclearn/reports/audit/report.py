@@ -195,8 +195,8 @@ def _describe_distances(report: AuditReport) -> str:
     largest = max(report.distances, key=lambda each: each.share)
     median = median_low(distance.share for distance in report.distances)
     sentence = (
-        f"distance of {plural(len(report.distances), 'stored model')} from retrained ones, as a "
-        f"share of the round's step: median {_format_share(median)}, largest "
+        f"distance of {plural(len(report.distances), 'stored model')} from retrained ones, "
+        f"relative to the round's update: median {_format_share(median)}, largest "
         f"{_format_share(largest.share)} at height {largest.height}"
     )
     if report.tolerance_ppm is not None:
@@ -208,7 +208,7 @@ def advise_tolerance(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
     """Yield the command that accepts rounding, if that may be why an audit is incomplete."""
     if report.may_be_rounding and report.incomplete_because and report.tolerance_ppm is None:
         others = [word for word in place.options if word not in ("--level", report.level.name)]
-        yield "To accept small differences of rounding:"
+        yield "To tolerate small rounding differences:"
         yield Span(replace(place, options=others).repeat(*ACCEPT_ROUNDING), code=True)
 
 

@@ -20,9 +20,9 @@ _CLAUSES: Final[Mapping[Cause, str]] = {
     Cause.ANCHOR: "the ledger does not match your anchor or earlier record",
     Cause.STEP_LIMIT: "an accepted model exceeds the step limit",
     Cause.CONSENT: "a committed training set has withdrawn patients",
-    Cause.SCENARIO: "the genesis does not fit the scenario",
-    Cause.RECOMPUTATION: "this audit computes other values than were signed",
-    Cause.FILES: "results or records beside the ledger do not fit it",
+    Cause.SCENARIO: "the genesis does not match the scenario",
+    Cause.RECOMPUTATION: "the recomputed values differ from the signed ones",
+    Cause.FILES: "the run's result files or records do not match the ledger",
 }
 
 

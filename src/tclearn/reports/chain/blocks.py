@@ -78,9 +78,9 @@ def remark_on_choice(reference: Reference | None) -> str:
         return ""
     sentences = []
     if reference.rivals:  # unlike a command, a page also draws the other branches
-        sentences.append("Where this page shows only one branch, it is branch 1.")
+        sentences.append("Where this report shows only one branch, it is branch 1.")
     if remarks := list(describe_choice(replace(reference, rivals=()))):
-        sentences.append(f"About the blocks on this page: {'; '.join(remarks)}.")
+        sentences.append(f"About the blocks in this report: {'; '.join(remarks)}.")
     return " ".join(sentences)
 
 

@@ -70,7 +70,7 @@ def _results(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
     yield Table(("protocol", "", "accuracy", "loss", "noise refused", "per round", "sent"), rows)
     yield dim("The paper gives wall time, and counts only uploads (for ZKFL-PQ, 0.5 % of them).")
     yield dim("Here, time is simulated, all messages count, and the loss is measured on G.")
-    yield dim("A model whose weights overflow counts as refused.")
+    yield dim("A model whose weights overflow counts as rejected.")
 
 
 def _cheats(cheats: Mapping[Cheat, ServerRun], joint_key: OurRun) -> Iterator[Part]:
@@ -106,7 +106,7 @@ def _ablation(ablation: Sequence[AblationRow]) -> Iterator[Part]:
     ]
     columns = ("tau", "attackers", "paper", "its protocol here", "zkfl-pq", "models", "accuracy")
     yield Table(columns, rows)
-    yield dim("A cell counts poisoned updates refused, then honest ones refused or clipped.")
+    yield dim("A cell counts poisoned updates rejected, then honest ones rejected or clipped.")
     yield dim("The last two columns are for zkfl-pq, which tolerates one attacker among five.")
 
 

@@ -35,7 +35,8 @@ def explain_time(output: Output, state: ChainState, bounds: DecisionBounds | Non
         return replace(output, data=data)
     sentence = (
         f"Height {state.height} may not yet have been decided at {seconds(bounds.time_us)}; only "
-        f"height {bounds.decided_height} is certain. The ledger dates proposals, not decisions"
+        f"height {bounds.decided_height} is certain. The ledger records the times of proposals, "
+        "not of decisions"
     )
     if bounds.next_proposal_us is not None:
         sentence += f", and the next proposal came at {seconds(bounds.next_proposal_us)}"

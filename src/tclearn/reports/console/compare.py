@@ -48,7 +48,9 @@ def comparison_output(
     parts = list(_parts(comparison, verbose=verbose))
     if page is None:
         return Output(parts, _as_json(comparison))
-    return Output([*parts, f"The page is in {page}."], {**_as_json(comparison), "page": str(page)})
+    return Output(
+        [*parts, f"The report is in {page}."], {**_as_json(comparison), "page": str(page)}
+    )
 
 
 def _as_json(comparison: Comparison) -> dict[str, Any]:

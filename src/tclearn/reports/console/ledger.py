@@ -195,7 +195,9 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
     ]
     poisoned = read_tables(run).find_poisoned_blocks(RecordType.ACCEPTED)
     if poisoners := list_poisoners(core, poisoned):
-        facts.append(("poisoned by", f"{', '.join(poisoners)} (stated by the run, not the ledger)"))
+        facts.append(
+            ("poisoned by", f"{', '.join(poisoners)} (self-reported by the run, not in the ledger)")
+        )
     if is_decided:
         facts += [
             ("verdicts", count_verdicts(seal.verdicts, absent)),

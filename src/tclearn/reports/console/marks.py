@@ -69,7 +69,7 @@ def cut_off_facts(
         above = describe_cut_off(cut_off["probability"])
         return [("cut-off", f"{cut_off['positive']} above the {above}")]
     if preprocessing is not None and len(preprocessing["classes"]) == 2:
-        needs = "that needs the data of the run, and --allow-code for a model of your own"
+        needs = "that needs the data of the run, and --allow-code for a custom model"
         return [("cut-off", f"none was chosen on G; {needs}")]
     return []
 

@@ -39,7 +39,7 @@ _NONE_FOUND: Final = (
 
 _SOURCE: Final = {
     True: "By the analysis",
-    False: "By their closed form (the analysis reached its time limit)",
+    False: "By formula (the analysis reached its time limit)",
 }
 
 
@@ -101,7 +101,7 @@ def _describe_groups(groups: HospitalGroups, required: Requirements) -> Iterator
         listed = abbreviate_names(sizes, _GROUPS_MAX)
         yield f"The organisations are the groups of the tag {printable(groups.tag)}: {listed}."
     elif required.counts_groups and all(len(nodes) == 1 for nodes in groups.members.values()):
-        yield "Each hospital counts as an organisation of its own; 'tags' in a scenario group them."
+        yield "Each hospital counts as a separate organisation; 'tags' in a scenario group them."
 
 
 def _status(report: QuorumAnalysis) -> int:

@@ -39,7 +39,7 @@ def describe_evidence(evidence: RecallEvidence | None) -> str:
     else:
         change = " -> ".join(map(percent, evidence.measured))
         measurement = f"{_MEASURES[evidence.ground]} {change} at height {evidence.tested}"
-    who = "every member can check it" if evidence.ground.is_checkable else "others must trust it"
+    who = "every member can check it" if evidence.ground.is_checkable else "others cannot verify it"
     return f"{measurement}; {who}"
 
 
@@ -62,7 +62,7 @@ def _facts(rollback: Rollback) -> Iterator[tuple[str, str]]:
     yield "new keys", ", ".join(rollback.new_keys) or "none"
     if notice.recall is not None and notice.recall.trigger is not None:
         limit = percent(notice.recall.trigger.limit)
-        yield "from now on", f"a candidate is refused if the trigger's effect exceeds {limit}"
+        yield "from now on", f"a candidate is rejected if the trigger's effect exceeds {limit}"
 
 
 def _data(rollback: Rollback) -> dict[str, Any]:

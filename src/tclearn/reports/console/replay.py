@@ -122,7 +122,7 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
     if replay.trace is not None:
         extent = "all" if replay.trace.parting is None and replay.whole else "the first"
         lines = plural(replay.trace.line_count, "line")
-        yield f"The log of events ({TRACE_FILE}) is identical in {extent} {lines}."
+        yield f"The event log ({TRACE_FILE}) is identical in {extent} {lines}."
     if replay.replayed and not replay.whole:
         yield _PARTIAL_COMPARISON_NOTES[replay.status in WHOLE]
 
@@ -133,7 +133,7 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
     for each in replay.unchecked:
         yield unsure("not compared"), f" {each}"
     if replay.rounding_command is not None:
-        yield "To accept small differences of rounding:"
+        yield "To tolerate small rounding differences:"
         yield Span(replay.rounding_command, code=True)
     yield from map(Paragraph, replay.limits)
     yield from ("", (_VERDICTS[replay.exit_status], f": {_MEANINGS[replay.exit_status]}"))

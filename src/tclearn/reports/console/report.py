@@ -38,7 +38,7 @@ def report_output(
     lines = [] if page.verdict and page.verdict.state == "none" else [verdict]
     if slots is not None and slots["left_out"]:
         omitted = plural(len(slots["left_out"]), "slot")
-        lines.append(f"the page omits the message diagrams of {omitted}; add one with --slot N")
+        lines.append(f"the report omits the message diagrams of {omitted}; add one with --slot N")
     lines += _list_figures(page, figures)
     return Output([*lines, f"report      {quote_word(str(file))}, {size(size_bytes)}"], data)
 

@@ -197,6 +197,6 @@ def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
         yield from minimal.trace[:TRACE_LINES_MAX]
         if (hidden := len(minimal.trace) - TRACE_LINES_MAX) > 0:
             yield f"… and {hidden} more lines: use --trace"
-        yield f"found in {minimal.run_count} trials; reproduce it with"
+        yield f"found in {minimal.run_count} consensus-only runs; reproduce it with"
         yield Span(f"  {minimal.command}", code=True)
         return

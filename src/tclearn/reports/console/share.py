@@ -44,7 +44,7 @@ def _parts(copy: SharedCopy) -> Iterator[Part]:
                 "audit",
                 f"{state_verdict(report)}: {command_line(['tclearn', 'audit', path, *level])}",
             ),
-            ("anchor", "not in the copy: send it by another way"),
+            ("anchor", "not in the copy: send it separately"),
         ]
     )
     for sentence in copy.warnings:

@@ -17,15 +17,14 @@ _REASONS: Final[Mapping[str, str]] = {
     "global-score": "the shared validation score is too low",
     "local-score": "the local validation score is too low",
     "global-claim": "the claimed validation score is not the measured one",
-    "too-far": "the step is too long",
-    "own-check": "a check of the user's failed",
-    "deadline": "the deadline passed",
+    "too-far": "the update's norm is too large",
+    "own-check": "a custom check failed",
 }
 """Explanations of the reasons in signed verdicts whose names are not self-explanatory."""
 _IN_COLUMNS: Final = frozenset({*THRESHOLDS, *THRESHOLDS.values()})
 _LEGEND: Final = "G and L are the scores on the shared and on the local validation set"
 _ABSENT: Final = (
-    "absent: this replica had no verdict of that member when it decided; another replica may"
+    "absent: that member's verdict had not reached this replica when the block was decided"
 )
 _UNKNOWN: Final = "absent members are not listed, because the chain is broken; see tclearn audit"
 

@@ -66,7 +66,7 @@ def remedy_sum(scenario: Scenario, absent_count: int) -> Remedy:
     settings = []
     if protection is not None and protection.encrypts and present_count >= terms_min:
         if (protection.openers or 0) > present_count:
-            drawbacks.append("fewer openers suffice, but withstand fewer colluders")
+            drawbacks.append("fewer decryptors suffice, but withstand fewer colluders")
             settings.append(f"protection.openers={present_count}")
         if scenario.has_guide and absent_count > count_tolerated(count):
             drawbacks.append(

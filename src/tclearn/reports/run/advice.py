@@ -99,7 +99,7 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
     suggestions: list[Advice] = []
     for name, result in unexpected.items():
         if result.verdict == Status.HELD:
-            why = f"the scenario expects {name} to be {result.expected}, but nothing broke it here"
+            why = f"the scenario expects {name} to be {result.expected}, but that did not happen"
             suggestions.append(Advice(why, ()))
         elif is_vetoed and name in (Invariant.TERMINATION, Invariant.LEARNING):
             suggestions += _explain_by_faults(run)  # no protocol or tolerance helps against a veto
@@ -118,7 +118,7 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
     expecting = tuple(f"expect.{name}={each.verdict}" for name, each in unexpected.items())
     return [
         *dict.fromkeys(suggestions),
-        Advice("if you intended this result, declare it", expecting),
+        Advice("if you intended this result, declare it as expected", expecting),
     ]
 
 
@@ -146,14 +146,16 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
         if accounts is not None and 2 * sum(each.slots for each in empty) > len(run.rounds):
             # More time would only add more empty slots.
             return _explain_loss(run, accounts, max(empty, key=lambda each: each.slots))
-        why = "the simulated time ran out while hospitals were still at work"
+        why = "the simulated time ran out before the hospitals had finished"
         longer = f"time_limit={format_duration(10 * scenario.time_limit_us)}"
         return [*_dead_links(run), Advice(why, (longer,))]
 
     if dead := [*_dead_links(run)]:
         return dead
     if scenario.protocol.name == "majority":
-        why = "the protocol majority votes once, so a split vote is final; SCP and PBFT vote again"
+        why = (
+            "the 'majority' protocol votes once, so a split vote is final; SCP and PBFT vote again"
+        )
         return [Advice(why, ("protocol.name=scp",))]
     return _explain_by_faults(run)
 
@@ -184,7 +186,9 @@ def _explain_obstruction(run: RunResult, excess: Excess, origins: Sequence[int])
 
 def _lasting_split(run: RunResult) -> Iterator[Advice]:
     if is_halted_by_split(run.scenario):
-        yield Advice("the partition of a split never heals, so a side without a quorum halts", ())
+        yield Advice(
+            "the partition of a 'split' fault never heals, so a side without a quorum halts", ()
+        )
 
 
 def _missing_votes(run: RunResult) -> Iterator[Advice]:
@@ -282,7 +286,7 @@ def _dead_links(run: RunResult) -> Iterator[Advice]:
     if link := routes.find_any_dead_link(scenario.hospitals, scenario.hospitals, end_us):
         remedy = "add a link that does"
         if scenario.network.graph == "complete":
-            remedy = "nobody relays in the graph 'complete', so list its edges to allow detours"
+            remedy = "nobody relays in the 'complete' graph, so list its edges to allow detours"
         yield Advice(f"no route avoids the dead link {' - '.join(link)}; {remedy}", ())
 
 
@@ -317,7 +321,7 @@ def _explain_fork(run: RunResult) -> list[Advice]:
     disagreement = run.facts.disagreement
     if disagreement is not None and (disagreement.do_intact_agree or not disagreement.is_recorded):
         why = (
-            "agreement is promised only to intact hospitals;"
+            "agreement is guaranteed only for intact hospitals;"
             " 'tclearn quorums --faulty' shows who stays intact"
         )
         return [Advice(why, ())]

@@ -65,14 +65,14 @@ def describe_disagreement(run: RunResult) -> Iterator[str]:
             f"{join_hospitals(disagreement.misled)} {verb} misled into deciding another block"
         )
     if disagreement.intact is None:
-        clauses.append("the search for the intact hospitals gave up")
+        clauses.append("the search for intact hospitals reached its limit")
     elif disagreement.intact:
         verb = "agree" if disagreement.do_intact_agree else "disagree"
         clauses.append(f"the intact hospitals ({join_hospitals(disagreement.intact)}) {verb}")
         if not disagreement.do_intact_agree:
-            clauses.append("they are promised agreement only if all quorums intersect")
+            clauses.append("their agreement is guaranteed only if all quorums intersect")
     else:
-        clauses.append("no hospital is intact, so none is promised agreement")
+        clauses.append("no hospital is intact, so agreement is not guaranteed")
     yield "; ".join(clauses)
 
 
@@ -107,7 +107,7 @@ def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
     poisoners = [name for name in unconvicted if _only_poisons(run, name)]
     if poisoners:
         who = name_or_count(poisoners, "hospital")
-        yield f"{who} validated honestly, and a bad update proves no misconduct"
+        yield f"{who} validated honestly, and a bad update is not proof of misconduct"
     if others := [name for name in unconvicted if name not in poisoners]:
         yield f"no signed evidence implicates {name_or_count(others, 'hospital')}"
 

@@ -96,7 +96,7 @@ def describe_excess(excess: Excess, *, has_fork: bool = False) -> str:
     bound = "its defences assume fewer than a third"
     if excess.befouled:
         bound = (
-            "the protocol promises progress only to intact hospitals, and thus not to"
+            "the protocol guarantees progress only for intact hospitals, and thus not for"
             f" {list_names(excess.befouled)}; 'tclearn quorums --faulty' shows who stays intact"
         )
     if excess.is_in_every_quorum:

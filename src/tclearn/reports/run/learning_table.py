@@ -13,7 +13,7 @@ _MODELS = {
     "mlp": "a multilayer perceptron",
     "cnn": "a convolutional network",
     "unet": "a U-Net",
-    "module": "a module of the scenario's author",
+    "module": "a custom module",
 }
 _PARTITIONS = {
     "iid": "at random",
@@ -92,7 +92,7 @@ def _describe_training(scenario: Scenario) -> str:
     if training.is_sampled:
         who = f"a sample of {percent(training.fraction_ppm)} of the hospitals"
     if training.loop is not None:
-        return f"in each round, {who} runs a loop of the scenario's author"
+        return f"in each round, {who} runs a custom training loop"
     length = plural(training.steps, "step") if training.steps else plural(training.epochs, "epoch")
     batches = (
         "full batches" if training.batch_size == "all" else f"batches of {training.batch_size}"

@@ -14,9 +14,9 @@ def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
         key="ledger",
         title="Ledger",
         words="Select a block; the arrow keys move through the list. Each hospital validates a "
-        "model on G and on L, its own patients. The reason 'global-score' means that the score on "
-        "G fell too far, and 'local-score' that the score on L did. To list the blocks of a "
-        "replica:",
+        "model on the shared set G and on its local set L. The reason 'global-score' means that "
+        "the score on G fell too far, and 'local-score' that the score on L did. To list the "
+        "blocks of a replica:",
         parts=(
             tree or Absent("The ledger", "its replicas are unreadable or differ in their genesis"),
         ),

@@ -30,7 +30,7 @@ _RISKS: Final[Mapping[int, Mapping[str, Role]]] = {
     3: {"low risk": "series-1", "middle risk": "series-2", "high risk": "series-5"},
 }
 """The names and colours of the risk groups in a survival chart, by the number of groups."""
-_POOLED: Final = f"To show no single patient, each step covers at least {ROWS_MIN} rows."
+_POOLED: Final = f"To protect individual patients, each step covers at least {ROWS_MIN} rows."
 _TIED_SHARE_MAX: Final = 0.001
 """A smaller share of tied pairs moves an AUROC by less than half of its last printed digit."""
 _SATURATED: Final = (
@@ -38,7 +38,7 @@ _SATURATED: Final = (
     "so the area under such a curve is not the model's AUROC."
 )
 _TOO_FEW: Final = (
-    "the test set has too few rows of each outcome for a curve that shows no single patient"
+    "the test set has too few rows of each outcome for a curve that protects individual patients"
 )
 
 
@@ -56,7 +56,7 @@ def prediction_parts(run: RunResult) -> Iterator[Part]:
     if np.isfinite(numbers.to_numpy()).all():
         yield from draw(table)
     else:
-        yield Absent("The curve on the test set", "some predictions are no finite numbers")
+        yield Absent("The curve on the test set", "some predictions are not finite")
 
 
 def _read_columns(table: "pd.DataFrame", prefix: str) -> dict[str, Numbers]:
@@ -103,8 +103,8 @@ def _chart_risks(name: str, positive: NDArray[np.bool_], risks: Numbers) -> Iter
     yield LineChart(
         key="calibration",
         title="Calibration on the test set",
-        about=f"The risk of the class '{name}', in groups by predicted risk. Points below the line "
-        "overstate it. Bars are 95 % Wilson intervals, which take rows as independent.",
+        about=f"The risk of class '{name}', grouped by predicted risk. Points below the line are "
+        "overestimates. Bars are 95 % Wilson intervals, which assume independent rows.",
         x=ChartAxis("mean predicted risk", low=0, percent=True),
         y=ChartAxis("observed rate", low=0, percent=True),
         lines=(
@@ -191,7 +191,7 @@ def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
     yield LineChart(
         key="kaplan-meier",
         title="Kaplan-Meier curves on the test set",
-        about=f"Groups of about equal size by predicted risk, estimated at round times. {_POOLED}",
+        about=f"Groups of about equal size by predicted risk, estimated at fixed times. {_POOLED}",
         x=ChartAxis("time" if unit.isdigit() else unit, low=0),
         y=ChartAxis("without an event", 0, 1, percent=True),
         lines=tuple(lines),

@@ -33,8 +33,8 @@ def radar_chart(runs: Sequence[tuple[str, Mapping[str, float | None]]]) -> Radar
     return RadarChart(
         key="dimensions",
         title="Security metrics",
-        about="The inner ring is 0 %, and the outer one 100 %, the best value. What was not "
-        "measured has no point.",
+        about="The inner ring is 0 %, and the outer one 100 %, the best value. Unmeasured values "
+        "are not drawn.",
         axes=axes,
         series=tuple(
             Bars(name, tuple(map(measures.get, axes)), series(number))

@@ -43,15 +43,15 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
     ]
 
     grouped = f" A cell covers {len(columns[0])} rounds." if len(columns[0]) > 1 else ""
-    meaning = "that did worst on G. That is no misconduct: some update is last in every round"
+    meaning = "that did worst on G. That is not misconduct: some update is last in every round"
     if has_weights:
-        meaning = "that got no weight in the step. That is no misconduct"
+        meaning = "that got no weight in the step. That is not misconduct"
     yield HeatMap(
         key="selection",
         title="Whose updates were left out",
         about=(
             f"A bright cell is an update {meaning}. A cross marks a poisoned update. A gap is an "
-            f"update that was missing, or was refused before the ranking.{grouped}"
+            f"update that was missing, or was rejected before the ranking.{grouped}"
         ),
         x=ChartAxis("block"),
         y=ChartAxis(""),

@@ -44,7 +44,7 @@ def sequence_section(
         if asked:
             raise
         part = Absent("The messages", str(error))
-    words = "How the hospitals agreed on a block. Each block is decided in a slot of its own."
+    words = "How the hospitals agreed on a block. The consensus on block n is called slot n."
     return PageSection("messages", "Messages and votes", words, (part,))
 
 

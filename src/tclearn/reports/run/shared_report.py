@@ -40,7 +40,7 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
         title=name,
         numbers=tuple(list_ledger_numbers(tree, audit)),
         story=remark_on_choice(reference),
-        description="A shared copy has no scenario, trace or tables. This page shows its ledger.",
+        description="A shared copy has no scenario, trace or tables. This report shows its ledger.",
         verdict=replace(verdict, label=f"Audit: {audit.judgement.value}"),
         sections=(
             ledger_section(copy, tree),
@@ -64,7 +64,7 @@ def _learning(replica: ReplicaBlocks) -> Iterator[PageSection]:
         chart = LineChart(
             key="accuracy",
             title="Shared validation score of each accepted model",
-            about="Each score is signed by its proposer; this audit did not compute it again.",
+            about="Each score is signed by its proposer; this audit did not recompute it.",
             x=ChartAxis("block", whole=True),
             y=ChartAxis("validation score", percent=True),
             lines=(

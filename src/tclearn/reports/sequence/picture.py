@@ -12,6 +12,7 @@ from typing import Final
 
 from tclearn.analysis.history.reasons import NAMES_MAX
 from tclearn.analysis.history.steps import Step, StepKind
+from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.formatting.markup import Markup, tag
@@ -243,6 +244,8 @@ class _Lanes:
 
 
 def _role(step: Step) -> Role:
+    if step.detail == REASON_DEADLINE:  # a verdict without a proposal rejects no model
+        return _ROLES[StepKind.TIMEOUT]
     return value_role(step.value) if step.value else _ROLES.get(step.kind, "series-7")
 
 

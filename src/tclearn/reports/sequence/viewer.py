@@ -32,7 +32,7 @@ def draw_diagrams(part: Diagrams) -> Markup:
     )
     choice = tag("label", "Diagram ", tag("select", *options))
     omitted = (
-        f"This page omits {plural(len(part.left_out), 'slot')}. To draw one, give tclearn report "
+        f"This report omits {plural(len(part.left_out), 'slot')}. To draw one, give tclearn report "
         "the run and --slot N."
     )
     return tag(

@@ -31,7 +31,7 @@ def failure_sections(study: StudyResults) -> Iterator[PageSection]:
     except (ScenarioError, SimulationError, ReportError) as error:
         part = Absent("The failed replications cannot be drawn", str(error))
     words = (
-        "One replication for each invariant that failed, run again for this page. Failures that "
+        "One replication for each invariant that failed, run again for this report. Failures that "
         "contradict theory are preferred, then those with the fewest hospitals."
     )
     yield PageSection("failures", "How it fails", words, (part,))
@@ -82,7 +82,7 @@ def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
     if history is None or of not in violations:
         raise ReportError(
             f"replication {index} of cell {result.id} does not fail in {of} when this version "
-            "repeats it"
+            "reruns it"
         )
     where = f" with {name_point(result.axes, result.unit)}" if result.axes else ""
     attack = f" The attack is '{row.get('adversary')}'." if cell.task.adversaries else ""

@@ -28,11 +28,11 @@ def warn_of_false_shares(scenario: Scenario, plan: TrainingPlan) -> Iterator[str
     openers = section.openers or default
     if (spoiler_count := count_spoilers(openers)) > tolerated:
         return
-    remedy = "masks withstand them: write protection.aggregation: masking"
+    remedy = "masks withstand them: set protection.aggregation: masking"
     if count_spoilers(default) > tolerated:
         remedy = f"write protection.openers: {default}, which may withstand fewer colluders"
     yield (
-        f"with {openers} openers among {holder_count} hospitals, "
+        f"with {openers} decryptors among {holder_count} hospitals, "
         f"{plural(spoiler_count, 'attacker')} could cost rounds by sending false decryption "
         f"shares; {remedy}"
     )

@@ -51,8 +51,8 @@ def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome
     if coalition.plan.step_limit is None:
         if asks_for_step_limit(scenario):
             yield (
-                "the run had no step limit, because the trial on G diverged or did not change the "
-                "model; check training.learning_rate"
+                "the run had no step limit, because its calibration run on G diverged or did not "
+                "change the model; check training.learning_rate"
             )
         return
     yield from _warn_of_harmful_updates(outcome.counted_updates)
@@ -117,9 +117,9 @@ def _warn_of_harmful_updates(updates: Sequence[UpdateRow]) -> Iterator[str]:
     ]
     if named:
         yield (
-            f"updates of {abbreviate_names(named, _NAMES_MAX)} had large norms, and at their whole "
-            "length lost more than the tolerance on G; check the units and labels there, unless "
-            "G is small or has other kinds of patients"
+            f"updates of {abbreviate_names(named, _NAMES_MAX)} had large norms, and without "
+            "clipping they lowered the score on G by more than the tolerance; check the units and "
+            "labels there, unless G is small or has other kinds of patients"
         )
 
 
@@ -137,7 +137,7 @@ def _describe_scarce_classes(coalition: Coalition) -> str | None:
     if not scarce:
         return None
     return (
-        "updates were shortened to a step limit that may be too tight, because G has far fewer "
+        "updates were clipped to a step limit that may be too tight, because G has far fewer "
         f"patients of {format_names(scarce)} than the hospitals; add some to G, or {_LIFT}"
     )
 
@@ -147,8 +147,8 @@ def _describe_tight_limit(used: Sequence[UpdateRow]) -> str | None:
     if kept >= _STIFLED:
         return None
     return (
-        f"the step limit left the median honest update {100 * kept:.2g} % of its length, because "
-        f"training on G takes much shorter steps; if the model is too weak, {_LIFT}"
+        f"the step limit clipped the median honest update to {100 * kept:.2g} % of its norm, "
+        f"because training on G takes much shorter steps; if the model is too weak, {_LIFT}"
     )
 
 
@@ -164,7 +164,7 @@ def _describe_late_rise(
     if not shares or fmean(shares) >= _SHORTENED or outcome.final_score - before_ppm < _RISE_PPM:
         return None
     return (
-        f"the step limit left honest updates {100 * fmean(shares):.0f} % of their length in the "
-        f"last {plural(late_count, 'round')}, while the score on G still rose from "
+        f"the step limit clipped honest updates to {100 * fmean(shares):.0f} % of their norm in "
+        f"the last {plural(late_count, 'round')}, while the score on G still rose from "
         f"{percent(before_ppm)} to {percent(outcome.final_score)}; raise rounds, or {_LIFT}"
     )

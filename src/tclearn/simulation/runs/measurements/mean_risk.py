@@ -42,7 +42,7 @@ def _guess_cause(scenario: Scenario, *, understates_rare_class: bool) -> str:
     if scenario.training.class_weights is not None:
         return "training.class_weights shifts them, so remove it if you need true risks"
     if privacy is not None:
-        return "the noise of privacy may be the cause"
+        return "the differential privacy noise may be the cause"
     if scenario.faults:
         return "the faults may be the cause"
     if not understates_rare_class:

@@ -109,14 +109,16 @@ def _advise_on_averaging(scenario: Scenario, steps: int, control: str) -> str:
         return advice
     if scenario.selection is not None:
         remedy = f"try --set selection=none, which {_UNDEFENDED}"
-        return f"the likely cause is selection, since {control}: {remedy}"
+        return f"the likely cause is loss-based filtering, since {control}: {remedy}"
     return f"no setting is known to close the gap, although {control}"
 
 
 def _list_suspects(scenario: Scenario, coalition: Coalition) -> str:
     """Name the settings that may be to blame in a run without a control."""
     if scenario.privacy is not None:
-        return "the likely cause is the coalition's settings, such as the noise of privacy"
+        return (
+            "the likely cause is the coalition's settings, such as the differential privacy noise"
+        )
     causes = ["the equal weights"] if describe_equal_weights(scenario, coalition.cohort) else []
     causes += ["too few rounds", "training.learning_rate", "client drift between non-IID sites"]
     if scenario.selection is not None:
@@ -125,4 +127,4 @@ def _list_suspects(scenario: Scenario, coalition: Coalition) -> str:
         causes.append("that pooling also trains on L")
     *others, last = causes
     listed = f"{', '.join(others)}, and {last}"
-    return f"no remedy was measured for such a run; possible causes are {listed}"
+    return f"no remedy is known for such a run; possible causes are {listed}"

@@ -102,5 +102,5 @@ def _advise_on_training(scenario: Scenario) -> str:
         return "training.class_weights works against this score: set validation.score to auroc"
     if scenario.privacy is not None:
         remedy = advise_on_noise(scenario) or "try a lower privacy.clip or learning rate"
-        return f"the noise of privacy may be the cause: {remedy}"
+        return f"the differential privacy noise may be the cause: {remedy}"
     return "try a lower training.learning_rate, or fewer rounds if the model overfits"

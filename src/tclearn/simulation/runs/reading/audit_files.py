@@ -91,7 +91,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     false_votes = Code.FALSE_VERDICT, Code.STEP_TOO_LONG
     damage = [finding for finding in report.findings if finding.code not in false_votes]
     if damage:
-        other = "" if earlier is None else f"; if {path} is of another run, give another --out"
+        other = "" if earlier is None else f"; if {path} belongs to another run, give another --out"
         raise StoreError(f"{run} is invalid and cannot be anchored: {damage[0]}{other}")
     if (doubt := SIGNED_AGAIN.format(path)) in report.gaps:
         raise StoreError(f"{doubt} Keep it, and give another --out")

@@ -30,7 +30,7 @@ def describe_choice(reference: Reference) -> Iterator[str]:
     """Yield a clause for each reason why another replica would give other answers."""
     name = reference.directory.name
     if reference.others:
-        yield f"{_join(reference.others)} begin with another genesis than {name}, which is read"
+        yield f"{_join(reference.others)} have a different genesis from {name}, which is read"
     if reference.rivals:
         branch = "whose model the run tested" if reference.is_scored else "the longest one"
         yield (
@@ -43,7 +43,7 @@ def describe_choice(reference: Reference) -> Iterator[str]:
     if reference.state is not None and not reference.is_intact:
         yield f"{name} is damaged, and is read anyway, so its verdicts may be forged"
     if reference.is_scored is False:
-        yield f"{name} lacks the last block of the chain that the run says it has scored"
+        yield f"{name} lacks the last block of the chain whose model the run reports"
     scored_height, state = reference.scored_height, reference.state
     if scored_height is not None and state is not None and scored_height < state.models[-1].height:
         yield f"the run has scored the model of block {scored_height}, and {name} has a later one"

@@ -20,7 +20,7 @@ from .genesis_values import describe_value, split_value
 
 _OF_THE_WRITER: Final = "It describes the program that wrote the run, which no scenario fixes."
 _COMPUTED: Final = "Other libraries may compute it differently; `commitments` compares it."
-_FROM_TRIAL: Final = "It comes from a trial training, which level L5 repeats."
+_FROM_TRIAL: Final = "It comes from a calibration run, which level L5 recomputes."
 
 EXCEPTIONS: Final[Mapping[str, str]] = {
     "format": _OF_THE_WRITER,

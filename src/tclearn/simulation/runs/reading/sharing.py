@@ -52,10 +52,12 @@ _PUBLIC_KEYS: Final = (
     *("accepted", "rejected", "accused"),
 )
 """The keys of ``run.json`` that are copied: the name, and what the ledgers show anyway."""
-_NOT_ENCRYPTED: Final = "Encrypted updates are no secret either: their key follows from the seed."
-_STATE_LEAKS: Final = "The models hold the state of your rule, which may give away single updates."
+_NOT_ENCRYPTED: Final = "Encrypted updates are not secret either: their key follows from the seed."
+_STATE_LEAKS: Final = (
+    "The models hold the state of a custom rule, which may reveal individual updates."
+)
 _WEIGHTS_LEAK: Final = (
-    "The models give away single updates: a rule gave all weight to one, and the file says whose."
+    "The models reveal individual updates: a rule gave all weight to one, and the file says whose."
 )
 _NOT_PRIVATE: Final = (
     "Differential privacy does not cover the row counts and data digests in the ledger, nor the "
@@ -113,8 +115,8 @@ def share_run(
         leak = _find_leak(run, replicas)
     if leak == _STATE_LEAKS and not force:
         raise StoreError(
-            f"{run} is not shared: its models hold the state of your rule, which may give away "
-            "single updates; give --force if it does not, or if the data are public"
+            f"{run} is not shared: its models hold the state of a custom rule, which may reveal "
+            "individual updates; give --force if it does not, or if the data are public"
         )
     files = [*_list_public_files(run, replicas)]
     if consent:
@@ -221,7 +223,7 @@ def _is_evidence(path: Path) -> bool:
 def _list_record_lists(run: Path, genesis: Genesis) -> list[Path]:
     if not genesis.format.keys_records:
         raise StoreError(
-            f"--consent: in ledger format {genesis.format.number}, {RECORDS_FILE} gives away the "
+            f"--consent: in ledger format {genesis.format.number}, {RECORDS_FILE} reveals the "
             "patients' records; run the scenario again"
         )
     lists = sorted((run / HOSPITALS_FOLDER).glob(f"*/{RECORDS_FILE}"))
@@ -237,7 +239,9 @@ def _write_copy(result: RunResult, files: list[Path], directory: ResultDirectory
     run, out = result.path, directory.path
     for path in files:
         if path.resolve() != run.resolve() / path.relative_to(run):
-            raise StoreError(f"{path} is behind a link, and may be private; replace it by a copy")
+            raise StoreError(
+                f"{path} is reached through a link, and may be private; replace it with a copy"
+            )
     is_new = not out.resolve().exists()
     with directory:
         # A failure empties the folder, so it must be free while no other call can write to it.

@@ -105,8 +105,8 @@ def _read(run: Path, genesis: Genesis, decode: Callable[[Mapping[str, Any]], _T]
     except (ValueError, LookupError, TypeError, RecursionError):
         pass  # it gets the same message as any other change
     raise StoreError(
-        f"{file} is damaged or of another run; restore it, or remove it to have the training data "
-        "read again"
+        f"{file} is damaged or belongs to another run; restore it, or remove it to have the "
+        "training data read again"
     )
 
 

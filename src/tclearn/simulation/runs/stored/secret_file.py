@@ -37,5 +37,5 @@ def read_secret(run: Path, scenario: Scenario, genesis: Genesis) -> bytes | None
         raise StoreError(f"secrets: random needs {file}: {error.strerror}") from None
     node, key = next(iter(genesis.nodes.items()))
     if voting_key(scenario, secret, node).public_key != key:
-        raise StoreError(f"{file} is damaged or of another run: it gives other keys")
+        raise StoreError(f"{file} is damaged or belongs to another run: it gives other keys")
     return secret

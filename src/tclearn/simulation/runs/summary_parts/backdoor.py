@@ -59,9 +59,9 @@ def describe_control(control_ppm: int | None, at_cut_off: tuple[int, int | None]
     """Say how often a trigger works on an unattacked model, and give both rates at the cut-off."""
     text = "without a control"
     if control_ppm is not None:
-        text = f"against {percent(control_ppm)} for the unattacked baseline 'pooled'"
+        text = f"against {percent(control_ppm)} for the unattacked pooled baseline"
         if control_ppm >= _UNTESTED_PPM:
-            text += ", so this rate tests nothing"
+            text += ", so this rate is uninformative"
     if at_cut_off is not None:
         rates = (percent(rate) for rate in at_cut_off if rate is not None)
         text += f"; at the cut-off, {' against '.join(rates)}"

@@ -65,7 +65,7 @@ def outage_rows(outages: tuple[str, ...]) -> Lines:
 def unscored_rows(hospitals: tuple[str, ...]) -> Lines:
     """Yield the line on the hospitals that validate only on the shared validation set G."""
     if hospitals:
-        cause = "L has too few different outcomes for a score"
+        cause = "the local set L has too few different outcomes for a score"
         yield "verdicts", f"only G is used at {', '.join(hospitals)}: {cause}"
 
 

@@ -57,7 +57,7 @@ def selection_rows(result: SelectionResult) -> Lines:
     ]
     if len(left_out) > NAMES_MAX:
         parts.append(f"{len(left_out) - NAMES_MAX} more")
-    reason = "their updates scored worst on G, which is no proof of an attack"
+    reason = "their updates scored worst on G, which is not proof of an attack"
     yield "left out", f"{', '.join(parts)}; {reason}" if parts else "nobody"
     if result.poisoned:
         verb = "was" if result.poisoned_averaged == 1 else "were"

@@ -3,8 +3,8 @@
 from .part import Detail, Lines, StoppedRun
 
 _WEIGHTS = {
-    "rows": "each update counts by the rows that its author claims",
-    "equal": "all updates count the same, whatever rows their authors claim",
+    "rows": "each update is weighted by the number of rows that its hospital claims",
+    "equal": "all updates have equal weight, however many rows their hospitals claim",
 }
 
 

@@ -296,11 +296,11 @@ def normalise_column_names(frame: pd.DataFrame, roles: Mapping[str, str | None])
     frame = frame.reset_index([name for name in frame.index.names if name in wanted])
     frame = frame.set_axis(list(map(_name, frame.columns)), axis="columns")
     for twice in frame.columns[frame.columns.duplicated()]:
-        raise ScenarioError(f"the frame has two columns '{twice}'; rename one")
+        raise ScenarioError(f"the DataFrame has two columns '{twice}'; rename one")
     for role, name in roles.items():
         if name is not None and _name(name) not in frame.columns:
             raise ScenarioError(
-                f"the frame has no column '{name}' ({role}); "
+                f"the DataFrame has no column '{name}' ({role}); "
                 f"{suggest_known(name, list(frame.columns))}"
             )
     return frame

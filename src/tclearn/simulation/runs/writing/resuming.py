@@ -75,9 +75,9 @@ def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
     if inputs.other_environment and not is_portable:
         differing = ", ".join(inputs.other_environment)
         raise StoreError(
-            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); it has "
-            "float32 or own code, so install the versions that began the run, on the same kind of "
-            "processor"
+            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); it uses "
+            "float32 or custom code, so install the versions that began the run, on the same kind "
+            "of processor"
         )
     if inputs.unopened:
         raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
@@ -112,7 +112,9 @@ def _check_sources(run: Path, genesis: Block) -> None:
         remedy = f"install the release or commit of tclearn {version} that began it"
     else:
         remedy = f"install tclearn {printable(version)}, which began it; this is {__version__}"
-    raise StoreError(f"{run} cannot be resumed: not comparable: other sources of tclearn; {remedy}")
+    raise StoreError(
+        f"{run} cannot be resumed: not comparable: tclearn's source code differs; {remedy}"
+    )
 
 
 def _check_replicas(run: Path, names: set[str]) -> None:
@@ -125,7 +127,9 @@ def _check_replicas(run: Path, names: set[str]) -> None:
             raise StoreError(f"{run} cannot be resumed: it did not write {replica}; {advice}")
         for path in (replica, replica / CHECKPOINTS_FOLDER, *contents(replica).own):
             if path.is_symlink():
-                raise StoreError(f"{run} cannot be resumed: {path} is a link; replace it by a copy")
+                raise StoreError(
+                    f"{run} cannot be resumed: {path} is a link; replace it with a copy"
+                )
 
 
 def count_rounds(reference: Reference, height: int) -> int:

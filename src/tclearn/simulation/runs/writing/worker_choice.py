@@ -43,7 +43,7 @@ def open_workers(
     process_count, thread_count = count_workers(choice, scenario, coalition)
     uses_processes = process_count > 1 or choice.name == "dask"
     if uses_processes and (reason := _why_results_would_differ(scenario, coalition)):
-        warn(f"worker processes would give other results, so none are started; {reason}")
+        warn(f"worker processes would give different results, so none are started; {reason}")
         uses_processes = False
     workers = NO_WORKERS
     with ExitStack() as stack:
@@ -73,7 +73,7 @@ def _why_results_would_differ(scenario: Scenario, coalition: Coalition) -> str |
     if depends_on_alignment():
         return "the kernels are not pinned, as when torch was used before tclearn"
     if loop_remembers(scenario, coalition.plan, coalition.cohort):
-        return "the training loop does not repeat its results; does it use global variables?"
+        return "the training loop is not deterministic; does it use global variables?"
     return None
 
 
