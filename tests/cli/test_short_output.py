@@ -67,9 +67,11 @@ def test_the_demo_does_not_present_its_lead_over_pooled_training_as_a_result(dem
     run = load_run(demo[0] / "r")
     scores = run.facts.test_score
     assert scores["coalition"] > scores["pooled"]
-    assert "may be chance" in read_answers(demo[1])["model"]
-    level = replace(run.facts, test_score={**scores, "pooled": scores["coalition"]})
-    assert "may be chance" not in plain(run_output(RunResult(run.path, {}, level), "").parts)
+    assert read_answers(demo[1])["model"].endswith("; no clear lead over pooling")
+    for pooled in (500_000, 1_000_000):  # below the interval, and ahead
+        facts = replace(run.facts, test_score={**scores, "pooled": pooled})
+        answers = read_answers(plain(run_output(RunResult(run.path, {}, facts), "").parts))
+        assert answers["model"].endswith(f"pooled training: {pooled / 10_000:.1f} %")
 
 
 def test_the_summary_of_the_tour_has_at_most_ten_lines_with_its_conditions(tmp_path):

@@ -94,13 +94,20 @@ def describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
     # The line on the gain compares with a hospital's own models.
     keys = ["pooled"] if facts.gain else list(BASELINE_NAMES)
     baselines = [
-        f"{BASELINE_NAMES[key]}: {format_test_score(scores[key], metric)}"
+        "no clear lead over pooling"
+        if key == "pooled" and _has_unclear_lead(facts, scores["coalition"], scores[key])
+        else f"{BASELINE_NAMES[key]}: {format_test_score(scores[key], metric)}"
         for key in keys
         if key in scores
     ]
     yield "; ".join((score, *baselines))
-    if "pooled" in scores and scores["coalition"] - scores["pooled"] >= _NOTABLE_LEAD_PPM:
-        yield "this lead may be chance; it does not show that federation is better"
+
+
+def _has_unclear_lead(facts: Summary, score: int, pooled: int) -> bool:
+    """Whether a score looks better than that of pooled training, which is within its interval."""
+    scores = facts.performance.scores if facts.performance else ()
+    interval = scores[0].interval if scores else None
+    return score - pooled >= _NOTABLE_LEAD_PPM and (interval is None or interval[0] <= pooled)
 
 
 def describe_privacy(scenario: Scenario, facts: Summary) -> Iterator[str]:

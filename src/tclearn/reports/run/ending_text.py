@@ -107,7 +107,7 @@ def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
     poisoners = [name for name in unconvicted if _only_poisons(run, name)]
     if poisoners:
         who = name_or_count(poisoners, "hospital")
-        yield f"{who} validated honestly, and a bad update is not proof of misconduct"
+        yield f"{who} validated honestly, and a bad update proves no misconduct"
     if others := [name for name in unconvicted if name not in poisoners]:
         yield f"no signed evidence implicates {name_or_count(others, 'hospital')}"
 
