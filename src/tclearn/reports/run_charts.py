@@ -276,11 +276,11 @@ def _count_verdicts(run: RunResult) -> Iterator[tuple[str, Role, list[int]]]:
     """Yield each kind of verdict with its count per block; an empty block has no rejections."""
     rounds = run.rounds
     is_empty = [name.startswith(EMPTY) for name in _name_blocks(run)]
-    against = rounds["reject_count"]
+    against = list(zip(map(int, rounds["reject_count"]), is_empty, strict=True))
     yield "accept", "accepted", list(map(int, rounds["accept_count"]))
-    yield "reject", "rejected", list(map(int, against.mask(is_empty, 0)))
+    yield "reject", "rejected", [0 if empty else count for count, empty in against]
     if any(is_empty):
-        yield "empty block", "neutral", list(map(int, against.where(is_empty, 0)))
+        yield "empty block", "neutral", [count if empty else 0 for count, empty in against]
 
 
 def _votes(run: RunResult) -> BarChart:

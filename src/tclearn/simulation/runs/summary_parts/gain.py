@@ -85,12 +85,13 @@ def describe_gain(gain: Gain) -> str:
     lead = gain.total.joining
     if lead.gain is None:
         return f"unknown: no site has enough test patients for the {gain.metric}"
+    subject = "site" if gain.sites else "hospital"
     rival = name_rival(gain)
     interval = "too few patients" if lead.interval is None else f"95 % CI {_describe_ends(lead)}"
     amount = f"{_points(lead.gain)} points ({interval})"
     text = {
         "gains": f"{amount} over {rival}",
-        "loses": f"a loss against {rival}; {amount}",
+        "loses": f"a {subject} loses against {rival}; {amount}",
         "cannot tell": f"no clear gain over {rival}; {amount}",
     }[lead.answer]
     if lead.answer == "cannot tell" and lead.interval is not None and lead.interval[0] > 0:
