@@ -132,7 +132,9 @@ def test_a_stranded_hospital_is_named_and_is_not_called_late(tmp_path):
 
 def test_poisoners_without_a_turn_get_a_warning(tmp_path):
     warnings = run(case("idle-fault"), tmp_path / "run").facts.warnings
-    assert any("'poison' of hospital-6" in each and "never acted" in each for each in warnings)
+    assert any(
+        "'poison' fault of hospital-6" in each and "never acted" in each for each in warnings
+    )
 
 
 def test_the_page_tells_of_no_crash_that_never_came(tmp_path):
