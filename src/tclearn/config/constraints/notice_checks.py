@@ -44,14 +44,16 @@ def problems_in_notices(
                 f"'{notice.hospital}' is the authority and must stay a member",
             )
         if isinstance(notice, Opinion) and notice.answers is not None:
-            yield from _breaks_in_answers((*path, "answers"), notice, notices)
+            yield from _problems_in_answers((*path, "answers"), notice, notices)
         if isinstance(notice, Replace):
-            yield from _breaks_in_loss(path, notice, notices, protocol)
+            yield from _problems_in_loss(path, notice, notices, protocol)
         if isinstance(notice, MembershipChange):
-            yield from _breaks_in_trust(path, notice, hospital_names, protocol)
+            yield from _problems_in_trust(path, notice, hospital_names, protocol)
 
 
-def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Problem]:
+def _problems_in_answers(
+    path: Path, notice: Opinion, notices: Sequence[Notice]
+) -> Iterator[Problem]:
     if not str(notice.answers).lower().endswith(ANSWER_SUFFIXES):
         yield path, f"expected a file whose name ends in {', '.join(ANSWER_SUFFIXES)}"
     if notice.rating_ppm is not None:
@@ -60,7 +62,7 @@ def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -
         yield path, f"'{notice.hospital}' has other opinions; put them all into this file"
 
 
-def _breaks_in_loss(
+def _problems_in_loss(
     path: Path, notice: Replace, notices: Sequence[Notice], protocol: ProtocolSection
 ) -> Iterator[Problem]:
     """The lost key must be unambiguous: the first key of a member that never changed."""
@@ -72,7 +74,7 @@ def _breaks_in_loss(
         yield (*path, "hospital"), f"'{name}' loses its key; remove its other changes of membership"
 
 
-def _breaks_in_trust(
+def _problems_in_trust(
     path: Path, notice: MembershipChange, hospitals: Collection[str], protocol: ProtocolSection
 ) -> Iterator[Problem]:
     declares = protocol.rule == "quorum-sets"

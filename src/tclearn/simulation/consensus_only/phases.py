@@ -25,7 +25,7 @@ def discover_phases(trial: Trial) -> tuple[str, ...]:
     one in which the first hospital is silent. Phases of rarer cases are missing.
 
     Raises:
-        OwnCodeError: The user's code went wrong.
+        PluginError: The user's code went wrong.
     """
     declared = protocol_kind(trial.protocol).phases
     if declared:

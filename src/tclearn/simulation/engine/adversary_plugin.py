@@ -65,7 +65,7 @@ def find_adversary(faults: Sequence[Fault]) -> tuple[Plugin, tuple[PluginLie, ..
     """The user's stateful adversary and the faults that name it; None if there is none.
 
     Raises:
-        OwnCodeError: A file may not run, cannot be run, or has neither an adversary nor a lie.
+        PluginError: A file may not run, cannot be run, or has neither an adversary nor a lie.
     """
     plugins = (
         (load_plugin(fault.file, *LIARS), fault) for fault in faults if isinstance(fault, PluginLie)

@@ -89,7 +89,7 @@ def plan_run(
     `quorum_sets` are those by which decisions count. For `uniform`, see `resolve_links`.
 
     Raises:
-        OwnCodeError: A user's adversary cannot be run.
+        PluginError: A user's adversary cannot be run.
     """
     adversary = find_adversary(timeline.faults)
     plugin, adversary_faults = (None, ()) if adversary is None else adversary

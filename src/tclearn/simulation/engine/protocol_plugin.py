@@ -108,7 +108,7 @@ class ProtocolPlugin:
         a decision needs a certificate.
 
         Raises:
-            OwnCodeError: The constructor failed, or the object has no method `step`.
+            PluginError: The constructor failed, or the object has no method `step`.
         """
         self._file = protocol
         self._me = me
@@ -137,7 +137,7 @@ class ProtocolPlugin:
         """Process one input, and return the outputs for the shell.
 
         Raises:
-            OwnCodeError: The protocol raised an exception, or breaks a convention.
+            PluginError: The protocol raised an exception, or breaks a convention.
         """
         before: tuple[Output, ...] = ()
         match event:
@@ -284,7 +284,7 @@ class ProtocolPlugin:
         """The state: the user's object, and the messages sent and received.
 
         Raises:
-            OwnCodeError: The state cannot be pickled, for example because of a local function.
+            PluginError: The state cannot be pickled, for example because of a local function.
         """
         state = self.protocol, self.slot, self._sent, self._heard, self.uncertified
         snapshot: bytes = self._file.calling(

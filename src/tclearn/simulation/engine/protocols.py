@@ -77,7 +77,7 @@ def protocol_kind(name: str, *, ledger: bool = False) -> ProtocolKind:
     With `ledger`, a user's protocol may decide only what it can certify.
 
     Raises:
-        OwnCodeError: The file may not run, cannot be run, or has no protocol.
+        PluginError: The file may not run, cannot be run, or has no protocol.
     """
     if name in BUILT_IN:
         return BUILT_IN[name]

@@ -170,7 +170,7 @@ def _is_same(value: object, wanted: object) -> bool:
     return value == wanted and isinstance(value, bool) == isinstance(wanted, bool)
 
 
-def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Problem]:
+def problems_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Problem]:
     """Yield the validation errors in the axes of a study file."""
     if len(sweep) > AXES_MAX:
         yield ("sweep",), f"expected at most {AXES_MAX} axes, found {len(sweep)}"

@@ -173,7 +173,7 @@ class Expectation(Section):
 _CELL_KEYS: Final = ("where", "of", "at_least", "at_most", "less_than", "more_than", "by")
 
 
-def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iterator[Problem]:
+def problems_in_expectations(expect: Sequence[Expectation], question: str) -> Iterator[Problem]:
     """Yield a problem for each expectation that is empty, or does not fit the question."""
     for index, expected in enumerate(expect):
         path: YamlPath = ("expect", index)
@@ -185,7 +185,7 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
             if cell_keys:
                 yield (*path, cell_keys[0]), "cannot be used next to 'thresholds'; move it inside"
             if isinstance(expected.thresholds, ThresholdClaim):
-                yield from _breaks_in_claim((*path, "thresholds"), expected.thresholds)
+                yield from _problems_in_claim((*path, "thresholds"), expected.thresholds)
         elif expected.rates is not None:
             if question not in ("rate", "threshold"):
                 yield (*path, "rates"), f"applies to rates, found a {question}"
@@ -204,6 +204,6 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
             yield (*path, "by"), "cannot be negative; the relation gives the direction"
 
 
-def _breaks_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Problem]:
+def _problems_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Problem]:
     if claim.located is None and claim.at_least is None and claim.at_most is None:
         yield path, "expects nothing; give 'located', 'at_least' or 'at_most'"

@@ -40,8 +40,8 @@ from tclearn.config.schema.short_forms import allow_paths
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection
 from ..measures import Fidelity
-from .axes import POINTS_MAX, breaks_in_sweep
-from .claims import Expectation, Where, breaks_in_expectations
+from .axes import POINTS_MAX, problems_in_sweep
+from .claims import Expectation, Where, problems_in_expectations
 
 CELLS_MAX: Final = 10_000
 """The maximum number of cells in a study."""
@@ -397,9 +397,9 @@ class Study(Section):
     @model_validator(mode="after")
     def _check_relations(self) -> Self:
         breaks = (
-            *breaks_in_sweep(self.sweep),
-            *_breaks_in_replications(self),
-            *breaks_in_expectations(self.expect, self.question.kind),
+            *problems_in_sweep(self.sweep),
+            *_problems_in_replications(self),
+            *problems_in_expectations(self.expect, self.question.kind),
         )
         if breaks:
             errors = [
@@ -430,7 +430,7 @@ def json_schema() -> dict[str, Any]:
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
 
-def _breaks_in_replications(study: Study) -> Iterator[Problem]:
+def _problems_in_replications(study: Study) -> Iterator[Problem]:
     wanted = study.replications
     if isinstance(wanted, PrecisionSection):
         if wanted.at_least > wanted.at_most:

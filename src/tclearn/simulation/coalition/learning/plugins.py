@@ -120,7 +120,7 @@ def load_attacks(name: str) -> Sequence[Attack]:
     """The attacks of a user's file: all that it has, or the one that is named.
 
     Raises:
-        OwnCodeError: It has none.
+        PluginError: It has none.
     """
     first = load_plugin(name, *_ATTACKS)
     if name != first.file:
@@ -173,7 +173,7 @@ def load_check(name: str) -> Check:
     Until a model is accepted, its `before` is the candidate, and `before.is_candidate` is true.
 
     Raises:
-        OwnCodeError: The file has none.
+        PluginError: The file has none.
     """
     function = load_plugin(name, "check", fresh=True)
 

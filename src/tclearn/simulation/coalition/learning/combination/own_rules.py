@@ -62,7 +62,7 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
     """A new instance of the rule in a user's file: `combine` if it is last, otherwise `mix`.
 
     Raises:
-        OwnCodeError: The file has none, or it cannot be called with the scenario's arguments.
+        PluginError: The file has none, or it cannot be called with the scenario's arguments.
     """
     function = load_plugin(name, "combine" if last else "mix", fresh=True)
     signature = _read_signature(function)
@@ -115,7 +115,7 @@ def check_round_is_third(function: Plugin) -> None:
     """Refuse a rule whose parameter `round` would get the updates or their number f instead.
 
     Raises:
-        OwnCodeError: It is one of the first two.
+        PluginError: It is one of the first two.
     """
     signature = _read_signature(function)
     if "round" in list(signature.parameters)[:2]:
