@@ -9,7 +9,12 @@ from tclearn.studies.definition.axes import name_cell
 from tclearn.studies.definition.family import Cell, Family
 from tclearn.studies.definition.plan import StudyPlan
 from tclearn.studies.estimation.brackets import select_tested
-from tclearn.studies.estimation.stopping import choose_stopping_rule, limit_rule
+from tclearn.studies.execution.job import Job
+from tclearn.studies.execution.passes import list_passes
+from tclearn.studies.execution.scheduler import Progress
+from tclearn.studies.execution.stopping import choose_stopping_rule, limit_rule
+from tclearn.studies.execution.work import FixedCell, Source, ThresholdSearch
+from tclearn.studies.presentation.captions import name_harm
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.short_output import show_answer
 from tclearn.studies.presentation.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
@@ -91,7 +96,7 @@ class StudyProgress(Progress):
         """Report a finished cell."""
         cell = job.cell
         if not self._plan.searches or cell.question.search == "every":
-            rate = f"{job.successes} of {job.count} {cell.question.success}"
+            rate = f"{job.successes} of {job.count} runs {cell.question.success}"
             counted = cell.question.kind in ("rate", "threshold")
             self._print_result(name_cell(cell.axes), rate if counted else "done")
         elif not select_tested(job.rows(), cell.question):
@@ -133,7 +138,7 @@ class StudyProgress(Progress):
         self._early_facts = None
         parts: list[Part]
         if self._is_verbose:
-            parts = [*wrap_prose(describe_finding(facts)), threshold_table(facts, ROW_COUNT_MAX)]
+            parts = [threshold_table(facts, ROW_COUNT_MAX), *wrap_prose(describe_finding(facts))]
         elif self._needs_early_table:
             parts = [*show_answer(facts)]  # one early table is enough for a long wait
             self._needs_early_table = False
@@ -161,15 +166,11 @@ def _describe_search(search: ThresholdSearch, untested: int | None) -> str:
         return "undecided within the replication limit"
     held = [counts[index] for index, decision in search.known.items() if decision == "held"]
     broken = [counts[index] for index, decision in search.known.items() if decision == "broken"]
-    question = search.family.question
-    of = question.of
-    # Whether the runs suffice for termination is decided in the summary.
-    holds = "never failed" if question.breaks_once and of == "termination" else "holds"
+    failure = name_harm(search.family.question.of, ())
     if not broken:
-        return f"{of} {holds} with up to {max(held)} faulty"
-    if not held:
-        return f"{of} breaks with {min(broken)} faulty"
-    return f"{of} {holds} with {max(held)} faulty, breaks with {min(broken)}"
+        return f"no {failure} with up to {max(held)} faulty"
+    first = f"first {failure} with {min(broken)} faulty"
+    return f"{first}, none with {max(held)}" if held else first
 
 
 def _read_family_number(cell: Cell) -> int:

@@ -74,5 +74,5 @@ def _scenario_and_instruction(cell: Cell, index: int) -> tuple[Scenario, str]:
         return Portfolio(task).scenario(index)
     scenario = build_scenario(task, seed)
     if task.fidelity != "protocol":
-        return scenario, "Save this as a file, and: tclearn run FILE"
+        return scenario, "Save this as a file, and run: tclearn run FILE"
     return scenario, f"As the study ran it: {command(trial_at(task, scenario))}"

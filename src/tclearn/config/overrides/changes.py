@@ -42,10 +42,16 @@ class Override(NamedTuple):
     key: str
     value: Tree
     place: Place
+    author: str
+    """What notes call the setting: the option and its key, as the user typed it."""
 
 
-def read_overrides(settings: Sequence[str], example: str) -> Iterator[Override]:
+def read_overrides(
+    settings: Sequence[str], example: str, qualify: Callable[[str], str] = str
+) -> Iterator[Override]:
     """Parse settings such as ``protocol.rule=majority``, whose values are YAML.
+
+    `qualify` may rewrite a setting before it is parsed; messages still quote the original.
 
     Raises:
         ScenarioError: A setting is malformed; the message shows the `example`.
@@ -53,7 +59,7 @@ def read_overrides(settings: Sequence[str], example: str) -> Iterator[Override]:
     if len(settings) > OVERRIDES_MAX:
         raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(settings)}")
     for setting in settings:
-        key, equals, text = setting.partition("=")
+        key, equals, text = qualify(setting).partition("=")
         key, text = normalise_text(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
         typed = f"--set {sanitise_input(without_ids(setting))}"
         if not (key and equals):
@@ -61,7 +67,8 @@ def read_overrides(settings: Sequence[str], example: str) -> Iterator[Override]:
         value = read_yaml(text, lambda _, typed=typed: typed, {}, (key,))  # type: ignore[misc]  # a default binds it now
         if value is None:
             raise ScenarioError(f"{typed}: {key}: no value; {advise_on_null(key, 'give one')}")
-        yield Override(key, value, Place(typed, is_override=True))
+        author = f"--set {sanitise_input(normalise_text(setting.partition('=')[0]))}"
+        yield Override(key, value, Place(typed, is_override=True), author)
 
 
 def override(
@@ -71,10 +78,10 @@ def override(
     has_dots: Callable[[YamlPath], bool] = _no_dots,
 ) -> None:
     """Apply the overrides of a command line in order, each as `put` does."""
-    for key, value, place in overrides:
+    for key, value, place, author in overrides:
         if key in grammar["properties"]:
             document.replaced.setdefault(key, document.tree.get(key))
-        put(document, key, value, place, grammar, has_dots, author=f"--set {sanitise_input(key)}")
+        put(document, key, value, place, grammar, has_dots, author=author)
 
 
 def put(

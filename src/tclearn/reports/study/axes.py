@@ -57,7 +57,7 @@ def position(entry: CellResult | ThresholdResult, axis: str) -> float:
     """
     value = entry.axes[axis]
     if isinstance(value, str):
-        raise ReportError(f"the results are damaged: the axis {axis} has a value that is no number")
+        raise ReportError(f"the results are damaged: the axis {axis} has a non-numeric value")
     return value
 
 

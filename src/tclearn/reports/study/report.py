@@ -6,6 +6,7 @@ from dataclasses import replace
 from tclearn.formatting.parts import Table
 from tclearn.ledger.errors import StoreError
 from tclearn.studies.measures import find_measure
+from tclearn.studies.presentation.captions import FAILURE_MEANINGS
 from tclearn.studies.presentation.fewest import fewest_table, has_failure_curves
 from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.presentation.overview import has_overview, mean_table, overview_tables
@@ -83,9 +84,9 @@ def study_page(study: StudyResults) -> Page:
         sections.append(PageSection("fewest", "Attackers needed", "", (fewest_table(results),)))
     if compares_scores and (learning := tuple(curve_parts(results))):
         words = (
-            "The score of the accepted model on the validation set G. Hospitals decide by G, so "
-            "it can be higher than the score on the test set T. Its metric is that of "
-            "validation, which may differ from the metric on T."
+            "The score of the accepted model on the shared validation set G. Hospitals select "
+            "models on G, so it can be higher than the score on the test set T. The two scores "
+            "may also use different metrics."
         )
         sections.append(PageSection("learning-curves", "Learning curves", words, learning))
     if tables:
@@ -96,11 +97,13 @@ def study_page(study: StudyResults) -> Page:
 
     if results.thresholds:
         words = (
-            f"The greatest number of faulty {results.unit}s with which the invariant still holds, "
+            f"The greatest number of faulty {results.unit}s that caused no failure, "
             "as measured and as predicted by theory."
         )
         properties = dict.fromkeys(threshold.of for threshold in results.thresholds)
-        words = " ".join([words, *(find_measure(of).detail for of in properties)]).rstrip()
+        words = " ".join(
+            [words, *(FAILURE_MEANINGS.get(of, find_measure(of).detail) for of in properties)]
+        ).rstrip()
         parts = (*thresholds, tabulate_thresholds(results))
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
@@ -110,21 +113,21 @@ def study_page(study: StudyResults) -> Page:
         )
         sections.append(PageSection("curves", "Curves", words, tuple(curves)))
     if estimates:
-        words = "The estimate for each cell, plotted along the axes of the study."
-        sections.append(PageSection("cells-drawn", "Along the axes", words, tuple(estimates)))
+        words = "The estimates, plotted against the settings that the study varies."
+        sections.append(PageSection("cells-drawn", "Results by setting", words, tuple(estimates)))
 
     if results.expectations or results.notes:
         sections.append(_make_expectations(results))
     sections += failure_sections(study)
     others = tuple(_tabulate_others(results) if compares_scores else other_parts(results))
     if others:
-        words = "What the same runs show beside the question of the study."
+        words = "Further metrics from the same runs."
         sections.append(PageSection("measures", "Other metrics", words, others))
     sections.append(
         PageSection(
             "cells",
             "Cells",
-            "A cell is one combination of the axes, and a replication is one of its runs.",
+            "A cell is one combination of settings, and a replication is one of its runs.",
             (_tabulate_cells(results),),
         )
     )
@@ -178,7 +181,7 @@ def _draw_extra_charts(results: StudyFacts) -> tuple[Chart, ...]:
 def _make_expectations(results: StudyFacts) -> PageSection:
     words = "The expectations of the study's author, compared with the results."
     words += "".join(f" {note}." for note in results.notes)
-    absent = Absent("Expectations", "the author of the study states none")
+    absent = Absent("Expectations", "the study states none")
     table = tabulate_expectations(results) if results.expectations else absent
     return PageSection("expectations", "Expectations", words, (table,))
 
@@ -216,7 +219,7 @@ def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
 def _tabulate_cells(results: StudyFacts) -> Part:
     count = len(results.cells)
     if not count:
-        return Absent("Cells", "none is done")
+        return Absent("Cells", "no cell has finished")
     table = cell_table(results, CELLS_MAX)
     limit = f" These are the first {CELLS_MAX} of {count} cells." if count > CELLS_MAX else ""
     return replace(table, key="cells", about=(table.about + limit).strip(), filtered=True)

@@ -104,7 +104,7 @@ def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart |
     return LineChart(
         key="thresholds",
         title=make_title(capitalise(description.name), where, results),
-        about="Points are measured by simulation, dashed lines computed from the quorum sets.",
+        about="Points are measured; dashed lines are predicted from the quorum sets.",
         x=ChartAxis("hospitals", whole=True),
         y=ChartAxis(description.name, 0.0, max(0.5, most) * 1.08, percent=True),
         lines=(*drawn, third),

@@ -16,7 +16,7 @@ from .measures import find_scale
 _SYMBOLS: Final[Mapping[str, Symbol]] = {"lost_rate": "circle", "adopted_rate": "triangle"}
 """The measures that these figures are for."""
 _ABOUT: Final = (
-    "Circles are runs that count lost honest models, and triangles adopted poisoned ones."
+    "Circles show the honest models that were lost, and triangles the poisoned ones adopted."
 )
 
 

@@ -25,8 +25,8 @@ from tclearn.loading.scenario import complete_document, grammar, read_base
 
 OWNED: Final[Mapping[str, str]] = {
     "scenario": "a study names its scenarios itself; remove it",
-    "seed": "the replications of a study have seeds of their own, derived from the study's; write "
-    "'seed' beside 'scenario', not in it",
+    "seed": "each replication derives its seed from the study's seed; write "
+    "'seed' next to 'scenario', not in it",
 }
 """The scenario keys that a study file may not set, each with its error message."""
 

@@ -27,7 +27,7 @@ def is_early_study(folder: Path) -> bool:
         reason = error.strerror if isinstance(error, OSError) else "it is not JSON"
         raise StoreError(
             f"cannot read {file}, which tells the release of this study: {reason}; "
-            "restore it, or remove it to take the study for a new one"
+            "restore it, or remove it to treat the study as new"
         ) from None
     return isinstance(record, dict) and "identity" in record and "semantics" not in record
 

@@ -294,7 +294,9 @@ class FamilyBuilder:
             raise self.refuse((*path, "chance"), wanted)
         size = section.population
         if size is not None and section.by is not None:
-            raise self.refuse((*path, "population"), "is drawn one by one; remove it or 'by'")
+            raise self.refuse(
+                (*path, "population"), "draws single hospitals, not groups; remove it or 'by'"
+            )
         if size is not None and size < len(scenario.hospitals):
             problem = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
             raise self.refuse((*path, "population"), f"expected {problem}")
@@ -460,7 +462,7 @@ def _list_problems_of_faulty(task: CellTask, question: Question) -> Iterator[Pro
         if task.adversaries and getattr(task, key) is not None:
             yield ("faulty", key), "does not apply to 'adversaries'; name a 'fault' instead"
     if task.incentives is not None and task.fidelity != "protocol":
-        yield ("faulty", "incentives"), "needs the fidelity 'protocol'"
+        yield ("faulty", "incentives"), "needs 'fidelity: protocol'"
     is_split = (task.fault or {}).get("kind") == SPLIT
     if task.corruption is not None and (not is_split or task.by or task.chance):
         yield ("faulty", "corruption"), "needs 'fault: {kind: split}', without 'by' and 'chance'"

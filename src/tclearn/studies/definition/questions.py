@@ -57,7 +57,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
 
     _check_adversaries(section, fidelity)
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
-        needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
+        needs = "needs 'fidelity: protocol' and no 'adversaries'; use 'time_limit' instead"
         raise DataMismatchError(("question", "spare_timeouts"), needs)
 
     compares = not _reference_was_removed(section, file)
@@ -226,7 +226,9 @@ def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
                 raise DataMismatchError(("question", key), wanted)
         return
     if fidelity != "protocol":
-        raise DataMismatchError(path, "attack agreement alone: the fidelity 'protocol'")
+        raise DataMismatchError(
+            path, "attack only the consensus protocol, so they need 'fidelity: protocol'"
+        )
     if section.kind != "threshold" or section.of not in ATTACKED:
         instead = "for another question, remove them and give 'faulty.fault'"
         attackable = ", ".join(sorted(ATTACKED))

@@ -446,4 +446,4 @@ def _problems_in_replications(study: Study) -> Iterator[Problem]:
     if study.fidelity != "protocol":
         for key in ("verdicts", "calibration"):
             if getattr(study, key) is not None:
-                yield (key,), "requires the fidelity 'protocol'; hospitals validate models here"
+                yield (key,), "requires 'fidelity: protocol'; here, hospitals validate real models"

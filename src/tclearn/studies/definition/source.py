@@ -122,8 +122,8 @@ def draft_study(
     folder = document.folder
     spell_out_study(document, grammar())
     spell_early_axes(document)
-    settings = [_qualify_override(setting, document.tree.get("sweep")) for setting in overrides]
-    changes = list(read_overrides(settings, _EXAMPLE))
+    sweep = document.tree.get("sweep")
+    changes = list(read_overrides(overrides, _EXAMPLE, lambda text: _qualify_override(text, sweep)))
 
     # The study's own keys come first, because they name the base.
     override(document, filterfalse(_changes_scenario, changes), grammar(), _has_dots)

@@ -24,14 +24,17 @@ def list_unheeded(
     is_written = study.calibration is None and states_verdicts(study, axes)
     if lenient and is_written and not any(map(_judges_poison, lenient)):
         advice = "add a fault of the kind poison, or set verdicts.good"
-        yield ("verdicts", "poisoned"), f"has no effect, as no poisoned model is judged; {advice}"
+        yield (
+            ("verdicts", "poisoned"),
+            f"has no effect, as no poisoned model is validated; {advice}",
+        )
 
     tasks = [family.task for family in families]
     searched = [task.scenario for task in tasks if SEARCHES.intersection(task.adversaries)]
     if any(crashing_hospitals(scenario.faults) for scenario in searched):
         problem = (
             "the searches 'guided' and 'exploration' ignore the scenario's crashed and silent "
-            "hospitals, and may make them lie; the other adversaries heed those faults"
+            "hospitals, and may make them lie; the other adversaries respect those faults"
         )
         yield ("question", "adversaries"), problem
     if any(map(_omits_searches, families)):

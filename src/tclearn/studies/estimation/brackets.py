@@ -115,7 +115,7 @@ def threshold_result(
     bounds, note = _find_bracket(decisions, counts)
     undecided = [each for each in undecided if _matters(each, bounds)]
     if undecided:
-        note = f"not decided with {_join_numbers(undecided)} faulty within the replications"
+        note = f"not decided with {_join_numbers(undecided)} faulty; try more replications"
     if family.question.breaks_once:
         note = _describe_failures(family, probes, bounds)
     if untested := [each for each in undecided if probes[each].idle]:
@@ -183,8 +183,8 @@ def _explain_provisional(
     needed = runs_to_show(rate, question.confidence)
     advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
     return (
-        f"not shown to hold with {held} faulty: a rate of {rate * 100:.0f} % takes {needed} "
-        f"distinct runs, found {probe.distinct}; {advice}"
+        f"not shown to hold with {held} faulty: a success rate of {rate * 100:.0f} % needs {needed} "
+        f"distinct runs to show, but there were {probe.distinct}; {advice}"
     )
 
 
@@ -271,7 +271,7 @@ def _find_bracket(
         broken = min(each for each, outcome in decisions.items() if outcome == "broken")
         below = [each for each, outcome in decisions.items() if outcome == "held" and each < broken]
         bounds = ThresholdBracket(max(below, default=None), broken)
-        return bounds, "broken, and held again with more"
+        return bounds, "broke, but held again with more faults"
     if bounds.broken is None and bounds.held == max(counts):
         return bounds, f"never broken, with up to {max(counts)} faulty"
     if bounds.held is None and bounds.broken == min(counts):

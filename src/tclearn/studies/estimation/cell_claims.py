@@ -9,6 +9,9 @@ from ..definition.claims import Expectation
 from ..definition.expectations import CellCheck, Claim, Reading, format_bound
 from ..definition.selections import Selection
 from ..measures import FAILURES, find_measure
+from ..measures.notation import format_interval, format_value
+from ..presentation.captions import name_harm, name_measure, name_statistic
+from ..presentation.omissions import describe_omitted
 from ..results_schema import CellEstimate, CellResult, StudyFacts
 from ..statistics import Interval, quantile_interval
 from ..wording.captions import name_failure, name_measure, name_statistic
@@ -146,7 +149,7 @@ def _name_subject(of: str | None, results: StudyFacts) -> str:
     """Name the estimate of a measure that an expectation is about, such as "median latency"."""
     if of is not None and of in FAILURES:
         is_asked = (results.question.of, results.question.status) == (FAILURES[of], "violated")
-        failure = name_failure(FAILURES[of]) or f"violation of {FAILURES[of]}"
+        failure = name_harm(FAILURES[of], ())
         return name_statistic(results) if is_asked else f"share of runs with a {failure}"
     is_status = find_measure(of).kind == "status"
     is_as_asked = not is_status or results.question.status == "held"

@@ -103,5 +103,5 @@ def _describe_lost_runs(of: str | None, cells: Sequence[CellResult]) -> str:
         if omitted := describe_omitted(measured, name):
             return f"no value in {omitted}"
         if failed := sum(count_failed(cell, name) for cell in measured):
-            return f"{plural(failed, 'run')} that did not terminate"
+            return f"{plural(failed, 'run')} that halted"
     return ""

@@ -45,7 +45,7 @@ def join_findings(findings: Sequence[str]) -> str:
 
 def judge_cases(expects: str, cases: Sequence[tuple[Status, str]]) -> Judgement:
     """Judge a statement that must hold in all cases, from the status and the finding of each."""
-    verbs: dict[Status, str] = {"not met": "fails", "undecided": "open"}
+    verbs: dict[Status, str] = {"not met": "fails", "undecided": "undecided"}
     count = len(cases)
     for worst, verb in verbs.items():
         if findings := [finding for status, finding in cases if status == worst]:

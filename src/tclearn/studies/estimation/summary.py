@@ -176,7 +176,7 @@ def summarise_rows(
 def _describe_full_runs(counts: Counter[str]) -> list[str]:
     """Say for each setting how many replications needed more than the fidelity `learning`."""
     return [
-        f"{plural(count, 'replication')} took a full run instead of the fidelity 'learning', "
+        f"{plural(count, 'replication')} ran at 'full' instead of 'learning' fidelity, "
         f"because time may run out with this {setting}"
         for setting, count in sorted(counts.items())
     ]
@@ -205,7 +205,7 @@ def _note_random_poisoners(results: StudyFacts, plan: StudyPlan) -> Iterator[str
         needed = count_seeds_for_sizes(cell.question.confidence)
         if run_counts.get(cell.id, needed) < needed:
             yield (
-                f"Each seed draws the attackers' sizes anew, so a ranking by fewer than {needed} "
+                f"The attackers' sizes vary with the seed, so a ranking by fewer than {needed} "
                 f"seeds may miss their worst harm; write 'replications: {needed}'"
             )
             return
@@ -224,7 +224,7 @@ def _note_untrained(results: StudyFacts) -> Iterator[str]:
 
 
 def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:
-    mark = {"provisional": f"at most {plural(runs_max, 'run')} with each number so far"}
+    mark = {"provisional": f"at most {plural(runs_max, 'run')} per number of faults so far"}
     thresholds = [threshold.model_copy(update=mark) for threshold in facts.thresholds]
     return facts.model_copy(update={**mark, "thresholds": thresholds})
 

@@ -53,7 +53,7 @@ def judge_theory(
     if imprecise := [threshold for threshold in compared if threshold.has_untried_numbers]:
         findings = list(map(_describe, imprecise))
         share = f"{len(imprecise)} of {len(compared)}"
-        return Judgement(sentence, "undecided", f"open in {share}: {join_findings(findings)}")
+        return Judgement(sentence, "undecided", f"undecided in {share}: {join_findings(findings)}")
 
     # A number that theory predicts too does not rest on the few runs alone.
     provisional = sum(bool(threshold.provisional) for threshold in compared)

@@ -39,7 +39,7 @@ AGREEMENT: Final = {
         "latency",
         TIME,
         "lower",
-        detail="The latency is the mean time per slot until the last correct hospital decides.",
+        detail="The latency is the mean time until the last correct hospital decides a block.",
         missing="a correct hospital did not decide",
         missing_is_failure=True,
         protocol=lambda run: run.last_us,
@@ -48,8 +48,8 @@ AGREEMENT: Final = {
         "latency of the first decision",
         TIME,
         "lower",
-        detail="It is the mean time per slot until one correct hospital decides.",
-        missing="a slot was never decided",
+        detail="It is the mean time until the first correct hospital decides a block.",
+        missing="a block was never decided",
         missing_is_failure=True,
         protocol=lambda run: run.first_us,
     ),
@@ -57,13 +57,13 @@ AGREEMENT: Final = {
         "latency of two thirds of the hospitals",
         TIME,
         "lower",
-        detail="It is the mean time per slot until more than two thirds have decided.",
+        detail="It is the mean time until more than two thirds have decided a block.",
         missing="too few hospitals decided",
         missing_is_failure=True,
         protocol=lambda run: run.two_thirds_us,
     ),
     "messages": Measure(
-        "messages sent",
+        "number of messages sent",
         NUMBER,
         "lower",
         protocol=lambda run: run.outcome.message_count,
@@ -77,26 +77,29 @@ AGREEMENT: Final = {
         full=lambda run: sum(each.size_bytes for each in run.outcome.traffic.values()),
     ),
     "lost": Measure(
-        "messages lost at random",
+        "number of messages lost at random",
         NUMBER,
         "lower",
         protocol=lambda run: run.outcome.lost_count,
         full=lambda run: sum(each.lost_count for each in run.outcome.traffic.values()),
     ),
     "events": Measure(
-        "messages and timers handled", NUMBER, "lower", protocol=lambda run: run.outcome.event_count
+        "number of messages and timers handled",
+        NUMBER,
+        "lower",
+        protocol=lambda run: run.outcome.event_count,
     ),
     "end_us": Measure(
         "simulated duration of the run", TIME, "lower", protocol=lambda run: run.outcome.end_us
     ),
     "culprits": Measure(
-        "hospitals convicted of equivocation",
+        "number of hospitals convicted of equivocation",
         NUMBER,
         None,
         protocol=lambda run: len(run.outcome.culprits),
     ),
     "wrongly_convicted": Measure(
-        "honest hospitals convicted of equivocation",
+        "number of honest hospitals convicted of equivocation",
         NUMBER,
         "lower",
         protocol=lambda run: len(run.outcome.wrongly_convicted),
@@ -122,10 +125,10 @@ AGREEMENT: Final = {
 
 VIEWS: Final = {
     "views": Measure(
-        "views or ballots per decision",
+        "number of views or ballots per decision",
         NUMBER,
         "lower",
-        detail="It is 1 without a view change or a second ballot. SCP's nomination does not count.",
+        detail="A decision at the first attempt counts as 1. SCP's nomination is not counted.",
         missing="no honest hospital committed and decided some slot",
         missing_is_failure=True,
         protocol=lambda run: run.views,

@@ -31,14 +31,14 @@ _COUNTED: Final = "In the slot of a review or another record, only refused updat
 
 UPDATES: Final = {
     "honest_count": Measure(
-        "honest updates submitted",
+        "number of honest updates submitted",
         NUMBER,
         None,
         detail=_COUNTED,
         learning=lambda run: run.honest.submitted,
     ),
     "honest_rejected": Measure(
-        "honest updates in rejected candidates",
+        "number of honest updates in rejected candidates",
         NUMBER,
         "lower",
         learning=lambda run: run.honest.rejected,
@@ -47,7 +47,7 @@ UPDATES: Final = {
         "share of honest updates in rejected candidates",
         RATE,
         "lower",
-        detail="Updates that were refused or left out are in no candidate.",
+        detail="Updates that never entered a candidate model do not count.",
         missing="no honest update was submitted",
         learning=lambda run: run.honest.share(run.honest.rejected),
     ),
@@ -60,13 +60,13 @@ UPDATES: Final = {
         learning=lambda run: run.honest.share(run.honest.dropped),
     ),
     "honest_left_out": Measure(
-        "honest updates left out of every candidate",
+        "number of honest updates left out of every candidate",
         NUMBER,
         "lower",
         learning=lambda run: run.honest.left_out,
     ),
     "honest_over_bound": Measure(
-        "honest updates clipped to the norm bound",
+        "number of honest updates clipped to the norm bound",
         NUMBER,
         "lower",
         full=lambda run: run.honest.over_bound,
@@ -75,19 +75,19 @@ UPDATES: Final = {
         "share of honest updates above the norm bound",
         RATE,
         "lower",
-        detail="A filter by norm would lose them.",
+        detail="A norm filter would drop these updates.",
         missing="no honest update was submitted",
         full=lambda run: run.honest.share(run.honest.over_bound),
     ),
     "poisoned_count": Measure(
-        "poisoned updates submitted",
+        "number of poisoned updates submitted",
         NUMBER,
         None,
         detail=_COUNTED,
         learning=lambda run: run.poisoned.submitted,
     ),
     "poisoned_accepted": Measure(
-        "poisoned updates in accepted models",
+        "number of poisoned updates in accepted models",
         NUMBER,
         "lower",
         learning=lambda run: run.poisoned.accepted,
@@ -112,7 +112,7 @@ UPDATES: Final = {
         learning=_compute_poisoned_weight,
     ),
     "poisoned_over_bound": Measure(
-        "poisoned updates above the norm bound",
+        "number of poisoned updates above the norm bound",
         NUMBER,
         None,
         full=lambda run: run.poisoned.over_bound,
@@ -121,16 +121,16 @@ UPDATES: Final = {
         "share of poisoned updates above the norm bound",
         RATE,
         "higher",
-        detail="A filter by norm would catch them.",
+        detail="A norm filter would catch these updates.",
         missing="no update was poisoned",
         needs=(POISON,),
         full=lambda run: run.poisoned.share(run.poisoned.over_bound),
     ),
     "forged_updates": Measure(
-        "updates with a forged norm proof", NUMBER, None, full=lambda run: len(run.forged)
+        "number of updates with a forged norm proof", NUMBER, None, full=lambda run: len(run.forged)
     ),
     "forged_refused": Measure(
-        "updates refused for a forged norm proof",
+        "number of updates refused for a forged norm proof",
         NUMBER,
         None,
         full=lambda run: sum(bool(row.refused_by) for row in run.forged),
@@ -139,13 +139,13 @@ UPDATES: Final = {
         "largest norm of an honest update", NUMBER, None, learning=lambda run: run.honest.longest
     ),
     "accused": Measure(
-        "hospitals convicted by their own signatures",
+        "number of hospitals convicted by their own signatures",
         NUMBER,
         None,
         full=lambda run: len(run.outcome.accused),
     ),
     "quarantined_honest": Measure(
-        "honest hospitals that were quarantined",
+        "number of honest hospitals that were quarantined",
         NUMBER,
         "lower",
         learning=lambda run: len(run.outcome.quarantined_honest),
@@ -154,14 +154,14 @@ UPDATES: Final = {
 
 VOTES: Final = {
     "honest_models": Measure(
-        "honest models",
+        "number of honest models",
         NUMBER,
         None,
-        detail="They are the rounds with updates, none of which is poisoned.",
+        detail="It counts the rounds with updates, none of which is poisoned.",
         learning=lambda run: run.votes.honest,
     ),
     "lost_models": Measure(
-        "honest models lost",
+        "number of honest models lost",
         NUMBER,
         "lower",
         detail="They were rejected, split the vote, or never came to a vote.",
@@ -175,14 +175,14 @@ VOTES: Final = {
         learning=lambda run: _share(run.votes.lost, run.votes.honest),
     ),
     "poisoned_models": Measure(
-        "poisoned models",
+        "number of poisoned models",
         NUMBER,
         None,
-        detail="They are the rounds with a poisoned update.",
+        detail="It counts the rounds with a poisoned update.",
         learning=lambda run: run.votes.poisoned,
     ),
     "adopted_models": Measure(
-        "poisoned models adopted",
+        "number of poisoned models adopted",
         NUMBER,
         "lower",
         detail="A poisoned update counts unless a rule gives it a weight of 0.",
@@ -203,7 +203,7 @@ ROUNDS: Final = {
         "share of accepted models",
         RATE,
         None,
-        detail="Each round counts, also one without a candidate or a decision.",
+        detail="A round without a proposed model or a decision counts as not accepted.",
         missing="nobody was asked for a verdict",
         protocol=lambda run: run.accepted_share,
         learning=lambda run: _share(run.outcome.accepted_count, run.planned_rounds),

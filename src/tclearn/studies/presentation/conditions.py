@@ -62,7 +62,7 @@ def _state_uncounted_failures(results: StudyFacts) -> str:
         return ""
     return (
         f"The stored rates leave out {plural(count, 'failed run')}, which an earlier release did "
-        "not count; repeat the study."
+        "not count; rerun the study."
     )
 
 
@@ -83,9 +83,7 @@ def _state_unbounded_quantiles(results: StudyFacts) -> str:
             needed = max(needed, runs_to_show(common_share, (1 + question.confidence) / 2))
     if not needed:
         return ""
-    return (
-        f"Without an interval, which takes {needed} runs with a value, a quantile may be far off."
-    )
+    return f"The quantiles may be far off: a confidence interval needs {needed} runs with a value."
 
 
 def _state_unjudged(results: StudyFacts) -> str:
@@ -94,8 +92,8 @@ def _state_unjudged(results: StudyFacts) -> str:
         return ""
     runs = plural(sum(map(_count_unjudged, cells)), "run")
     properties = dict.fromkeys(cell.estimate.of for cell in cells)
-    failed = [find_measure(of).heading for of in properties if is_failure(of, "undecided")]
-    counted = f"a failure of {join_names(failed)}" if failed else "neither held nor violated"
+    has_failed = any(is_failure(of, "undecided") for of in properties)
+    counted = "a failure" if has_failed else "neither held nor violated"
     return f"In {runs}, no correct hospital was left to check; that counts as {counted}."
 
 
@@ -131,8 +129,8 @@ def _state_lasting_partition(results: StudyFacts) -> str:
     if not any(cell.partition == "lasting" for cell in results.cells):
         return ""
     return (
-        "The halts under a split come from its own partition, which never heals and leaves a side "
-        "without a quorum."
+        "The halts under the split fault come from its partition, which never heals and leaves "
+        "one side without a quorum."
     )
 
 
@@ -148,7 +146,7 @@ def _state_caught_attackers(results: StudyFacts) -> str:
     place = name_ties([cell.axes for cell in cells], points, results.unit)
     where = f" with {place}" if place else ""
     has_forgers = any(cell.measures.get("forged_refused", {}).get("max") for cell in cells)
-    fate = "convicted, or its forged proof was refused" if has_forgers else "convicted"
+    fate = "convicted, or its forged proof was rejected" if has_forgers else "convicted"
     return f"In {runs}{where}, an attacker was {fate}; one that stays unnoticed may do more harm."
 
 
@@ -187,10 +185,9 @@ def _state_level(results: StudyFacts) -> str:
     faulty = plural(probe["faulty"], f"faulty {threshold.unit}")
     place = name_ties([threshold.axes], [other.axes for other in results.thresholds])
     where = f" for {place}" if place else ""
-    invariant = find_measure(threshold.of).heading
     return (
-        f"An invariant counts as unbroken if it holds in more than {needed} of the runs "
-        f"(question.level); {invariant} failed in {runs} with {faulty}{where}."
+        f"Faults count as tolerated if more than {needed} of the runs succeed (question.level); "
+        f"{runs} failed with {faulty}{where}."
     )
 
 
@@ -200,7 +197,7 @@ def _state_margin(results: StudyFacts) -> str:
         return ""
     drops = " or ".join(f"{100 * margin:g}" for margin in margins)
     unit = "point" if drops == "1" else "points"
-    return f"A score breaks if its mean drops by more than {drops} {unit}."
+    return f"A drop counts if the mean falls by more than {drops} {unit}."
 
 
 def _state_own_faults(results: StudyFacts) -> str:
@@ -212,7 +209,7 @@ def _state_own_faults(results: StudyFacts) -> str:
         kinds = dict.fromkeys(kind for cell in results.cells for kind in cell.own_faults)
         clauses = [f"{join_names(list(kinds))}, depending on the cell"]
     return (
-        f"Besides the counted faulty {results.unit}s, the scenario has faults of its own: "
+        f"The numbers of faulty {results.unit}s do not include the scenario's own faults: "
         f"{'; '.join(clauses)}."
     )
 
@@ -245,7 +242,7 @@ def _state_assumed_verdicts(results: StudyFacts) -> str:
     cases = [(cell.setting, _name_assumption(cell)) for cell in judged]
     clauses = name_cases(cases, results.unit)
     if len(clauses) > 2:
-        clauses = ["judge models with the probabilities in 'verdicts'"]
+        clauses = ["accept models with the probabilities in 'verdicts'"]
     if not clauses:
         return ""
     return f"No model was trained: honest hospitals are assumed to {', and to '.join(clauses)}."
@@ -280,8 +277,8 @@ def _state_counted_verdicts(results: StudyFacts) -> str:
     place = name_ties(judged, [cell.axes for cell in costs], results.unit)
     subject = f"With {place}, times" if place else "Times"
     return (
-        f"{subject} and traffic include the candidate and the verdicts on it, which "
-        "'verdicts: {asked: false}' leaves out."
+        f"{subject} and traffic include the exchange of the model and of the verdicts on it; "
+        "'verdicts: {asked: false}' leaves that out."
     )
 
 

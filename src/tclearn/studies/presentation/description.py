@@ -10,14 +10,7 @@ from tclearn.formatting.parts import Table
 
 from ..measures import MEASURES
 from ..results_schema import StudyFacts
-from ..wording.captions import (
-    name_cases,
-    name_failure,
-    name_measure,
-    name_statistic,
-    split_by_statistic,
-)
-from ..wording.omissions import explain_omissions
+from .captions import name_cases, name_failure, name_statistic, name_threshold, split_by_statistic
 from .conditions import list_conditions
 
 
@@ -46,16 +39,19 @@ def describe(results: StudyFacts) -> Description:
 
 def describe_thresholds(results: StudyFacts, *, as_shares: bool = False) -> Description:
     """Describe the numbers of faulty hospitals that were tolerated, or their shares."""
+    failures = [name_threshold(results, threshold) for threshold in results.thresholds]
+    subject = failures[0] if len(set(failures)) == 1 else "failure"
+    # A label such as "fork" needs no explanation.
     cases = [
-        (threshold.axes, name_measure(results, threshold.of)) for threshold in results.thresholds
+        (threshold.axes, "" if failure in threshold.axes.values() else f"a {failure}")
+        for threshold, failure in zip(results.thresholds, failures, strict=True)
     ]
-    properties = name_cases(cases, results.unit)
-    subject = properties[0] if len(properties) == 1 else "the invariant"
-    reading = [f"The invariant is {'; '.join(properties)}."] if properties[1:] else []
+    clauses = name_cases(cases, results.unit) if subject == "failure" else []
+    reading = [f"The failure is {'; '.join(clauses)}."] if clauses else []
     if any(threshold.provisional for threshold in results.thresholds):
-        reading.append("More runs may still find a failure with fewer.")
+        reading.append("More runs may still find a failure with fewer faults.")
     amount = "share" if as_shares else "number"
-    name = f"greatest {amount} of faulty {results.unit}s with which {subject} holds"
+    name = f"greatest {amount} of faulty {results.unit}s without a {subject}"
     return Description(name, list_conditions(results), tuple(reading))
 
 

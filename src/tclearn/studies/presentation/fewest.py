@@ -10,9 +10,8 @@ from tclearn.formatting.parts import Part, Span, Table, Text, bold
 
 from ..definition.axes import FAULTY_AXIS, format_label
 from ..estimation.ranking import list_varying_axes
-from ..measures import find_measure
 from ..results_schema import CellResult, StudyFacts
-from ..wording.captions import head_axes, name_failure, name_label, name_status
+from .captions import head_axes, name_harm, name_label, name_status
 from .overview import COLUMN_GAP, fits_terminal, measure_columns, split_columns
 
 _SIZES_MAX: Final = 3
@@ -148,8 +147,8 @@ def _tabulate(results: StudyFacts) -> tuple[Table, list[str]]:
     for first in first_failures:
         cell = first.cell
         of = first.cell.estimate.of
-        failure = _name_column(cell, failure_axis)
-        if failure != _name_column(cell, None):
+        failure = _name_column(results, cell, failure_axis)
+        if failure != _name_column(results, cell, None):
             meanings[failure] = f"'{failure}' counts the runs {name_status(of, 'violated')}."
         labels = [format_label(cell.axes[axis]) for axis in row_axes]
         if has_size_labels:
@@ -175,12 +174,12 @@ def _tabulate(results: StudyFacts) -> tuple[Table, list[str]]:
     return table, [*[""] * len(row_headings), *(size for size, _ in columns)]
 
 
-def _name_column(cell: CellResult, failure_axis: str | None) -> str:
+def _name_column(results: StudyFacts, cell: CellResult, failure_axis: str | None) -> str:
     """Return the heading for a cell's failure: its label on the failure axis, or its usual name."""
     of = cell.estimate.of
     # `accept` and `reject` are failures of one invariant, so only the axis tells them apart.
     if failure_axis is None or (failure_axis, cell.axes[failure_axis]) == ("question.of", of):
-        return name_failure(of) or f"{find_measure(of).heading} violated"
+        return name_harm(of, [other for other in results.cells if other.estimate.of == of])
     return name_label(failure_axis, format_label(cell.axes[failure_axis]))
 
 

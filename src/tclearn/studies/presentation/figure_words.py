@@ -7,14 +7,15 @@ from tclearn.formatting.humanize import plural
 
 from ..definition.axes import format_label
 from ..estimation.ranking import list_varying_axes
-from ..measures import Quantity, find_measure
+from ..measures import Quantity
+from ..measures.notation import format_estimate, format_level, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
 from ..wording.captions import (
     Point,
     define_measure,
     describe_coverage,
     name_confidence,
-    name_failure,
+    name_harm,
     name_label,
     name_point,
 )
@@ -59,19 +60,6 @@ def name_panel(results: StudyFacts, point: Point) -> str:
     )
 
 
-def counts_outvoting(results: StudyFacts, of: str) -> bool:
-    """Whether each failure of a property is a wrong decision; `judgement` also fails by a halt."""
-    cells = (cell for cell in results.cells if cell.estimate.of == of)
-    has_halts = any(cell.measures.get(of, {}).get("undecided") for cell in cells)
-    return of == "judgement" and not has_halts
-
-
-def _name_violation(results: StudyFacts, of: str) -> str:
-    if counts_outvoting(results, of):
-        return "honest hospitals outvoted"
-    return name_failure(of) or f"{find_measure(of).heading} violated"
-
-
 def name_outcome(results: StudyFacts, cell: CellResult, named_axes: Collection[str | None]) -> str:
     """The heading above a cell's row in a grid: its failure, and its values on the other axes."""
     varying = list_varying_axes(results)
@@ -85,7 +73,8 @@ def name_outcome(results: StudyFacts, cell: CellResult, named_axes: Collection[s
         alike = (other for other in results.cells if other.estimate.of == cell.estimate.of)
         if all(other.axes[axis] == cell.axes[axis] for other in alike):
             point.pop(axis, None)
-    failure = _name_violation(results, cell.estimate.of)
+    of = cell.estimate.of
+    failure = name_harm(of, [other for other in results.cells if other.estimate.of == of])
     return f"{failure}, with {name_point(point, among=results.axis_names)}" if point else failure
 
 

@@ -1,13 +1,12 @@
 """The finding of a study in a few sentences: its best method, or the extremes of its results."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from math import inf
 from typing import TypeAlias
 
 from tclearn.formatting.humanize import (
     abbreviate_names,
     join_names,
-    percent_of_one,
     plural,
 )
 
@@ -20,66 +19,55 @@ from ..wording.captions import (
     NAMED_MAX,
     capitalise,
     find_quantity,
-    name_failure,
     name_method,
     name_point,
     name_statistic,
+    name_threshold,
     name_ties,
     split_by_statistic,
 )
 from ..wording.notation import format_estimate, format_interval, format_value
 from ..wording.omissions import compute_failed_share
 from .description import describe
-from .fewest import FirstFailure, has_failure_curves, list_first_failures
+from .fewest import has_failure_curves
+from .omissions import compute_failed_share
+from .threshold_sentence import state_needs
 
 KeyResult: TypeAlias = tuple[str, str, str]
 """A label, a value and a note."""
 
 
 def describe_finding(
-    results: StudyFacts,
-    *,
-    is_short: bool = False,
-    omits_numbers: bool = False,
-    stated: Collection[str] = (),
+    results: StudyFacts, *, omits_numbers: bool = False, stated: Collection[str] = ()
 ) -> str:
     """Summarise a study's conclusion, followed by its caveats; empty if it has no result yet.
 
     Args:
-        is_short: Whether the thresholds of several properties share one sentence.
         omits_numbers: Whether to leave out the sentences that only repeat `list_key_results`.
         stated: The caveats that are already shown elsewhere, and are not repeated.
     """
+    conditions = (each for each in describe(results).conditions if each not in stated)
+    return " ".join(filter(None, (state_answer(results, omits_numbers=omits_numbers), *conditions)))
+
+
+def state_answer(results: StudyFacts, *, omits_numbers: bool = False) -> str:
+    """Answer the study's question, without the caveats."""
     if results.thresholds:
-        sentences = [_describe_thresholds(results, is_short=is_short, omits_numbers=omits_numbers)]
-    elif has_failure_curves(results):
-        # A range over many curves says less than their figure, which then comes first.
-        is_left_to_figure = omits_numbers and len(results.families) > 1
-        sentences = [] if is_left_to_figure else [_describe_first_failures(results)]
-    elif rankings := list_rankings(results):
-        sentences = [_describe_rankings(results, rankings)]
-        if len(rankings) == 1 and not omits_numbers:
-            sentences.append(_describe_leaders(rankings[0].results, rankings[0].methods[:2]))
-    else:
-        has_tiles = omits_numbers and not results.varies_attackers
-        parts = split_by_statistic(results)
-        sentences = [_describe_estimates(part, omits_numbers=has_tiles) for part in parts]
-    sentences += [
-        condition for condition in describe(results).conditions if condition not in stated
-    ]
+        return _describe_thresholds(results, omits_numbers=omits_numbers)
+    if has_failure_curves(results):
+        return "" if omits_numbers else f"{state_needs(results)}."
+    if rankings := list_rankings(results):
+        return _describe_rankings(results, rankings)
+    has_tiles = omits_numbers and not results.varies_attackers
+    parts = split_by_statistic(results)
+    sentences = (_describe_estimates(part, omits_numbers=has_tiles) for part in parts)
     return " ".join(filter(None, sentences))
 
 
 def is_table_enough(results: StudyFacts) -> bool:
-    """Whether a finding would only repeat the table of the estimates, or would say less than it."""
-    if results.thresholds:
-        return False
-    if rankings := list_rankings(results):
-        return all(map(_hides_differences, rankings))
-    cells = [cell for cell in results.cells if cell.estimate.value is not None]
-    if len(cells) < len(results.cells) or any(map(compute_failed_share, cells)):
-        return False  # the finding says which estimates can be trusted
-    return 1 < len(cells) <= NAMED_MAX
+    """Whether a ranking of the methods would say less than the table of their estimates."""
+    rankings = list_rankings(results)
+    return bool(rankings) and all(map(_hides_differences, rankings))
 
 
 def _hides_differences(ranking: Ranking) -> bool:
@@ -105,10 +93,11 @@ def _are_apart(cell: CellResult, other: CellResult) -> bool:
 def list_key_results(results: StudyFacts) -> Iterator[KeyResult]:
     """Yield the results on which the finding of a study rests."""
     if results.thresholds:
-        located = list(filter(_is_located, results.thresholds))
-        for of in dict.fromkeys(threshold.of for threshold in located):
-            cases = [threshold for threshold in located if threshold.of == of]
-            yield _label_threshold(min(cases, key=_breaking_share), len(cases))
+        by_failure: dict[str, list[ThresholdResult]] = {}
+        for threshold in filter(_is_located, results.thresholds):
+            by_failure.setdefault(name_threshold(results, threshold), []).append(threshold)
+        for failure, cases in by_failure.items():
+            yield _label_threshold(failure, min(cases, key=_breaking_share), len(cases))
     elif rankings := list_rankings(results):
         # With several conditions, there is room only for the best method under each.
         method_count = NAMED_MAX if len(rankings) == 1 else 1
@@ -129,12 +118,15 @@ def _label_method(ranking: Ranking, method: Method) -> KeyResult:
     return _label_ties(results, [method.worst], _name_method(method), note)
 
 
-def _label_threshold(worst: ThresholdResult, case_count: int) -> KeyResult:
-    verb, count = ("held", worst.held) if worst.broken is None else ("broke", worst.broken)
+def _label_threshold(failure: str, worst: ThresholdResult, case_count: int) -> KeyResult:
+    label, count = f"A {failure} takes", worst.broken
+    if count is None:
+        label, count = f"No {failure} with", worst.held
+    elif worst.has_untried_numbers:
+        label += " at most"
     size = f" of {worst.hospitals}" if worst.hospitals else ""
     cases = f", in the worst of {case_count} decided cases" if case_count > 1 else ""
-    label = f"{capitalise(find_measure(worst.of).heading)} {verb} with"
-    return label, f"{count}{size}", f"faulty {worst.unit}s{_hint_at_fewer(worst)}{cases}"
+    return label, f"{count}{size}", f"faulty {worst.unit}s{cases}"
 
 
 def _label_extremes(results: StudyFacts) -> Iterator[KeyResult]:
@@ -201,32 +193,37 @@ def _name_best(ranking: Ranking) -> str:
         methods = sorted(methods, key=lambda method: min(cell.id for cell in method.cells))
     winners = {method.worst.id: find_winner(method, ranking) for method in methods}
     beaten = [method for method in methods if winners[method.worst.id]]
-    ending = _state_generalisation(ranking, beaten)
-    did_best = "did best under its worst attack" if find_attack_axes(results) else "did best"
+    scope = _state_generalisation(ranking, beaten)
+    has_attacks = bool(find_attack_axes(results))
+    did_best = "did best under its worst attack" if has_attacks else "did best"
     if len(beaten) == len(methods) - 1:
-        return f"Of {len(methods)} methods, {_name_method(best)} {did_best}{ending}"
+        return f"Of {len(methods)} methods, {_name_method(best)} {did_best}{scope}."
 
     tied = [each for each in methods if each not in beaten]
-    doubt = f"The runs cannot tell which of {_list_methods(tied)} {did_best}."
-    if are_identical(results, *(method.cells for method in tied)):
-        doubt = f"With every seed, {_list_methods(tied)} gave identical scores."
     defeats = []
     for winner in tied:
         if losers := [method for method in beaten if winners[method.worst.id] is winner]:
             equals = [method for method in tied if method.estimates == winner.estimates]
             verb = "beat" if equals[1:] else "beats"
-            defeats.append(f"that {_list_methods(equals)} {verb} {_list_methods(losers)}")
-    return f"{doubt} They do show {', and '.join(defeats)}{ending}" if defeats else doubt
+            defeats.append(f"{_list_methods(equals)} {verb} {_list_methods(losers)}")
+    doubt = f"the runs cannot tell which of {_list_methods(tied)} "
+    doubt += "did best" if defeats else did_best
+    if are_identical(results, *(method.cells for method in tied)):
+        doubt = f"with every seed, {_list_methods(tied)} gave identical scores"
+    if not defeats:
+        return f"{capitalise(doubt)}."
+    opening = "Under the worst attack on each" if has_attacks else f"Of {len(methods)} methods"
+    return f"{opening}, {', and '.join(defeats)}{scope}; {doubt}."
 
 
 def _state_generalisation(ranking: Ranking, beaten: Sequence[Method]) -> str:
-    """Finish the sentence on beaten methods, saying whether it generalises to other patients."""
+    """Return the words that say whether the defeats also hold for other patients."""
     results = ranking.results
     cell = ranking.methods[0].worst
     measure = find_measure(cell.estimate.of)
     patients = cell.sets.get(measure.measured_on or "")
     if results.beaten_by is None or patients is None or patients["origin"] == "generated":
-        return "."
+        return ""
     others = "other patients"
     beaten_in_general = [
         method for method in beaten if method.worst.id in (results.outranked or ())
@@ -234,13 +231,13 @@ def _state_generalisation(ranking: Ranking, beaten: Sequence[Method]) -> str:
     if patients["origin"] == "given":
         others = "other test patients"
         if not measure.has_jackknife:
-            return " on these patients. The intervals cover no others."
+            return " on these patients (the intervals cover no others)"
     if not beaten_in_general:
-        return f" on these patients. That is not shown for {others}."
+        return f" on these patients (the evidence is too weak for {others})"
     if len(beaten_in_general) < len(beaten):
         losers = _list_methods(beaten_in_general)
-        return f" on these patients. For {others}, only the defeat of {losers} is shown."
-    return f" on these patients. That carries over to {others}."
+        return f" on these patients (only the lead over {losers} carries over to {others})"
+    return f" on these patients (the lead carries over to {others})"
 
 
 def _name_method(method: Method) -> str:
@@ -257,16 +254,6 @@ def _name_worst_attack(results: StudyFacts, method: Method) -> str:
     if len(worst) == len(method.cells) > 1:
         return "every attack"
     return _name_cells(worst, method.cells)
-
-
-def _describe_leaders(results: StudyFacts, leaders: Sequence[Method]) -> str:
-    scores = []
-    for method in leaders:
-        worst = _find_ties(results, method.worst, method.cells)
-        attack = _name_worst_attack(results, method)
-        score = f"{_format_ties(results, worst)} for {_name_method(method)}"
-        scores.append(f"{score} with {attack}" if attack else score)
-    return f"The {name_statistic(results)} is {', and '.join(scores)}."
 
 
 def _find_ties(
@@ -289,142 +276,34 @@ def _name_cells(tied: Sequence[CellResult], cells: Sequence[CellResult]) -> str:
     return name_ties([each.axes for each in tied], [cell.axes for cell in cells], tied[0].unit)
 
 
-def _describe_thresholds(results: StudyFacts, *, is_short: bool, omits_numbers: bool) -> str:
-    by_property: dict[str, list[ThresholdResult]] = {}
-    for threshold in results.thresholds:
-        by_property.setdefault(find_measure(threshold.of).heading, []).append(threshold)
-    compared = [each for each in results.thresholds if each.agrees is not None]
-    theory = _describe_theory(compared)
-    have_shares = all(_is_located(each) and each.hospitals for each in results.thresholds)
-    if is_short and len(by_property) > 1 and have_shares:
-        worst = _describe_worst_shares(by_property, results.unit)
-        return f"{worst}; {theory}." if compared else f"{worst}."
-    sentences = [
-        f"{name} {_describe_property(cases)}"
-        for name, cases in by_property.items()
-        if not (omits_numbers and len(cases) == 1 and _is_located(cases[0]))
-    ]
-    if not is_short and any(each.provisional for each in results.thresholds):
-        sentences.append("more runs may still find a failure with fewer faults")
-    if compared:
-        sentences.append(theory)
-    return " ".join(f"{capitalise(sentence)}." for sentence in sentences)
+def _describe_thresholds(results: StudyFacts, *, omits_numbers: bool) -> str:
+    theory = _describe_theory(results.thresholds)
+    if omits_numbers and all(map(_is_located, results.thresholds)):
+        return f"{capitalise(theory)}." if theory else ""
+    return f"{state_needs(results)}; {theory}." if theory else f"{state_needs(results)}."
 
 
-def _describe_theory(compared: Sequence[ThresholdResult]) -> str:
+def _describe_theory(thresholds: Sequence[ThresholdResult]) -> str:
+    compared = [threshold for threshold in thresholds if threshold.agrees is not None]
     agreeing = [threshold for threshold in compared if threshold.agrees]
-    words = f"theory agrees with {len(agreeing)} of {plural(len(compared), 'threshold')}"
+    if not compared:
+        return ""
+    words = f"theory agrees in {len(agreeing)} of {plural(len(compared), 'case')}"
+    if len(compared) == len(thresholds) and len(agreeing) in (0, len(compared)):
+        words = f"theory predicts {'the same' if agreeing else 'otherwise'}"
     is_open = any(threshold.has_untried_numbers for threshold in agreeing)
     return f"{words}, but some numbers of faults were not tried" if is_open else words
 
 
-def _describe_worst_shares(by_property: Mapping[str, Sequence[ThresholdResult]], unit: str) -> str:
-    shares = {name: min(map(_breaking_share, each)) for name, each in by_property.items()}
-    broken = [f"{percent_of_one(s, 0)} for {name}" for name, s in shares.items() if s < inf]
-    if not broken:
-        return f"No invariant broke with the numbers of faulty {unit}s that were tried"
-    words = f"The smallest share of faulty {unit}s that caused a failure is {join_names(broken)}"
-    unbroken = [name for name, share in shares.items() if share == inf]
-    return f"{words}; {join_names(unbroken)} did not break" if unbroken else words
-
-
 def _is_located(threshold: ThresholdResult) -> bool:
-    return threshold.decided and not _is_untried(threshold)
-
-
-def _is_untried(threshold: ThresholdResult) -> bool:
-    """Whether no run had a faulty hospital, as when another attack has ended the search."""
-    return threshold.decided and threshold.broken is None and not threshold.held
-
-
-def _describe_property(thresholds: Sequence[ThresholdResult]) -> str:
-    """The lowest and the highest threshold of one property, by their shares of the hospitals."""
-    located = list(filter(_is_located, thresholds))
-    cases = {1: "", 2: ", in both cases"}.get(len(thresholds), f", in all {len(thresholds)} cases")
-    untried = sum(map(_is_untried, thresholds))
-    if untried == len(thresholds):
-        return f"was not tried with any faulty {thresholds[0].unit}"
-    if not located:
-        return f"has an undecided threshold{cases}"
-    shares = sorted(set(map(_breaking_share, located)))
-    worst, best = ([e for e in located if _breaking_share(e) == shares[at]] for at in (0, -1))
-    if len(worst) == len(thresholds):
-        return _describe_equal_breaks(worst) + cases
-    words = _place_breaks(worst, thresholds)
-    if len(shares) > 1:
-        words = f"at worst {words}, and at best {_place_breaks(best, thresholds)}"
-    if undecided := len(thresholds) - len(located) - untried:
-        words += f"; it is undecided in {plural(undecided, 'case')}"
-    return f"{words}; it was not tried in {plural(untried, 'case')}" if untried else words
-
-
-def _place_breaks(tied: Sequence[ThresholdResult], thresholds: Sequence[ThresholdResult]) -> str:
-    """Describe some equal thresholds, and say where they are among all."""
-    if len(set(map(_describe_break, tied))) == 1:  # those words name the size already
-        thresholds = [
-            threshold for threshold in thresholds if threshold.hospitals == tied[0].hospitals
-        ]
-    place = name_ties([each.axes for each in tied], [threshold.axes for threshold in thresholds])
-    words = _describe_equal_breaks(tied)
-    return f"{words} for {place}" if place else words
-
-
-def _describe_equal_breaks(tied: Sequence[ThresholdResult]) -> str:
-    if len(set(map(_describe_break, tied))) == 1:
-        return _describe_break(tied[0])
-    if tied[0].broken is None:
-        return "did not break with the numbers that were tried"
-    return (
-        f"breaks with {percent_of_one(_breaking_share(tied[0]), 0)} of the {tied[0].unit}s faulty"
-    )
-
-
-def _describe_break(threshold: ThresholdResult) -> str:
-    faulty = f"faulty {threshold.unit}"
-    size = f" of {threshold.hospitals}" if threshold.hospitals else ""
-    if threshold.broken is None:
-        return f"did not break with up to {plural(threshold.held or 0, faulty)}{size}"
-    if threshold.hospitals:
-        size += f" ({percent_of_one(threshold.broken / threshold.hospitals, 0)})"
-    return f"breaks with {plural(threshold.broken, faulty)}{size}{_hint_at_fewer(threshold)}"
-
-
-def _hint_at_fewer(threshold: ThresholdResult) -> str:
-    has_gap = threshold.broken is not None and threshold.has_untried_numbers
-    return ", and perhaps with fewer" if has_gap else ""
+    """Whether a threshold is decided, and any run had a faulty hospital or failed."""
+    return threshold.decided and (threshold.broken is not None or bool(threshold.held))
 
 
 def _breaking_share(threshold: ThresholdResult) -> float:
     if threshold.broken is None:
         return inf
     return threshold.broken / (threshold.hospitals or 1)
-
-
-def _describe_first_failures(results: StudyFacts) -> str:
-    """Say for each property with how few faulty hospitals a run failed."""
-    by_property: dict[str, list[FirstFailure]] = {}
-    for first in list_first_failures(results):
-        by_property.setdefault(first.cell.estimate.of, []).append(first)
-
-    sentences = []
-    for of, firsts in by_property.items():
-        failure = name_failure(of) or f"violation of {find_measure(of).heading}"
-        cells = [first.cell for first in firsts if first.has_failed]
-        if not cells:
-            sentences.append(f"No run had a {failure}.")
-            continue
-
-        counts = sorted({cell.faulty_count for cell in cells})
-        faulty = plural(counts[-1], f"faulty {results.unit}")
-        if counts[1:]:
-            faulty = f"{counts[0]} to {faulty}"
-        size, *others = {cell.hospitals for cell in cells}
-        if size and not others and results.unit == "hospital":
-            faulty += f" of {size}"
-        if unfailed_count := len(firsts) - len(cells):
-            faulty += f"; {plural(unfailed_count, 'setting')} had none"
-        sentences.append(f"The first {failure} came with {faulty}.")
-    return " ".join(sentences)
 
 
 def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
@@ -445,6 +324,10 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
 
     if len(lowest) == len(cells):
         where = f" in {plural(len(cells), 'cell')}" if len(asked) > 1 else ""
+        theory = cells[0].estimate.theory
+        if len(asked) == 1 and theory is not None:
+            quantity = find_quantity(results.question, cells[0].estimate.of)
+            where = f"; theory predicts {format_value(theory, quantity)}"
         return f"{subject} is {low}{where}.{rest}"
     if reliable:
         return (
@@ -455,10 +338,10 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
     # The order may be noise, unless paired runs tell more than these two intervals.
     if has_intervals and not (results.question.against or _are_apart(cells[0], cells[-1])):
         return f"{subject} ranges from {low} to {high}; these intervals overlap.{rest}"
-    opening = "Among finite estimates, it" if _has_infinite_estimate(results) else "It"
+    finite = "among finite estimates, " if _has_infinite_estimate(results) else ""
     return (
-        f"{subject} is lowest with {_name_cells(lowest, asked)}: {low}. "
-        f"{opening} is highest with {_name_cells(highest, asked)}: {high}.{rest}"
+        f"{subject} is lowest with {_name_cells(lowest, asked)}: {low}; "
+        f"{finite}it is highest with {_name_cells(highest, asked)}: {high}.{rest}"
     )
 
 

@@ -1,87 +1,21 @@
 """Text and tables that only a study's HTML report shows: its verdict, summary and long tables."""
 
-from collections.abc import Iterator, Sequence
-from itertools import takewhile
-from typing import Literal, NamedTuple
+from collections.abc import Iterator
+from typing import Literal
 
-from tclearn.formatting.humanize import join_names, or_dash, percent_of_one, plural
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural
 from tclearn.formatting.parts import Span, Table
 
 from ..results_schema import ExpectationResult, StudyFacts
-from ..wording.captions import name_confidence, name_failure, name_fidelity, name_measure
-from .fewest import has_failure_curves
-from .figure_words import counts_outvoting
+from .captions import name_confidence, name_fidelity
 from .tables import THRESHOLD_LEGEND, threshold_table
-
-
-class _Bracket(NamedTuple):
-    """The numbers of faulty hospitals between which a property begins to fail, in one setting."""
-
-    of: str
-    hospitals: int | None
-    held: int | None
-    broken: int | None
+from .threshold_sentence import state_needs
 
 
 def state_thresholds(results: StudyFacts) -> str:
-    """Say how many faulty hospitals each failure needed in the largest coalition; may be empty."""
-    brackets = list(_list_brackets(results))
-    if not brackets:
-        return ""
-    size = max(bracket.hospitals or 0 for bracket in brackets)
-    by_property: dict[str, list[_Bracket]] = {}
-    for bracket in brackets:
-        if (bracket.hospitals or 0) == size:
-            by_property.setdefault(bracket.of, []).append(bracket)
-
-    needs: list[str] = []
-    unbroken: list[str] = []
-    for of, property_brackets in by_property.items():
-        harm = _name_harm(results, of)
-        if any(bracket.broken is not None for bracket in property_brackets):
-            needs.append(f"{_write_range(property_brackets)} to {harm}")
-        else:
-            unbroken.append(
-                f"{min(bracket.held or 0 for bracket in property_brackets)} did not {harm}"
-            )
-    varies = any(
-        len({bracket.broken for bracket in property_brackets} - {None}) > 1
-        for property_brackets in by_property.values()
-    )
-    condition = ", depending on the setting" if varies else ""
-    clauses = [f"it took {join_names(needs)}{condition}", *unbroken] if needs else unbroken
-    among = f" in a coalition of {size}" if size else ""
-    return f"Faulty {results.unit}s{among}: {'; '.join(clauses)}"
-
-
-def _name_harm(results: StudyFacts, of: str) -> str:
-    if counts_outvoting(results, of):
-        return "outvote the honest hospitals"
-    failure = name_failure(of)
-    return f"{failure} the ledger" if failure else f"break {name_measure(results, of)}"
-
-
-def _list_brackets(results: StudyFacts) -> Iterator[_Bracket]:
-    if has_failure_curves(results):
-        for cells in results.families:
-            of = cells[0].estimate.of
-            held = list(takewhile(lambda cell: not cell.count_failures(cell.estimate.of), cells))
-            broken = cells[len(held)].faulty_count if len(held) < len(cells) else None
-            yield _Bracket(of, cells[0].hospitals, held[-1].faulty_count if held else None, broken)
-    elif all(threshold.decided and not threshold.provisional for threshold in results.thresholds):
-        for threshold in results.thresholds:
-            yield _Bracket(threshold.of, threshold.hospitals, threshold.held, threshold.broken)
-
-
-def _write_range(brackets: Sequence[_Bracket]) -> str:
-    """The numbers with which the settings first failed; at least one setting has."""
-    pairs = [(bracket.held, bracket.broken) for bracket in brackets if bracket.broken is not None]
-    counts = sorted({broken for _, broken in pairs})
-    words = f"{counts[0]}\N{EN DASH}{counts[-1]}" if counts[1:] else str(counts[0])
-    has_untried = any(broken > (0 if held is None else held + 1) for held, broken in pairs)
-    if has_untried:
-        words = f"at most {words}"
-    return words if len(pairs) == len(brackets) else f"{words} (in the settings that failed)"
+    """Say how many faulty hospitals each failure takes; empty unless all thresholds are final."""
+    are_final = all(each.decided and not each.provisional for each in results.thresholds)
+    return state_needs(results) if are_final else ""
 
 
 def word_verdict(results: StudyFacts) -> tuple[Literal["good", "bad", "unsure", "none"], str, str]:
@@ -90,7 +24,7 @@ def word_verdict(results: StudyFacts) -> tuple[Literal["good", "bad", "unsure", 
     skipped = len(results.expectations) - len(expected)
     met = sum(each.met for each in expected)
     if skipped and not expected:
-        return "unsure", "Not checked", "The study lacks the cells of its expectations."
+        return "unsure", "Not checked", "The expectations refer to cells that this study lacks."
     if not expected:
         return "none", "No expectations", "The study only reports its results."
     if results.as_expected:

@@ -14,7 +14,7 @@ from tclearn.formatting.humanize import join_names
 from tclearn.formatting.parts import Span, Table, Text
 
 from ..definition.axes import format_label, shorten_axis
-from ..wording.captions import Point
+from .captions import Point, name_label
 from .overview import fits_terminal
 
 ROWS_MAX: Final = 12
@@ -53,10 +53,10 @@ def pivot(entries: Sequence[Entry], heading: str, mergeable: Sequence[str] = ())
         table = _choose_layout(entries, axes, heading)
     sentences = (
         table.about,
-        f"All values of {_list_axes(irrelevant_axes, entries)} give these entries."
+        f"The entries are the same for all values of {_list_axes(irrelevant_axes, entries)}."
         if irrelevant_axes
         else "",
-        f"Ranges are over {_list_axes(merged, entries)}." if merged else "",
+        f"A range covers all values of {_list_axes(merged, entries)}." if merged else "",
     )
     return replace(table, about=" ".join(filter(None, sentences)))
 
@@ -100,9 +100,15 @@ def _tabulate(
     for labels, row in _group(entries, row_axes).items():
         texts = {key: _write_range(group) for key, group in _group(row, across).items()}
         rows.append([*labels, *(Span(texts.get(key, ""), number=True) for key in columns)])
-    headings = [key[0] if key else heading for key in columns]
-    about = f"Columns: {_head(across[0], entries)}." if across else ""
-    return Table([*(_head(name, entries) for name in row_axes), *headings], rows, about=about)
+    row_headings = [_head(name, entries) for name in row_axes]
+    if not across:
+        return Table([*row_headings, heading], rows)
+    axis = _head(across[0], entries)
+    table = Table([*row_headings, *(name_label(axis, label) for (label,) in columns)], rows)
+    if fits_terminal(table):
+        return table
+    about = f"Each column is a value of '{axis}'."
+    return Table([*row_headings, *(label for (label,) in columns)], rows, about=about)
 
 
 def _write_range(entries: Sequence[Entry]) -> str:

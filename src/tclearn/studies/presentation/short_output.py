@@ -1,4 +1,4 @@
-"""A study on one screen: its finding, one table, what went wrong, and what was not checked."""
+"""A study on one screen: one table, its finding, what went wrong, and what was not checked."""
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -11,12 +11,19 @@ from tclearn.formatting.shell import command_line
 
 from ..measures import SAFETY, SCORE
 from ..results_schema import StudyFacts
-from ..wording.captions import name_baselines, name_fidelity, name_point
-from ..wording.notation import format_interval, format_value
-from ..wording.omissions import describe_failures
+from .captions import (
+    has_guide,
+    name_baselines,
+    name_confidence,
+    name_fidelity,
+    name_harm,
+    name_point,
+    name_threshold,
+)
 from .description import describe
 from .fewest import fewest_table, has_failure_curves, show_fewest
-from .headline import describe_finding, is_table_enough
+from .headline import is_table_enough, state_answer
+from .omissions import describe_failures
 from .overview import difference_table, fits_terminal, has_overview, split_columns
 from .pivot import ROWS_MAX
 from .short_table import choose_table, fit_estimates
@@ -55,35 +62,42 @@ def short_parts(results: StudyFacts, directory: Path, told: Collection[str] = ()
 
 
 def show_answer(results: StudyFacts) -> Iterator[Part]:
-    """Yield the finding and its table, and the paired differences if there is room."""
+    """Yield the table, the answer in a sentence, and the conditions that it depends on."""
     if has_failure_curves(results):
         yield from _show_failures(results)
+    elif len(results.cells) == 1 and not results.thresholds:
+        # The sentence has the only estimate, so it needs just the caption of its table.
+        about = choose_table(results).about
+        if not has_overview(results) and results.cells[0].estimate.low is not None:
+            about = f"Brackets hold the {name_confidence(results)} confidence interval. {about}"
+        yield from (*wrap_prose(state_answer(results)), *map(dim, wrap_prose(about)))
+    elif results.thresholds or results.cells:
+        yield from _show_tables(results)
+        yield from () if is_table_enough(results) else wrap_prose(state_answer(results))
+    yield from wrap_prose(" ".join(describe(results).conditions))
+
+
+def _show_tables(results: StudyFacts) -> Iterator[Part]:
+    """Yield the table unless it has a single entry, and the paired differences if there is room."""
+    table = choose_table(results)
+    if len(table.rows) == len(table.columns) == 1 and results.thresholds:
         return
-    leads_with_table = is_table_enough(results)
-    if not leads_with_table and (finding := describe_finding(results, is_short=True)):
-        yield from (*wrap_prose(finding), "")
-    if results.thresholds or results.cells:
-        table = choose_table(results)
-        first, *further = split_columns(table) if has_overview(results) else [table]
-        yield from (*show_caption(table), first)
-        for block in further:
-            yield from ("", block)
-        gaps = difference_table(results) if has_overview(results) else None
-        if gaps and len(gaps.rows) <= ROWS_MAX // 3 and fits_terminal(gaps):
-            yield from ("", *show_caption(replace(gaps, about="")), gaps)
-    if leads_with_table:
-        yield from wrap_prose(" ".join(describe(results).conditions))
+    yield from show_caption(table)
+    for block in split_columns(table) if has_overview(results) else [table]:
+        yield from (block, "")
+    gaps = difference_table(results) if has_overview(results) else None
+    if gaps and len(gaps.rows) <= ROWS_MAX // 3 and fits_terminal(gaps):
+        yield from (*show_caption(replace(gaps, about="")), gaps, "")
 
 
 def _show_failures(results: StudyFacts) -> Iterator[Part]:
-    """Yield the fewest attackers with their conditions, and the rates if there is room."""
+    """Yield the fewest attackers of several curves, the rates if they fit, and the answer."""
     fewest = fewest_table(results)
-    yield from show_caption(replace(fewest, about=""))
-    yield from show_fewest(results, ROWS_MAX)
-    for sentence in (fewest.about, *describe(results).conditions):
-        yield from wrap_prose(sentence)
+    if len(results.families) > 1:
+        yield from (*show_caption(fewest), *show_fewest(results, ROWS_MAX), "")
     if rates := fit_estimates(results, ROWS_MAX + 1 - len(fewest.rows)):
-        yield from ("", *show_caption(rates), rates)
+        yield from (*show_caption(rates), rates, "")
+    yield from wrap_prose(state_answer(results))
 
 
 def _show_baselines(results: StudyFacts) -> Iterator[Text]:
@@ -97,7 +111,8 @@ def _show_baselines(results: StudyFacts) -> Iterator[Text]:
         elif texts:
             scores.append(f"{name} {format_interval(min(means), max(means), SCORE)}")
     if scores:
-        yield from wrap_prose(f"Baselines: {', '.join(scores)}.")
+        meaning = "" if has_guide(results) else " G is the shared validation set."
+        yield from wrap_prose(f"Baselines: {', '.join(scores)}.{meaning}")
 
 
 def _list_doubts(results: StudyFacts) -> Iterator[Text]:
@@ -112,7 +127,8 @@ def _list_doubts(results: StudyFacts) -> Iterator[Text]:
             if not threshold.decided
         ]
     for mark, each in doubts[:DOUBTS_MAX]:
-        yield mark, f"  {name_point(each.axes) or each.of}: {each.note or 'see --verbose'}"
+        place = name_point(each.axes) or name_threshold(results, each)
+        yield mark, f"  {place}: {each.note or 'see --verbose'}"
     if rest := doubts[DOUBTS_MAX:]:
         yield dim(f"and {plural(len(rest), 'more threshold')}")
 
@@ -126,15 +142,14 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         runs = plural(sum(cell.violations[of]["count"] for cell in cells), "run")
         replication = cells[0].violations[of]["first"][0]
         command = show_command(directory, cells[0].id, replication)
-        where = " of the search" if results.thresholds else ""
-        yield bad(of), f" violated in {runs}{where}: {command}"
+        yield bad(name_harm(of, cells)), f" in {runs}; to see one: {command}"
 
 
 def _state_limits(results: StudyFacts) -> Iterator[Text]:
     properties = {threshold.of for threshold in results.thresholds}
     if properties:
-        timing = ", such as timed messages" if "termination" in properties else ""
-        yield unsure("not checked"), f": attacks other than this study's{timing}"
+        timing = ", such as carefully timed messages" if "termination" in properties else ""
+        yield unsure("not checked"), f": other attacks{timing}"
 
 
 def _show_expectations(results: StudyFacts) -> Iterator[Text]:

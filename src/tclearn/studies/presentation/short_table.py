@@ -8,6 +8,8 @@ from typing import Final
 from tclearn.formatting.parts import Table
 
 from ..estimation.ranking import find_attack_axes, list_rankings, list_varying_axes
+from ..measures import FAILURES
+from ..measures.notation import format_estimate, format_value
 from ..results_schema import StudyFacts, ThresholdResult
 from ..wording.captions import (
     capitalise,
@@ -15,6 +17,7 @@ from ..wording.captions import (
     name_confidence,
     name_statistic,
     name_statistics,
+    name_threshold,
 )
 from ..wording.notation import format_estimate, format_value
 from ..wording.omissions import explain_omissions, mark_omissions
@@ -23,9 +26,7 @@ from .overview import fits_terminal, has_overview, mean_table, split_columns
 from .pivot import ROWS_MAX, Entry, pivot
 from .tables import cell_table, worst_table
 
-_MARKS: Final = {">": "it did not break with that many", "!": "theory differs"}
-_SHORT_NAMES: Final = {"judgement": "correctness"}
-"""Short names of invariants whose full heading would make a table too wide."""
+_MARKS: Final = {">": "there was no failure with that many", "!": "theory differs"}
 
 
 def choose_table(results: StudyFacts) -> Table:
@@ -93,11 +94,16 @@ def _fold_estimates(
     table = _remark(table, explain_omissions(results))
     if not has_intervals:
         return _remark(table, "--verbose has the intervals.")
-    return _remark(table, f"Brackets hold {name_confidence(results)} intervals.")
+    return _remark(table, f"Brackets hold {name_confidence(results)} confidence intervals.")
 
 
 def _fold_thresholds(results: StudyFacts) -> Table:
     size = f"{results.unit}s"
+    # Labels such as "fork" on an axis make a column of failures redundant.
+    are_labelled = all(
+        any(FAILURES.get(str(label)) == each.of for label in each.axes.values())
+        for each in results.thresholds
+    )
     entries = []
     for threshold in results.thresholds:
         text = _write_threshold(threshold)
@@ -106,19 +112,22 @@ def _fold_thresholds(results: StudyFacts) -> Table:
         if threshold.agrees is False:
             text += "!"
         # Dotted names keep these two apart from the axes that a user has named.
-        invariant = _SHORT_NAMES.get(threshold.of, threshold.of)
-        point: dict[str, object] = {**threshold.axes, "question.invariant": invariant}
+        failure = "" if are_labelled else name_threshold(results, threshold)
+        point: dict[str, object] = {**threshold.axes, "question.failure": failure}
         if size not in threshold.axes:
             point[f"scenario.{size}"] = threshold.hospitals
         entries.append(Entry(point, text, -1 if threshold.held is None else threshold.held))
 
     # A number of faulty hospitals says nothing without the size of the coalition.
     mergeable = [name for name in list_varying_axes(results) if name != "hospitals"]
-    table = pivot(entries, "breaks at", mergeable)
+    table = pivot(entries, "needed", mergeable)
     for mark, meaning in _MARKS.items():
         if any(mark in entry.text for entry in entries):
             table = _remark(table, f"'{mark}' means that {meaning}.")
-    return replace(table, title=f"Faulty {results.unit}s needed to break an invariant")
+    failure, *other_failures = {name_threshold(results, each) for each in results.thresholds}
+    total, *other_totals = {each.hospitals for each in results.thresholds}
+    title = f"Faulty {size} needed for {'each failure' if other_failures else f'a {failure}'}"
+    return replace(table, title=f"{title}, out of {total}" if total and not other_totals else title)
 
 
 def _write_threshold(threshold: ThresholdResult) -> str:

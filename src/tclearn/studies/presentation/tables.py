@@ -32,11 +32,12 @@ from ..wording.captions import (
     head_axes,
     name_baselines,
     name_confidence,
-    name_invariant,
+    name_harm,
     name_measure,
     name_point,
     name_statistic,
     name_statistics,
+    name_threshold,
 )
 from ..wording.notation import format_estimate, format_value
 from ..wording.omissions import explain_omissions, mark_omissions
@@ -65,10 +66,8 @@ ROW_COUNT_MAX = 200
 
 
 def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
-    """Yield the finding, the thresholds or estimates, the expectations, and where the files are."""
-    if finding := describe_finding(results):
-        yield from (*wrap_prose(finding), "")
-    if has_failure_curves(results):
+    """Yield the thresholds or estimates, the finding, the expectations, and where the files are."""
+    if has_failure_curves(results) and len(results.families) > 1:
         yield from (*show_caption(fewest_table(results)), *show_fewest(results, ROW_COUNT_MAX), "")
 
     leads_with_overview = has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
@@ -87,6 +86,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
     yield from show_provisional(results)
+    if finding := describe_finding(results):
+        yield from ("", *wrap_prose(finding), "")
 
     # The legend has only the terms that the thresholds use.
     settled = (threshold for threshold in results.thresholds if not threshold.provisional)
@@ -98,10 +99,10 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
             "failure rate with as many faulty hospitals as in 'holds'"
         )
     if not all(are_limits):
-        yield "distinct runs: the runs that differed; an untried attack may still succeed"
+        yield "distinct runs: how many different runs passed; an untried attack may still succeed"
     if any(threshold.of == "termination" for threshold in results.thresholds):
         yield (
-            "termination: with this study's faults; 'tclearn explore --termination' also tries "
+            "halts: only this study's faults count; 'tclearn explore --termination' also tries "
             "attackers that time their messages"
         )
 
@@ -130,8 +131,8 @@ def show_provisional(results: StudyFacts) -> Iterator[Text]:
         yield unsure("?"), f": provisional, with {results.provisional}; continue with --resume"
     elif provisional := [threshold for threshold in results.thresholds if threshold.provisional]:
         first = provisional[0]
-        opening = "no run failed, but termination" if first.of == "termination" else "the margin"
-        yield unsure("?"), f": {opening} is {first.provisional}"
+        opening = "no run halted, but the ledger" if first.of == "termination" else "the margin"
+        yield unsure("provisional (?)"), f": {opening} is {first.provisional}"
 
 
 def show_notes(results: StudyFacts, told: Collection[str] = ()) -> Iterator[Text]:
@@ -199,7 +200,7 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
         command = show_command(directory, cell.id, counts["first"][0])
         frequency = f"{counts['count']} of {plural(counts['replications'], 'run')}"
-        yield bad(of), f" violated in {frequency}: {command}"
+        yield bad(name_harm(of, [cell])), f" in {frequency}: {command}"
     if len(violated) > VIOLATION_COUNT_MAX:
         yield dim(f"and in {len(violated) - VIOLATION_COUNT_MAX} more cells: the results name them")
 
@@ -213,7 +214,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         (
             *(format_label(threshold.axes[name]) for name in names),
             *([or_dash(threshold.hospitals)] if sized else []),
-            name_invariant(threshold.of),
+            name_threshold(results, threshold),
             or_dash(threshold.held) + ("?" if threshold.provisional else ""),
             or_dash(threshold.broken),
             _format_theory(threshold),
@@ -222,7 +223,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         for threshold in results.thresholds[:rows_max]
     ]
     axes = [*head_axes(results, names), *([size] if sized else [])]
-    return Table([*axes, "invariant", "holds", "breaks", "theory", "result"], rows)
+    return Table([*axes, "looks for", "holds", "breaks", "theory", "result"], rows)
 
 
 def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
@@ -286,7 +287,7 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
         explore = command_line(
             ["tclearn", "explore", "cell.yaml", "--faulty", str(first.held), *allow]
         )
-        yield f"search on   {show} > cell.yaml"
+        yield f"to go on    {show} > cell.yaml"
         yield f"and then    {explore}"
 
 
@@ -309,8 +310,8 @@ def worst_table(results: StudyFacts) -> Table | None:
     has_intervals = any(each["low"] is not None for each in results.worst)
     heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
     about = (
-        "Half of the seeds chose the worst case, and the other half measured it. "
-        "The other figures of the study use all seeds."
+        "Half of the seeds were used to find the worst case, and the other half to measure it. "
+        "The study's other numbers use all seeds."
     )
     return Table(
         [*head_axes(results, names), f"worst {axis}", heading],

@@ -9,8 +9,8 @@ from tclearn.simulation.runs.summary_parts.performance import name_metric
 
 from ..definition.axes import FAULTY_AXIS, format_label, shorten_axis
 from ..measures import BESIDE, FAILURES, Quantity, find_measure
-from ..results_schema import CellResult, Origin, QuestionAsked, StudyFacts
-from .notation import format_level
+from ..measures.notation import format_level
+from ..results_schema import CellResult, Origin, QuestionAsked, StudyFacts, ThresholdResult
 
 Point: TypeAlias = Mapping[str, object]
 """The values of some axes."""
@@ -25,12 +25,15 @@ _STATUSES: Final[Mapping[str | None, str]] = {
     "undecided": "is undecided",
 }
 """The verb phrase for each status of a property."""
-_FAILURE_MEANINGS: Final = {
-    "fork": "In a fork, two non-Byzantine hospitals decide differently.",
-    "halt": "In a halt, a correct hospital that is not stranded leaves a slot undecided.",
+FAILURE_MEANINGS: Final[Mapping[str | None, str]] = {
+    "agreement": "In a fork, two non-Byzantine hospitals decide differently.",
+    "termination": "In a halt, a correct hospital cannot decide a block. A hospital that is left "
+    "without a quorum while the others finish does not count.",
+    "judgement": "A wrong decision goes against the verdicts of all correct hospitals.",
 }
+"""The definition of each property's failure."""
 _SIMULATED: Final = {
-    "protocol": "only agreement",
+    "protocol": "only the consensus protocol",
     "learning": "only training",
     "full": "everything",
 }
@@ -86,7 +89,30 @@ def name_baselines(results: StudyFacts) -> dict[str, str]:
 
 def name_failure(of: str | None) -> str | None:
     """The word for the failure of a property, such as "fork"; None if it has none."""
-    return next((word for word in _FAILURE_MEANINGS if FAILURES[word] == of), None)
+    return next((word for word in ("fork", "halt") if FAILURES[word] == of), None)
+
+
+def name_harm(of: str, cells: Sequence[CellResult]) -> str:
+    """A noun for the failure of a property in some cells, such as "fork" or "wrong rejection"."""
+    measure = find_measure(of)
+    if measure.kind != "status":
+        return f"drop in the {measure.heading}"
+    if of != "judgement":
+        return name_failure(of) or f"violation of {measure.heading}"
+    if any(cell.measures.get(of, {}).get("undecided") for cell in cells):
+        return "wrong decision or halt"
+    # If the honest hospitals always give the same verdict, only the opposite outcome is wrong.
+    verdicts = [cell.verdicts for cell in cells if cell.verdicts and cell.verdicts["asked"]]
+    rates = {rate for each in verdicts for rate in (each["good"], each["poisoned"])} - {None}
+    if rates == {0}:
+        return "wrong acceptance"
+    return "wrong rejection" if rates == {1} else "wrong decision"
+
+
+def name_threshold(results: StudyFacts, threshold: ThresholdResult) -> str:
+    """A noun for the failure that a threshold is about."""
+    cells = [cell for cell in results.cells if cell.setting == threshold.axes]
+    return name_harm(threshold.of, cells)
 
 
 def name_invariant(of: str) -> str:
@@ -100,7 +126,7 @@ def name_status(of: str | None, status: str | None) -> str:
     if status == "violated" and of is None:
         return "that fail"
     if status == "violated" and of == "judgement":
-        return "in which honest hospitals are outvoted"
+        return "with a wrong decision"
     if status == "violated" and (failure := name_failure(of)):
         return f"that {failure}"
     invariant = name_invariant(of) if of else "the invariant"
@@ -111,9 +137,7 @@ def define_measure(results: StudyFacts) -> str:
     """Return the sentences that explain the question's measure beyond its name."""
     question = results.question
     detail = rename_baselines(results, find_measure(question.of).detail)
-    if question.status == "violated" and (failure := name_failure(question.of)):
-        return _FAILURE_MEANINGS[failure]
-    return detail
+    return FAILURE_MEANINGS.get(question.of, detail) if question.status == "violated" else detail
 
 
 def name_statistic(results: StudyFacts) -> str:
@@ -293,6 +317,8 @@ def name_label(axis: str, label: str, among: Collection[str] = ()) -> str:
     """Name one value of an axis for a column or a legend: `median`, `no attack`, `loss 0.5`."""
     if axis == "hospitals" and label.isdigit():
         return plural(int(label), "hospital")
+    if axis == FAULTY_AXIS:
+        return f"{label} faulty"
     if _is_quorum_share(axis, label):
         return f"quorum above {label}"
     if label == "none":

@@ -40,7 +40,7 @@ def describe_failures(results: StudyFacts) -> str:
 
 def _count_failures(cell: CellResult) -> str:
     count = count_failed(cell, cell.estimate.of)
-    how = "did not terminate" if count == cell.halted_count else "failed"
+    how = "halted" if count == cell.halted_count else "failed"
     return f"{count} of {plural(cell.replications, 'run')} {how}"
 
 
@@ -66,7 +66,7 @@ def explain_omissions(results: StudyFacts, of: str | None = None) -> str:
         elif results.question.kind == "quantile":
             sentences.append(f"The quantiles count {omitted}, as infinite.")
         elif any(results.question_of(cell).against for cell in cells):
-            sentences.append(f"The means leave out {omitted}; differences lose their pairs too.")
+            sentences.append(f"The means leave out {omitted}; differences omit their pairs too.")
         else:
             sentences.append(f"The means leave out {omitted}.")
     return " ".join(sentences)

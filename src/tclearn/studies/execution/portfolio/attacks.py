@@ -63,7 +63,7 @@ class Portfolio:
         seed = self._seed(index)
         scenario = self._task.scenario
         if self._adversary_and_turn(index)[0] in _SEARCHES:
-            instruction = f"Save this as a file, and: {self.repeat(index)}"
+            instruction = f"Save this as a file, and run: {self.repeat(index)}"
             return scenario.model_copy(update={"seed": seed}), instruction
         faults = self.trial(index).faults
         changes = {"seed": seed, "faults": faults}

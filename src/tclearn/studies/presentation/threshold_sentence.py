@@ -1,0 +1,86 @@
+"""Says in one sentence how many faulty hospitals each failure takes."""
+
+from collections.abc import Iterator, Sequence
+from itertools import takewhile
+from typing import NamedTuple
+
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
+
+from ..results_schema import StudyFacts
+from .captions import capitalise, name_harm, name_threshold
+from .fewest import has_failure_curves
+
+
+class _Case(NamedTuple):
+    """The numbers of faulty hospitals between which a failure begins, in one setting."""
+
+    failure: str
+    hospitals: int | None
+    held: int | None
+    broken: int | None
+    decided: bool = True
+
+
+def state_needs(results: StudyFacts) -> str:
+    """Return clauses such as "A fork takes 4 of 6 hospitals"; empty if attackers do not vary."""
+    by_failure: dict[str, list[_Case]] = {}
+    for case in _list_cases(results):
+        by_failure.setdefault(case.failure, []).append(case)
+    clauses = [_state_need(cases, results.unit) for cases in by_failure.values()]
+    varies = any(len({case.broken for case in cases} - {None}) > 1 for cases in by_failure.values())
+    opening = "depending on the setting, " if varies else ""
+    return capitalise(opening + join_names(clauses)) if clauses else ""
+
+
+def _list_cases(results: StudyFacts) -> Iterator[_Case]:
+    for threshold in results.thresholds:
+        failure = name_threshold(results, threshold)
+        yield _Case(failure, threshold.hospitals, *threshold.interval, threshold.decided)
+    for cells in results.families if has_failure_curves(results) else ():
+        passed = list(takewhile(lambda cell: not cell.count_failures(cell.estimate.of), cells))
+        held = passed[-1].faulty_count if passed else None
+        broken = cells[len(passed)].faulty_count if len(passed) < len(cells) else None
+        yield _Case(name_harm(cells[0].estimate.of, cells), cells[0].hospitals, held, broken)
+
+
+def _state_need(cases: Sequence[_Case], unit: str) -> str:
+    """Describe one failure over all settings, and count the settings that gave no number."""
+    failure = cases[0].failure
+    decided = [case for case in cases if case.decided]
+    failed = [case for case in decided if case.broken is not None]
+    unfailed = [case for case in decided if case.broken is None and case.held]
+    exceptions = {
+        "none occurred": len(unfailed) if failed else 0,
+        "undecided": len(cases) - len(decided),
+        "not tried": len(decided) - len(failed) - len(unfailed),
+    }
+    if failed:
+        # The study may have skipped numbers below the first that failed.
+        has_gap = any(
+            (case.broken or 0) > (0 if case.held is None else case.held + 1) for case in failed
+        )
+        amount = _write_amount([(case.broken or 0, case.hospitals) for case in failed], unit)
+        words = f"a {failure} takes {'at most ' if has_gap else ''}{amount}"
+    elif unfailed:
+        fewest = min((case.held or 0, case.hospitals or 0) for case in unfailed)
+        words = f"no {failure} occurred with up to {_write_amount([fewest], unit)} faulty"
+    elif exceptions["undecided"]:
+        return f"it is undecided how many {unit}s a {failure} takes"
+    else:
+        return f"a {failure} was not tried with any faulty {unit}"
+    remarks = [f"{what} in {plural(count, 'case')}" for what, count in exceptions.items() if count]
+    return f"{words} ({'; '.join(remarks)})" if remarks else words
+
+
+def _write_amount(counts: Sequence[tuple[int, int | None]], unit: str) -> str:
+    """Write pairs of faulty and total hospitals as a range: of shares, if the totals differ."""
+    size, *other_sizes = sizes = {size for _, size in counts}
+    if other_sizes and all(sizes):
+        shares = sorted(count / (total or 1) for count, total in counts)
+        ends = [percent_of_one(share, 0) for share in (shares[0], shares[-1])]
+        return f"{' to '.join(dict.fromkeys(ends))} of the {unit}s"
+    numbers = sorted(count for count, _ in counts)
+    amount = " to ".join(map(str, dict.fromkeys((numbers[0], numbers[-1]))))
+    if size and not other_sizes:
+        return f"{amount} of {plural(size, unit)}"
+    return f"{amount} {unit}{'' if amount == '1' else 's'}"
