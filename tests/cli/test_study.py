@@ -76,13 +76,13 @@ def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     done = tclearn("study", "x.yaml", "--workers", "1", "--verbose", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     table = [line.split() for line in done.stdout.splitlines()]
-    row = "4 two-faced agreement 1 2 1 | 2 agrees; 1 distinct run"
+    row = "4 two-faced fork 1 2 1 | 2 agrees; 1 distinct run"
     assert row.split() in table
-    assert ["5", "silent", "termination", "1", "2", "1", "|", "2", "agrees"] in table
+    assert ["5", "silent", "halt", "1", "2", "1", "|", "2", "agrees"] in table
     assert "as expected" in done.stdout.splitlines()
     assert ["results", "studies/small/results.json"] in table
     assert ["report", "tclearn", "report", "studies/small"] in table
-    assert "/4] hospitals=4, adversary=silent: termination holds with 1 faulty, breaks with 2" in (
+    assert "/4] hospitals=4, adversary=silent: first halt with 2 faulty, none with 1" in (
         done.stderr
     )
     assert summary(tmp_path / "studies" / "small")["status"] == "finished"
@@ -153,7 +153,7 @@ def test_a_study_that_was_killed_goes_on_with_what_it_has(
     (tmp_path / "x.yaml").write_text(LONG)
     process = started("study", "x.yaml", "--workers", "2", "--out", "s", cwd=tmp_path)
     assert process.stderr is not None
-    assert any("200 of 200 held" in line for line in process.stderr)
+    assert any("200 of 200 runs held" in line for line in process.stderr)
     process.kill()
     assert ended(process)[0] == -signal.SIGKILL
     assert summary(tmp_path / "s")["status"] == "running"
@@ -171,7 +171,7 @@ def test_a_study_that_is_asked_to_stop_says_how_to_go_on(
     (tmp_path / "x.yaml").write_text(LONG)
     process = started("study", "x.yaml", "--workers", "2", cwd=tmp_path)
     assert process.stderr is not None
-    assert any("200 of 200 held" in line for line in process.stderr)
+    assert any("200 of 200 runs held" in line for line in process.stderr)
     process.send_signal(number)
     status, out, err = ended(process)
     assert (status, out) == (128 + number, "")

@@ -25,11 +25,10 @@ def test_agreement_gets_no_rate_but_its_attacks_and_a_command_that_searches_on(t
     assert threshold.tried["mutation"]["violations"] == 0
     assert 4 <= probe["potent"] <= probe["replications"] - 4
     printed = repr(results)
-    _finding, _, evidence = printed.partition("\n\n")  # the finding has the share of hospitals
-    assert "%" not in evidence
+    assert "%" not in printed
     assert "these attacks do not show that safety holds" in printed
     (tmp_path / "study.yaml").write_text(resolved_yaml(study.file))
-    first, second, *_ = printed.partition("search on")[2].splitlines()
+    first, second, *_ = printed.partition("to go on")[2].splitlines()
     show = first.removesuffix("> cell.yaml")
     explore = second.removeprefix("and then")
     (tmp_path / "cell.yaml").write_text(tclearn(*split_command(show)[1:]).stdout)

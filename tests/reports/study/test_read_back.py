@@ -98,7 +98,7 @@ def read_runs(study, where):
 
 def find_column(label):
     label = label.lower().replace("that fork", "agreement").replace("that halt", "termination")
-    label = label.replace("are outvoted", MEASURES["judgement"].heading.lower())
+    label = label.replace("with a wrong decision", MEASURES["judgement"].heading.lower())
     named = [of for of in MEASURES if MEASURES[of].heading.lower() in label]
     return max(named, key=lambda of: len(MEASURES[of].heading))
 
@@ -114,7 +114,7 @@ def compute(label, note, study, where):
         return values.count("held") / len(values)
     if label.endswith("undecided"):
         return values.count("undecided") / len(values)
-    if label.endswith(("halt", "are outvoted", "containment is violated")):
+    if label.endswith(("halt", "with a wrong decision", "containment is violated")):
         return 1 - values.count("held") / len(values)
     if label.endswith(("fork", "violated")):
         return values.count("violated") / len(values)
@@ -193,12 +193,12 @@ def test_a_figure_of_thresholds_tells_located_ones_from_bounds(invent, sizes):
         "question={kind: threshold, of: agreement}",
     )
     (chart,) = threshold_parts(study.facts)
-    amount, of = re.match(r"greatest (\w+) of .* with which (\w+) holds", chart.y.title).groups()
+    amount = re.fullmatch(r"greatest (\w+) of .* without a fork.*", chart.y.title)[1]
     tolerated = []
     for quorum in (4, 5, 6):
         runs = read_runs(study, {"hospitals": 8, "protocol.quorum": quorum})
         tolerated.append(
-            max((int(run["faulty"]) for run in runs if run[of] == "held"), default=None)
+            max((int(run["faulty"]) for run in runs if run["agreement"] == "held"), default=None)
         )
     if amount == "number":
         assert list(chart.bars[0].values) == tolerated
@@ -236,12 +236,15 @@ def test_the_fewest_attackers_and_their_panels_show_what_their_labels_say(invent
             assert panels[size].columns == tuple(map(str, counts))
             row = panels[size].groups[failure][f"quorum {quorum}"]
             assert [cell.has_failed for cell in row] == rates
-    assert re.findall(r"\d+", state_thresholds(study.facts)) == ["10", "2", "4", "4", "5"]
-    assert "depending on the setting" in state_thresholds(study.facts)
+    assert state_thresholds(study.facts) == (
+        "Depending on the setting, a fork takes 20 % to 71 % of the hospitals (none occurred in "
+        "1 case) and a halt takes 14 % to 50 % of the hospitals"
+    )
 
     printed = plain(short_parts(study.facts, study.path)).splitlines()
-    assert [line.rstrip() for line in printed[:5]] == [
+    assert [line.rstrip() for line in printed[:6]] == [
         "Faulty hospitals needed for each failure (20 runs per case); all match theory",
+        "'>' means that no run failed with that many.",
         "        7 hospitals  10 hospitals",
         "quorum   fork  halt    fork  halt",
         "6           5     2       2     5",
@@ -309,9 +312,9 @@ def test_a_grid_marks_the_cells_that_contradict_theory(invent, first):
 @pytest.mark.parametrize(
     ("counts", "words"),
     [
-        ("all", "it took 3 to halt"),
-        ("[0, 4]", "at most 4 to halt"),
-        ("[0, 1]", "1 did not halt"),
+        ("all", "A halt takes 3 of"),
+        ("[0, 4]", "A halt takes at most 4 of"),
+        ("[0, 1]", "No halt occurred with up to 1 of"),
     ],
 )
 def test_the_banner_claims_only_what_was_tried(invent, counts, words):
@@ -345,16 +348,16 @@ HALT = "question={kind: rate, of: halt}"
 JUDGEMENT = "question={kind: threshold, of: judgement}"
 POISON = "faulty.fault={kind: poison, attack: sign-flip}"
 CONDITIONS = {
-    "With 3 faulty hospitals, 20 of 20 runs did not terminate": ([], ["faulty.count=[0, 1]"]),
+    "With 3 faulty hospitals, 20 of 20 runs halted": ([], ["faulty.count=[0, 1]"]),
     "In 15 of 20 halts, the time limit came": ([HALT], [HALT, "faulty.count=[0, 1]"]),
     "placed on the last hospitals": ([], [HALT]),
     "placed on the first hospitals": (
         [HALT, "faulty.placement=first", "time_limit=1 s"],
         [HALT, "faulty.placement=first"],
     ),
-    "include the candidate and the verdicts": ([], ["verdicts.asked=false"]),
+    "include the exchange of the model": ([], ["verdicts.asked=false"]),
     "reject all poison": (["question={kind: rate, of: judgement}", POISON], [HALT, POISON]),
-    "50 % of the runs (question.level); decision correctness failed in 2 of 20 runs with 2": (
+    "50 % of the runs succeed (question.level); 2 of 20 runs failed with 2": (
         [JUDGEMENT],
         [JUDGEMENT, "faulty.count=[0, 1]"],
     ),

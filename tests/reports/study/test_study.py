@@ -41,21 +41,18 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
 def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     page = study_page(load_study(make_study(tmp_path, threshold_results())))
     assert [number.value for number in page.numbers] == ["3 of 7"]
-    assert page.story == (
-        "Agreement at worst breaks with 3 faulty hospitals of 7 (43 %), and at best breaks with 2 "
-        "faulty hospitals of 4 (50 %). Theory agrees with 4 of 4 thresholds."
-    )
+    assert page.story == "Theory predicts the same."
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1
     assert describe_finding(typed(quantile_results())) == (
-        "The median latency is lowest with 4 hospitals: 400 ms (360 to 440). "
-        "It is highest with 10 hospitals: 1,000 ms (900 to 1,100)."
+        "The median latency is lowest with 4 hospitals: 400 ms (360 to 440); "
+        "it is highest with 10 hospitals: 1,000 ms (900 to 1,100)."
     )
 
 
 def test_the_banner_states_only_settled_thresholds():
     results = threshold_results()
-    assert "of 7: it took 3 to fork" in state_thresholds(typed(results))
+    assert "a fork takes 43 % to 50 % of the hospitals" in state_thresholds(typed(results))
     results["thresholds"][-1]["decided"] = False
     assert not state_thresholds(typed(results))
 

@@ -26,7 +26,7 @@ PROTOCOLS = STUDY + "sweep: {protocol.name: [scp, majority]}"
 @pytest.mark.parametrize(
     ("text", "settings", "start"),
     [
-        (SIZES, ["hospitals=10"], "sweep.size overrules --set scenario.hospitals"),
+        (SIZES, ["hospitals=10"], "sweep.size overrules --set hospitals"),
         (PROTOCOLS, ["protocol=pbft"], "sweep.protocol.name overrules --set"),
         (STUDY, ["training.epochs=5"], "training has no effect at the fidelity"),
         (STUDY + "scenario: {expect: {agreement: held}}", [], "expect is unchecked"),
@@ -184,3 +184,9 @@ def test_a_damaged_record_matters_only_if_an_axis_has_changed_its_meaning(tmp_pa
     (tmp_path / "study.json").write_bytes(b"{")
     with nullcontext() if section == "training" else pytest.raises(StoreError):
         assert load(tmp_path / "study.yaml").axes
+
+
+def test_a_note_quotes_a_setting_as_it_was_typed():
+    text = "study: x\nscenario: {protocol: {name: pbft, quorum: 4}}\nquestion: {of: fork}"
+    (note,) = planned(text, "protocol={name: scp}").notes
+    assert note.startswith("--set protocol drops")

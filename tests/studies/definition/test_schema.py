@@ -97,12 +97,12 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "sweep: {seed: [1, 2]}\n",
         (),
-        "x.yaml:4: sweep.seed.0: the replications of a study have seeds of their own",
+        "x.yaml:4: sweep.seed.0: each replication derives its seed",
     ),
     (
         "study: x\nscenario: {seed: 3}\n",
         (),
-        "x.yaml:2: scenario.seed: the replications of a study have seeds of their own",
+        "x.yaml:2: scenario.seed: each replication derives its seed",
     ),
     (
         ASKED + "sweep: {hospitals: [4, 2000]}\n",
@@ -173,7 +173,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "fidelity: full\nverdicts: {good: 90 %}\n",
         (),
-        "x.yaml:5: verdicts: requires the fidelity 'protocol'; hospitals validate models here",
+        "x.yaml:5: verdicts: requires 'fidelity: protocol'; here, hospitals validate real",
     ),
     (
         ASKED + "calibration: none.yaml\n",
@@ -197,7 +197,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         SILENT,
         ("faulty.fault={kind: split}", "faulty.placement=random"),
-        "--set faulty.placement=random: faulty.placement: a split finds its own hospitals",
+        "--set faulty.placement=random: faulty.placement: the split fault picks the most",
     ),
     (
         SILENT,

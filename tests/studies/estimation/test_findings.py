@@ -109,11 +109,11 @@ def family() -> Family:
         ({0: (0, 30)}, (None, [None, 0], False, True, "broken already with 0 faulty")),
         (
             {0: (30, 30), 1: (15, 30), 2: (0, 30)},
-            (None, [0, 2], None, False, "not decided with 1 faulty within the replications"),
+            (None, [0, 2], None, False, "not decided with 1 faulty; try more replications"),
         ),
         (
             {0: (30, 30), 1: (0, 30), 2: (30, 30), 3: (15, 30)},
-            (0, [0, 1], False, True, "broken, and held again with more"),
+            (0, [0, 1], False, True, "broke, but held again with more faults"),
         ),
     ],
 )

@@ -157,7 +157,7 @@ def test_a_provisional_margin_meets_no_expectation_but_is_decided(seed_count, is
 def test_untried_attacks_and_numbers_are_not_said_to_hold():
     rows = {"0001-f000": [{"test_score": 900_000}], "0001-f003": [{"test_score": 100_000}]}
     facts = summarise_rows(planned(MARGIN, "faulty.count=[3]"), lambda cell: rows.get(cell.id))
-    assert "did not break" not in describe_finding(facts)
+    assert "occurred" not in describe_finding(facts)
     assert "not tried in 1 case" in describe_finding(facts)
     ((_, _, note),) = list_key_results(facts)
     assert "perhaps with fewer" in note

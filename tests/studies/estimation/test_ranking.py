@@ -48,9 +48,9 @@ def test_the_worst_attack_decides_and_not_the_average():
 
 
 def test_the_worst_attack_is_named():
-    (best, score, _), _ = list_key_results(summarise([95, 95, 70, 85, 80, 85]))
+    (best, score, note), _ = list_key_results(summarise([95, 95, 70, 85, 80, 85]))
     assert (best, round(float(score.removesuffix(" %")))) == ("'b'", 80)
-    assert "for 'b' with attack 'y'" in describe_finding(summarise([95, 95, 70, 85, 80, 85]))
+    assert "at worst with attack 'y'" in note
 
 
 def test_paired_seeds_tell_methods_apart_whose_intervals_overlap():
@@ -186,9 +186,9 @@ def test_conditions_with_one_finding_share_its_sentence():
 @pytest.mark.parametrize(
     ("gaps", "outranked", "words"),
     [
-        ((1, 1.1), [], "is not shown for other patients"),
-        ((1, 9), ["0003"], "only the defeat of"),
-        ((8, 9), ["0002", "0003"], "carries over to other patients"),
+        ((1, 1.1), [], "the evidence is too weak for other patients"),
+        ((1, 9), ["0003"], "only the lead over"),
+        ((8, 9), ["0002", "0003"], "the lead carries over to other patients"),
     ],
 )
 def test_a_finding_on_a_split_table_says_whether_it_carries_over(gaps, outranked, words):

@@ -1,5 +1,6 @@
 """A threshold is that of the most harmful hospitals, or says whose it is."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -35,7 +36,7 @@ def test_two_university_hospitals_halt_what_four_clinics_cannot(tmp_path):
 def test_a_written_placement_is_used_and_named(tmp_path, placement, broken, words):
     results = measure(tmp_path, NESTED, f"faulty.placement={placement}")
     assert results.thresholds[0].broken == broken
-    assert words in describe_finding(results, is_short=True)
+    assert words in describe_finding(results)
 
 
 @pytest.mark.parametrize(
@@ -79,7 +80,7 @@ def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
         text = " ".join(plain(parts(results, tmp_path)).split())
         assert words in text
         assert "faulty hospital" not in text
-    assert "with 2 faulty groups" in describe_finding(results)
+    assert re.search(r"takes 2 (of \d+ )?groups", describe_finding(results))
 
 
 def test_a_small_group_that_halts_is_taken_before_a_large_one_that_does_not(tmp_path):
@@ -151,4 +152,4 @@ def test_the_finding_names_fewer_hospitals_that_strand_one(tmp_path):
     own = "protocol.quorum_sets.mons={threshold: 1, validators: [namur]}"
     results = measure(tmp_path, NESTED, own)
     assert (results.thresholds[0].broken, results.thresholds[0].stranding) == (2, ["namur"])
-    assert "namur" in describe_finding(results, is_short=True)
+    assert "namur" in describe_finding(results)

@@ -50,6 +50,7 @@ def test_a_missed_fork_leaves_the_threshold_undecided(tmp_path, settings):
     assert "the split had no chance to fork" in said
     assert "a longer time_limit or protocol.vote_timeout" in said
     assert "holds with" not in said
+    assert "no fork" not in said.lower()
 
 
 def test_too_few_liars_are_tolerated_despite_a_time_limit(tmp_path):

@@ -122,7 +122,7 @@ def test_verdicts_on_poison_need_a_poisoner(settings, is_idle):
 
 @pytest.mark.parametrize(
     ("of", "counted"),
-    [("judgement", "a failure of decision correctness"), ("fork", "neither held")],
+    [("judgement", "counts as a failure"), ("fork", "neither held")],
 )
 def test_runs_that_show_no_wrong_decision_are_told_apart(of, counted):
     settings = "protocol.name=pbft", "faulty.count=[0, 1, 2, 3, 4]"

@@ -49,7 +49,7 @@ def test_a_quantile_of_too_few_runs_says_how_many_it_takes(quantile, confidence,
 
 def test_a_finite_quantile_is_not_called_the_highest_beside_an_infinite_one():
     results = summarise(6, "faulty={count: [0, 1, 2], placement: leaders, fault: silence}")
-    assert "Among finite estimates, it is highest with 1 faulty" in describe_finding(results)
+    assert "among finite estimates, it is highest with 1 faulty" in describe_finding(results)
 
     sizes = "sweep.hospitals=[4, 7, 10]", "faulty={count: 2, fault: silence}"
     *_, (_, _, note) = list_key_results(summarise(6, *sizes))

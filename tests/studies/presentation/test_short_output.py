@@ -17,7 +17,7 @@ from tclearn.studies.presentation.short_output import short_parts
 from tclearn.studies.presentation.tables import result_parts
 from tclearn.studies.results_schema import parse_study_facts
 from tests.support.program import tclearn
-from tests.support.shown import read_published
+from tests.support.shown import read_published, summarise_case
 from tests.support.studies import SMALL, Here, planned, run
 
 SILENT = """
@@ -63,14 +63,14 @@ def test_a_study_of_the_library_fits_a_screen(name):
 
 
 def test_protocols_with_equal_thresholds_share_their_rows():
-    assert words(read_published("two-thirds")).count("agreement 2 3 4 3 4 5 4 5 6 5 6 11 22") == 1
+    assert words(read_published("two-thirds")).count("fork 2 3 4 3 4 5 4 5 6 5 6 11 22") == 1
 
 
 def test_one_threshold_that_differs_from_theory_is_marked_and_named():
     text = words(change_first_threshold(interval=[0, 1], agrees=False))
     assert "1!" in text
     assert "differs protocol 'majority', 4 hospitals" in text
-    assert "All values of" not in text
+    assert "all values of" not in text
 
 
 def test_an_axis_whose_values_were_never_compared_is_kept():
@@ -136,14 +136,12 @@ def test_equal_shares_of_different_coalitions_are_not_ranked():
     results = read_published("two-thirds")
     thirds = [e for e in results.thresholds if e.of == "judgement" and e.hospitals in (6, 9)]
     finding = describe_finding(results.model_copy(update={"thresholds": thirds}))
-    assert finding.startswith(
-        "Decision correctness breaks with 33 % of the hospitals faulty, in all 6 cases."
-    )
+    assert finding.startswith("A wrong decision takes 33 % of the hospitals;")
 
 
 def test_an_undecided_threshold_is_not_the_best():
     finding = describe_finding(change_first_threshold(interval=[0, None], decided=False))
-    assert "at best breaks with 4 faulty hospitals of 6 (67 %); it is undecided in 1" in finding
+    assert "a fork takes 34 % to 67 % of the hospitals (undecided in 1 case)" in finding
 
 
 @pytest.mark.parametrize("parts", [short_parts, result_parts])
@@ -171,7 +169,7 @@ def test_the_last_line_is_a_command_that_prints_the_details(tmp_path, monkeypatc
     monkeypatch.chdir(tmp_path)
     Path("small.yaml").write_text(SMALL, "utf-8")
     short = tclearn("study", "small.yaml", "--quick", "--workers", "1").stdout
-    assert "agreement violated in" in short
+    assert "fork in" in short
     _, _, *again = shlex.split(short.splitlines()[-1])
     assert "search unfinished" not in short
     assert "search unfinished" in tclearn(*again).stdout
@@ -185,3 +183,15 @@ def test_a_note_on_a_setting_is_printed_once(tmp_path):
     (note,) = planned(text).notes
     done = tclearn("study", "x.yaml", cwd=tmp_path)
     assert " ".join((done.stderr + done.stdout).split()).count(note) == 1
+
+
+def test_a_single_threshold_is_a_sentence_without_a_table():
+    assert words(summarise_case("adversaries")).startswith(
+        "A fork takes 2 of 4 hospitals; theory predicts the same. fork in 1 run"
+    )
+
+
+def test_the_table_comes_first_and_each_failure_has_its_own_name():
+    text = words(summarise_case("four-failures"))
+    assert text.startswith("Faulty hospitals needed for each failure, out of 4 fork halt accept")
+    assert "a wrong acceptance takes 3 of 4 hospitals and a wrong rejection takes 2 of 4" in text

@@ -45,7 +45,7 @@ def test_the_quorum_that_mostly_halts_is_not_the_fastest():
 @pytest.mark.parametrize("kind", ["mean", "quantile", "difference, against: {protocol.quorum: 5}"])
 def test_the_finding_counts_the_failed_runs(kind, of):
     finding = describe_finding(summarise(f"question={{of: {of}, kind: {kind}}}"))
-    assert f"With quorum 7, {count_halted('0002')} of 10 runs did not terminate" in finding
+    assert f"With quorum 7, {count_halted('0002')} of 10 runs halted" in finding
 
 
 def test_tables_count_the_runs_that_each_mean_leaves_out():

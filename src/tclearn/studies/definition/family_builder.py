@@ -294,9 +294,7 @@ class FamilyBuilder:
             raise self.refuse((*path, "chance"), wanted)
         size = section.population
         if size is not None and section.by is not None:
-            raise self.refuse(
-                (*path, "population"), "draws single hospitals, not groups; remove it or 'by'"
-            )
+            raise self.refuse((*path, "population"), "has no groups; remove it or 'by'")
         if size is not None and size < len(scenario.hospitals):
             problem = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
             raise self.refuse((*path, "population"), f"expected {problem}")
@@ -327,8 +325,8 @@ class FamilyBuilder:
             where: YamlPath = ("faulty", "placement")
             raise self.refuse(
                 where,
-                "a split finds its own hospitals, the most harmful ones; remove it, or set it on "
-                "an axis beside the other faults only. 'faulty.chance' draws attackers at random",
+                "the split fault picks the most harmful hospitals itself; remove this key, or set "
+                "it on an axis for the other faults only. 'faulty.chance' draws random attackers",
             )
         for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
             self._check_combined_faults(fault, family, count)

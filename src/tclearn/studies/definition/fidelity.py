@@ -117,7 +117,7 @@ def list_unseen_poison(families: Sequence[Family]) -> Iterator[Problem]:
         for family in families
     ):
         problem = (
-            "'protocol' takes a model for poisoned only if its leader poisons, and assumes the "
+            "'protocol' counts a model as poisoned only if its leader poisons, and assumes the "
             "verdicts on it; with 'fedavg' or without checks, real training gives another answer"
         )
         yield ("fidelity",), problem

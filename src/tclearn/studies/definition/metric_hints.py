@@ -32,7 +32,7 @@ _WITHOUT_TRAINING: Final = {
 
 _MODEL_ADVICE: Final = (
     "'model' is a drop of the mean 'test_score' by a margin, so it needs 'kind: threshold', "
-    "a fidelity that trains, and no other question beside it. Add "
+    "a fidelity that trains, and a study of its own. Add "
     "your 'scenario' or 'base' to this file: {study: model, question: {kind: threshold, of: "
     "model}, faulty: {fault: {kind: poison, attack: sign-flip}}, replications: 10}"
 )

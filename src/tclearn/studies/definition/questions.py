@@ -226,9 +226,7 @@ def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
                 raise DataMismatchError(("question", key), wanted)
         return
     if fidelity != "protocol":
-        raise DataMismatchError(
-            path, "attack only the consensus protocol, so they need 'fidelity: protocol'"
-        )
+        raise DataMismatchError(path, "attack only consensus, at 'fidelity: protocol'")
     if section.kind != "threshold" or section.of not in ATTACKED:
         instead = "for another question, remove them and give 'faulty.fault'"
         attackable = ", ".join(sorted(ATTACKED))

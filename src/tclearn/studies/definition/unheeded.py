@@ -26,7 +26,7 @@ def list_unheeded(
         advice = "add a fault of the kind poison, or set verdicts.good"
         yield (
             ("verdicts", "poisoned"),
-            f"has no effect, as no poisoned model is validated; {advice}",
+            f"has no effect, as no poisoned model is checked; {advice}",
         )
 
     tasks = [family.task for family in families]

@@ -183,8 +183,8 @@ def _explain_provisional(
     needed = runs_to_show(rate, question.confidence)
     advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
     return (
-        f"not shown to hold with {held} faulty: a success rate of {rate * 100:.0f} % needs {needed} "
-        f"distinct runs to show, but there were {probe.distinct}; {advice}"
+        f"not shown to hold with {held} faulty: a success rate of {rate * 100:.0f} % "
+        f"needs {needed} distinct runs, but there were {probe.distinct}; {advice}"
     )
 
 
