@@ -435,7 +435,7 @@ def test_the_threshold_of_a_score_names_its_margin(invent):
     question = "question={kind: threshold, of: test_score, margin: 3 %}"
     study = invent(drop_two_points_each, "fidelity=learning", SILENT, question)
     (chart,) = threshold_parts(study.facts)
-    margin = int(re.search(r"drops by more than (\d+) points", " ".join(chart.footnote))[1])
+    margin = int(re.search(r"falls by more than (\d+) points", " ".join(chart.footnote))[1])
     score = chart.y.title.removesuffix(" holds")
     means = [compute(score, "", study, {"faulty": count}) for count in range(4)]
     assert chart.bars[0].values == (sum(means[0] - mean <= 1e4 * margin for mean in means[1:]),)

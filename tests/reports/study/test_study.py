@@ -153,10 +153,10 @@ def test_every_other_measure_that_differs_can_be_chosen() -> None:
             "termination": {"held": 20, "violated": 0, "undecided": 0},
         }
     choice = one(other_parts(typed(results)))
-    assert choice.axes[0] == ("measure", ("agreement", "messages sent"))
+    assert choice.axes[0] == ("measure", ("agreement", "number of messages sent"))
     charts = dict(choice.charts)
-    assert charts["messages sent", "0"].lines[0].y == (0, 4, 8)
-    assert charts["messages sent", "0"].lines[0].low == (-1, 3, 7)
+    assert charts["number of messages sent", "0"].lines[0].y == (0, 4, 8)
+    assert charts["number of messages sent", "0"].lines[0].low == (-1, 3, 7)
     assert charts["agreement", "0"].lines[0].y == (0.0, 1 / 3, 0.5)
     assert list(other_parts(typed(threshold_results()))) == []
 

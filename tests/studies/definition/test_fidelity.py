@@ -50,7 +50,7 @@ def test_the_question_and_the_scenario_choose_the_fidelity(lines, fidelity):
 
 
 def test_a_named_fidelity_that_is_too_low_is_refused_with_the_cause():
-    with pytest.raises(ScenarioError, match=r"'claims'.*'full'"):
+    with pytest.raises(ScenarioError, match=r"'claims'.*'fidelity: full'"):
         planned(f"study: x\nfidelity: learning\n{SCORE}{POISON}", "faults.0.claims=2")
 
 

@@ -159,5 +159,5 @@ def test_untried_attacks_and_numbers_are_not_said_to_hold():
     facts = summarise_rows(planned(MARGIN, "faulty.count=[3]"), lambda cell: rows.get(cell.id))
     assert "occurred" not in describe_finding(facts)
     assert "not tried in 1 case" in describe_finding(facts)
-    ((_, _, note),) = list_key_results(facts)
-    assert "perhaps with fewer" in note
+    ((label, _, _),) = list_key_results(facts)
+    assert label.endswith("takes at most")

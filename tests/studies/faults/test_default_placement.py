@@ -69,8 +69,8 @@ question: {kind: threshold, of: test_score, margin: 3 %}
 @pytest.mark.parametrize(
     ("kind", "claim", "words"),
     [
-        ("threshold", "{thresholds: {located: 1}}", "2 faulty groups of 4"),
-        ("rate", "{where: {faulty: 1}, at_least: 1}", "Faulty groups needed for each failure"),
+        ("threshold", "{thresholds: {located: 1}}", "A halt takes 2 of 4 groups"),
+        ("rate", "{where: {faulty: 1}, at_least: 1}", "A halt takes 2 of 4 groups"),
     ],
 )
 def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):

@@ -40,7 +40,7 @@ def summarise(run_count, *settings):
 def test_a_quantile_of_too_few_runs_says_how_many_it_takes(quantile, confidence, needed):
     settings = f"question.quantile={quantile} %", f"question.confidence={confidence} %"
     (warning,) = describe(summarise(needed - 1, *settings)).conditions
-    assert f"takes {needed} runs" in warning
+    assert f"needs {needed} runs" in warning
 
     enough = summarise(needed, *settings)
     assert enough.cells[0].estimate.high is not None

@@ -37,8 +37,7 @@ def facts(axes, change=lambda cell: None, **question):
 
 
 def printed(results):
-    """The lines after the finding."""
-    return plain(result_parts(results, Path("s"))).partition("\n\n")[2].splitlines()
+    return plain(result_parts(results, Path("s"))).splitlines()
 
 
 AXES = {"attack": ["sign flip", "none"], "rule": ["mean", "median"]}

@@ -70,7 +70,7 @@ def test_one_threshold_that_differs_from_theory_is_marked_and_named():
     text = words(change_first_threshold(interval=[0, 1], agrees=False))
     assert "1!" in text
     assert "differs protocol 'majority', 4 hospitals" in text
-    assert "all values of" not in text
+    assert "the same for all values" not in text
 
 
 def test_an_axis_whose_values_were_never_compared_is_kept():

@@ -323,12 +323,13 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
         return rest.lstrip()
 
     if len(lowest) == len(cells):
-        where = f" in {plural(len(cells), 'cell')}" if len(asked) > 1 else ""
-        theory = cells[0].estimate.theory
-        if len(asked) == 1 and theory is not None:
-            quantity = find_quantity(results.question, cells[0].estimate.of)
-            where = f"; theory predicts {format_value(theory, quantity)}"
-        return f"{subject} is {low}{where}.{rest}"
+        if len(asked) > 1:
+            return f"{subject} is {low} in {plural(len(cells), 'cell')}.{rest}"
+        estimate = cells[0].estimate
+        place = name_point(cells[0].axes, results.unit)
+        words = f"{subject} is {low} with {place}" if place else f"{subject} is {low}"
+        theory = format_value(estimate.theory, find_quantity(results.question, estimate.of))
+        return f"{words}." if estimate.theory is None else f"{words}; theory predicts {theory}."
     if reliable:
         return (
             f"Of the cells with the fewest failures, the {name_statistic(results)} is best "

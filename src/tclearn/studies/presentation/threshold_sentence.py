@@ -27,8 +27,11 @@ def state_needs(results: StudyFacts) -> str:
     for case in _list_cases(results):
         by_failure.setdefault(case.failure, []).append(case)
     clauses = [_state_need(cases, results.unit) for cases in by_failure.values()]
-    varies = any(len({case.broken for case in cases} - {None}) > 1 for cases in by_failure.values())
-    opening = "depending on the setting, " if varies else ""
+    shares = (
+        {case.broken / (case.hospitals or 1) for case in cases if case.broken is not None}
+        for cases in by_failure.values()
+    )
+    opening = "depending on the setting, " if any(len(each) > 1 for each in shares) else ""
     return capitalise(opening + join_names(clauses)) if clauses else ""
 
 
