@@ -65,8 +65,8 @@ def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
     done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", "--workers=1", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     printed = " ".join(done.stdout.split())
-    assert "silent termination 2?" in printed
-    assert "not shown to hold with 1 faulty: a rate of 99 % takes 299 distinct runs" in printed
+    assert "silent halt 2?" in printed
+    assert "not shown to hold with 1 faulty: a success rate of 99 % needs 299 distinct" in printed
     assert tclearn("report", "studies/small", "--out", "x.html", cwd=tmp_path).returncode == 0
     assert "More runs may still find a failure" in (tmp_path / "x.html").read_text("utf-8")
 

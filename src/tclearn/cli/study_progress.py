@@ -9,12 +9,7 @@ from tclearn.studies.definition.axes import name_cell
 from tclearn.studies.definition.family import Cell, Family
 from tclearn.studies.definition.plan import StudyPlan
 from tclearn.studies.estimation.brackets import select_tested
-from tclearn.studies.execution.job import Job
-from tclearn.studies.execution.passes import list_passes
-from tclearn.studies.execution.scheduler import Progress
-from tclearn.studies.execution.stopping import choose_stopping_rule, limit_rule
-from tclearn.studies.execution.work import FixedCell, Source, ThresholdSearch
-from tclearn.studies.presentation.captions import name_harm
+from tclearn.studies.estimation.stopping import choose_stopping_rule, limit_rule
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.short_output import show_answer
 from tclearn.studies.presentation.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
@@ -24,6 +19,7 @@ from tclearn.studies.scheduling.passes import list_passes
 from tclearn.studies.scheduling.scheduler import Progress
 from tclearn.studies.scheduling.work import FixedCell, Source, ThresholdSearch
 from tclearn.studies.statistics import probes_max
+from tclearn.studies.wording.captions import name_harm
 
 from .bar import Bar
 

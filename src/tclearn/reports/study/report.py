@@ -6,7 +6,6 @@ from dataclasses import replace
 from tclearn.formatting.parts import Table
 from tclearn.ledger.errors import StoreError
 from tclearn.studies.measures import find_measure
-from tclearn.studies.presentation.captions import FAILURE_MEANINGS
 from tclearn.studies.presentation.fewest import fewest_table, has_failure_curves
 from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.presentation.overview import has_overview, mean_table, overview_tables
@@ -25,6 +24,7 @@ from tclearn.studies.presentation.tables import (
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.storage.store import SUMMARY_FILE, read_json
+from tclearn.studies.wording.captions import FAILURE_MEANINGS
 
 from ..charts.chart import BarChart, Chart, FootnotedChart
 from ..page.parts import Absent, Choice, KeyNumber, Page, PageSection, Part, Verdict, unfold_charts

@@ -9,12 +9,9 @@ from ..definition.claims import Expectation
 from ..definition.expectations import CellCheck, Claim, Reading, format_bound
 from ..definition.selections import Selection
 from ..measures import FAILURES, find_measure
-from ..measures.notation import format_interval, format_value
-from ..presentation.captions import name_harm, name_measure, name_statistic
-from ..presentation.omissions import describe_omitted
 from ..results_schema import CellEstimate, CellResult, StudyFacts
 from ..statistics import Interval, quantile_interval
-from ..wording.captions import name_failure, name_measure, name_statistic
+from ..wording.captions import name_harm, name_measure, name_statistic
 from ..wording.notation import format_interval, format_value
 from ..wording.omissions import describe_omitted
 from .comparisons import restore_mean, subtract_unpaired

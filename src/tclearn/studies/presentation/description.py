@@ -10,7 +10,14 @@ from tclearn.formatting.parts import Table
 
 from ..measures import MEASURES
 from ..results_schema import StudyFacts
-from .captions import name_cases, name_failure, name_statistic, name_threshold, split_by_statistic
+from ..wording.captions import (
+    name_cases,
+    name_failure,
+    name_statistic,
+    name_threshold,
+    split_by_statistic,
+)
+from ..wording.omissions import explain_omissions
 from .conditions import list_conditions
 
 

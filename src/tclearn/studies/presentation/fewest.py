@@ -11,7 +11,7 @@ from tclearn.formatting.parts import Part, Span, Table, Text, bold
 from ..definition.axes import FAULTY_AXIS, format_label
 from ..estimation.ranking import list_varying_axes
 from ..results_schema import CellResult, StudyFacts
-from .captions import head_axes, name_harm, name_label, name_status
+from ..wording.captions import head_axes, name_harm, name_label, name_status
 from .overview import COLUMN_GAP, fits_terminal, measure_columns, split_columns
 
 _SIZES_MAX: Final = 3

@@ -8,7 +8,6 @@ from tclearn.formatting.humanize import plural
 from ..definition.axes import format_label
 from ..estimation.ranking import list_varying_axes
 from ..measures import Quantity
-from ..measures.notation import format_estimate, format_level, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
 from ..wording.captions import (
     Point,

@@ -30,7 +30,6 @@ from ..wording.notation import format_estimate, format_interval, format_value
 from ..wording.omissions import compute_failed_share
 from .description import describe
 from .fewest import has_failure_curves
-from .omissions import compute_failed_share
 from .threshold_sentence import state_needs
 
 KeyResult: TypeAlias = tuple[str, str, str]

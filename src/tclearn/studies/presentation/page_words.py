@@ -7,7 +7,7 @@ from tclearn.formatting.humanize import or_dash, percent_of_one, plural
 from tclearn.formatting.parts import Span, Table
 
 from ..results_schema import ExpectationResult, StudyFacts
-from .captions import name_confidence, name_fidelity
+from ..wording.captions import name_confidence, name_fidelity
 from .tables import THRESHOLD_LEGEND, threshold_table
 from .threshold_sentence import state_needs
 

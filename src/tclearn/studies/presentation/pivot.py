@@ -14,7 +14,7 @@ from tclearn.formatting.humanize import join_names
 from tclearn.formatting.parts import Span, Table, Text
 
 from ..definition.axes import format_label, shorten_axis
-from .captions import Point, name_label
+from ..wording.captions import Point, name_label
 from .overview import fits_terminal
 
 ROWS_MAX: Final = 12

@@ -11,7 +11,7 @@ from tclearn.formatting.shell import command_line
 
 from ..measures import SAFETY, SCORE
 from ..results_schema import StudyFacts
-from .captions import (
+from ..wording.captions import (
     has_guide,
     name_baselines,
     name_confidence,
@@ -20,10 +20,11 @@ from .captions import (
     name_point,
     name_threshold,
 )
+from ..wording.notation import format_interval, format_value
+from ..wording.omissions import describe_failures
 from .description import describe
 from .fewest import fewest_table, has_failure_curves, show_fewest
 from .headline import is_table_enough, state_answer
-from .omissions import describe_failures
 from .overview import difference_table, fits_terminal, has_overview, split_columns
 from .pivot import ROWS_MAX
 from .short_table import choose_table, fit_estimates

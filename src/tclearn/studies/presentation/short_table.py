@@ -9,7 +9,6 @@ from tclearn.formatting.parts import Table
 
 from ..estimation.ranking import find_attack_axes, list_rankings, list_varying_axes
 from ..measures import FAILURES
-from ..measures.notation import format_estimate, format_value
 from ..results_schema import StudyFacts, ThresholdResult
 from ..wording.captions import (
     capitalise,

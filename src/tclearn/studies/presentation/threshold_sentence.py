@@ -7,7 +7,7 @@ from typing import NamedTuple
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 
 from ..results_schema import StudyFacts
-from .captions import capitalise, name_harm, name_threshold
+from ..wording.captions import capitalise, name_harm, name_threshold
 from .fewest import has_failure_curves
 
 

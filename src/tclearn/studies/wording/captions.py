@@ -9,8 +9,8 @@ from tclearn.simulation.runs.summary_parts.performance import name_metric
 
 from ..definition.axes import FAULTY_AXIS, format_label, shorten_axis
 from ..measures import BESIDE, FAILURES, Quantity, find_measure
-from ..measures.notation import format_level
 from ..results_schema import CellResult, Origin, QuestionAsked, StudyFacts, ThresholdResult
+from .notation import format_level
 
 Point: TypeAlias = Mapping[str, object]
 """The values of some axes."""
