@@ -1,6 +1,5 @@
 """A threshold is that of the most harmful hospitals, or says whose it is."""
 
-import re
 from dataclasses import replace
 
 import pytest
@@ -70,7 +69,7 @@ question: {kind: threshold, of: test_score, margin: 3 %}
     ("kind", "claim", "words"),
     [
         ("threshold", "{thresholds: {located: 1}}", "A halt takes 2 of 4 groups"),
-        ("rate", "{where: {faulty: 1}, at_least: 1}", "A halt takes 2 of 4 groups"),
+        ("rate", "{where: {faulty: 1}, at_least: 1}", "A halt takes 2 groups"),
     ],
 )
 def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
@@ -80,7 +79,7 @@ def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
         text = " ".join(plain(parts(results, tmp_path)).split())
         assert words in text
         assert "faulty hospital" not in text
-    assert re.search(r"takes 2 (of \d+ )?groups", describe_finding(results))
+    assert words in describe_finding(results)
 
 
 def test_a_small_group_that_halts_is_taken_before_a_large_one_that_does_not(tmp_path):

@@ -43,7 +43,9 @@ def _list_cases(results: StudyFacts) -> Iterator[_Case]:
         passed = list(takewhile(lambda cell: not cell.count_failures(cell.estimate.of), cells))
         held = passed[-1].faulty_count if passed else None
         broken = cells[len(passed)].faulty_count if len(passed) < len(cells) else None
-        yield _Case(name_harm(cells[0].estimate.of, cells), cells[0].hospitals, held, broken)
+        # Unlike a threshold, a cell does not record the total number of groups.
+        total = cells[0].hospitals if results.unit == "hospital" else None
+        yield _Case(name_harm(cells[0].estimate.of, cells), total, held, broken)
 
 
 def _state_need(cases: Sequence[_Case], unit: str) -> str:
