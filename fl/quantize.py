@@ -87,8 +87,8 @@ class Quantizer:
         lengths, bounds = zip(*self.parts, strict=True)
         if sum(lengths) != self.length or sum(bound**2 for bound in bounds) > self.bound**2:
             raise SpecError(
-                f"layers share {self.length} parameters and a norm of {self.bound}, "
-                f"unlike {self.layers}"
+                f"layers share {self.length} parameters and a norm of {self.bound}, which does not "
+                f"match {self.layers}"
             )
         for length, bound in ((self.length, self.bound), *self.layers):
             if self.rounding is Rounding.UNBIASED and self.radius(length, bound) <= 0:

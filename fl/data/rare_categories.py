@@ -50,6 +50,6 @@ def describe_disclosure(counts: Mapping[str, int]) -> Iterator[str]:
     """Yield a warning for each column of which a model names rare categories."""
     for name, count in counts.items():
         yield (
-            f"column {name!r}: the export names {_RARE} ({count} in all); before "
-            "you pass it on, repeat the run with data.semantics: 5 or later, which pools them"
+            f"column {name!r}: the export names {_RARE} ({count} in all); before you share it, "
+            "rerun with data.semantics: 5 or later, which pools them"
         )

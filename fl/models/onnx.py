@@ -105,7 +105,7 @@ def try_graph(graph: bytes, module: nn.Module, inputs: torch.Tensor) -> str | No
                 f"{_advise(module)}"
             )
         tried_sizes.add(len(rows))
-    return None if len(tried_sizes) > 1 else "the model itself fails on the rows of the trial"
+    return None if len(tried_sizes) > 1 else "the model itself fails on the test inputs"
 
 
 def _try_module(module: nn.Module, rows: torch.Tensor) -> torch.Tensor | None:

@@ -44,7 +44,7 @@ def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors,
         return state, f"a new module cannot load this file: {error}"
     expected = net.scores(weights, rows)
     if expected.isnan().any():
-        return state, "this file was not tried, because the model gives NaN for the trial's rows"
+        return state, "this file was not tested, because the model gives NaN for the test inputs"
     if not are_close(outputs, expected):
         return state, _explain_difference(net, weights, rows)
     advice = "load this file with strict=False"
@@ -68,7 +68,7 @@ def _is_storable(value: object) -> bool:
 def _explain_difference(net: Net, weights: Tensors, rows: torch.Tensor) -> str:
     with_own_seed = evaluate_module(net, net.load(weights), rows)
     if not are_close(with_own_seed, net.scores(weights, rows)):
-        return "after eval(), this model gives other outputs than the votes saw; repeat the run"
+        return "after eval(), the outputs differ from those that were validated; rerun the scenario"
     return (
         "the module has frozen values outside its state_dict, so a new one gives other outputs; "
         f"if they are random, call torch.manual_seed({net.template.seed}) before you construct it"

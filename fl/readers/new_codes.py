@@ -115,7 +115,7 @@ class CodeReader:
             remedy = "use the labels of the training data"
             raise self._refusal(f"{code} is {quote_cell(label)}", others, remedy)
         if self._rule.follows_declarations and find_doubtful_codes({code: label}):
-            self._warn(f"{quote_cell(label)} is read as {code}; if it is no value, leave it empty")
+            self._warn(f"{quote_cell(label)} is read as {code}; if it is missing, leave it empty")
         if _as_flag(label) not in (None, code):
             self._warn(f"{quote_cell(label)} is read as {code}; check that training had that code")
         return code
@@ -133,14 +133,14 @@ class CodeReader:
         is_coded = self._codebook.uses_labels or codes == {"1", "2"}
         has_other_codes = is_coded and not codes <= {"0", "1"}
         if has_other_codes and _fold_code(text) in ("0", "1"):
-            raise self._refusal(f"{text} is no code", self._answers, "give its label")
+            raise self._refusal(f"{text} is not a code", self._answers, "give its label")
 
         # True is the code 1 of a flag, but neither of 1 = male and 2 = female.
         flag = _as_flag(text) if fold_text(text) in ("true", "false") else None
         if flag is None or "1" not in self._by_code:
             return text
         if "2" in self._by_code:
-            raise self._refusal(f"{text} is no code", self._codebook.entries, "give its label")
+            raise self._refusal(f"{text} is not a code", self._codebook.entries, "give its label")
         return self._read_bare(flag, prefers_labels=False)
 
     def _find_label(self, label: str) -> list[Entry]:

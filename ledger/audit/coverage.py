@@ -27,13 +27,11 @@ FIRST_RECOMPUTED_FORMAT = 4
 """The first ledger format whose results later versions reproduce."""
 
 _POISON = "An intact ledger can hold a poisoned model, because poison can pass a vote."
-_AS_CLAIMED = (
-    "Training and validation were not repeated. The scores are as claimed by their signers"
-)
+_AS_CLAIMED = "Training and validation were not rerun. The scores are as claimed by their signers"
 NOT_JUDGED = f"{_AS_CLAIMED}; --level L5 checks them."
 _NEEDS_FOLDER = f"{_AS_CLAIMED}; a check needs the run's whole folder and its data."
 _NEEDS_RELEASE = f"{_AS_CLAIMED}; a check needs the release that wrote them."
-NOT_REPLAYED = "Training was not repeated. The models are as submitted; --level L5 checks them."
+NOT_REPLAYED = "Training was not rerun. The models are as submitted; --level L5 checks them."
 NOT_CONFIRMED = "The recomputation did not confirm all scores and training; some may be false."
 _NO_ANCHOR = (
     "No external anchor was given (--anchor). A ledger replaced under new keys, or rewritten by a"
@@ -67,8 +65,8 @@ _OWN_PROTOCOL = (
 _NOT_CHECKED = {
     Level.L0: "Only the framing was checked, not the content of the blocks.",
     Level.L1: (
-        "Signatures and certificates were not checked, except those of a fork. Anybody could have"
-        " written this."
+        "Signatures and certificates were not checked, except those of a fork. Anybody could have "
+        "written these blocks."
     ),
     Level.L2: "The model files were not compared with the chain.",
 }

@@ -207,7 +207,7 @@ def test_an_export_that_cannot_be_tried_says_so(monkeypatch):
     run_module("plain")
     status, _, said = called("export-model", "run")
     assert status == 0
-    assert "not tried" in said
+    assert "not tested" in said
     monkeypatch.setitem(sys.modules, "onnxruntime", None)
     assert "onnxruntime" in try_graph(b"", MODULES["plain"](), torch.zeros(4, 8))
 

@@ -68,7 +68,7 @@ def test_the_test_rows_of_the_table_are_t(folder, outcome):
     split = ["test"] * 30 + ["val"] * 10 + ["train"] * 80
     scenario, remarks = propose(folder, {**outcome, "split": split})
     assert split_cohort(scenario).test_set.source_rows.tolist() == list(range(30))
-    assert remarks[-1].startswith("the rows 'train', 'val' of 'split' are split anew")
+    assert remarks[-1].startswith("the rows 'train', 'val' of 'split' are split again")
 
 
 def test_patients_who_share_an_image_stay_together_but_withdraw_alone(folder, tmp_path):

@@ -138,7 +138,7 @@ def test_the_highest_level_judges_again_and_replays(run: Path, tmp_path: Path) -
     report = one_object(done.stdout)
     assert (done.returncode, report["verdict"]) == (0, "VALID")
     assert report["replayed"]["blocks"] > 0
-    assert not any("not repeated" in sentence for sentence in report["not_ruled_out"])
+    assert not any("not rerun" in sentence for sentence in report["not_ruled_out"])
 
 
 def test_an_audit_is_resumed_where_another_one_ended(run: Path, copy: Path, tmp_path: Path) -> None:

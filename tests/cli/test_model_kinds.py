@@ -259,7 +259,7 @@ def test_an_export_names_the_seed_of_values_that_no_state_holds():
 
 def test_an_export_of_an_earlier_release_says_that_the_votes_saw_another_model():
     run("Merging", data=describe("")["data"] | {"semantics": 4})
-    assert "other outputs than the votes saw" in export("--allow-code")
+    assert "differ from those that were validated" in export("--allow-code")
 
 
 def test_an_export_of_an_earlier_release_keeps_the_tensors_that_it_had():

@@ -110,7 +110,7 @@ def test_an_audit_names_each_limit_briefly_or_in_full(demo):
     lines = tclearn("audit", "r", cwd=folder).stdout.splitlines()
     assert sum(line.startswith("  - ") for line in lines) == len(limits)
     weak = tclearn("audit", "r", "--level", "L1", cwd=folder).stdout
-    assert "Anybody could have written this." in " ".join(weak.split())
+    assert "Anybody could have written these blocks." in " ".join(weak.split())
 
 
 def test_a_missing_replica_is_not_counted_among_equal_ones(demo, tmp_path):

@@ -116,7 +116,7 @@ def test_a_task_of_ones_own_is_learned_and_audited(tmp_path):
         ("int((tallies < 0.5).mean() * 1_000_000)", "0.5", "expected an integer from 0 to"),
         ("abs().mean()", "abs()", "expected one number that torch can differentiate from loss"),
         ("(tallies < 0.5)", "oops", "mine.py:15: NameError"),
-        ('"close"', '"near"', "expected one of near, likelihood for the task 'mine.py'"),
+        ('"close"', '"near"', "expected one of near, likelihood for the 'mine.py' task"),
     ],
 )
 def test_a_faulty_task_is_reported(tmp_path, old, new, problem):
@@ -132,12 +132,12 @@ def test_a_faulty_task_is_reported(tmp_path, old, new, problem):
         ("recall={}", "recall: needs classes"),
         ("screening={}", "screening: needs classes"),
         ("review={}", "review: needs classes"),
-        ("privacy.epsilon=3", "patients or records needs a loss for each patient"),
+        ("privacy.epsilon=3", "record-level privacy needs a loss for each patient"),
         (
             "faults=[{kind: poison, attack: missed-class, hospital: a, missed: x, called: y}]",
             "'missed-class' needs classes",
         ),
-        ("validation.score=accuracy", "expected one of c-index for the task 'survival'"),
+        ("validation.score=accuracy", "expected one of c-index for the 'survival' task"),
         ("task=classification", "data.targets needs one of survival"),
         ("task=survial", "did you mean 'survival'"),
         ("data.targets=[time]", "expected two columns, the time and then the event"),

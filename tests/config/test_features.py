@@ -68,11 +68,11 @@ def test_every_other_pair_is_refused(tmp_path):
         (
             HIDDEN % "masking" + "selection: {}",
             (
-                "selection: needs single updates, which 'masking' rules out: secure aggregation "
-                "reveals only their sum; 'selection: none' removes it"
+                "selection: needs individual updates, which 'masking' rules out: secure "
+                "aggregation reveals only their sum; 'selection: none' removes it"
             ),
         ),
-        ("admission: {}", "admission: needs the scheme 'fedavg'; set 'training.scheme: fedavg'"),
+        ("admission: {}", "admission: needs the 'fedavg' scheme; set 'training.scheme: fedavg'"),
         (
             HIDDEN % "he-threshold"
             + "faults: [{kind: poison, hospital: last, attack: sign-flip, stolen_key: true}]",
@@ -84,13 +84,14 @@ def test_every_other_pair_is_refused(tmp_path):
         (
             "training: {device: cuda}\nprivacy: {epsilon: 3}",
             (
-                "training.device: a GPU needs ordinary training, which the privacy of patients or "
-                "records rules out: DP-SGD has its own loop, on the CPU; 'privacy: none' removes it"
+                "training.device: a GPU needs ordinary training, which patient-level or "
+                "record-level privacy rules out: DP-SGD has its own loop, on the CPU; 'privacy: "
+                "none' removes it"
             ),
         ),
         (
             "faults: [{kind: frame, hospital: last, victim: hospital-1}]",
-            "'frame' needs the scheme 'fedavg'; set 'training.scheme: fedavg'",
+            "'frame' needs the 'fedavg' scheme; set 'training.scheme: fedavg'",
         ),
     ],
 )

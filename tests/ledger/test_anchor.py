@@ -194,7 +194,7 @@ def test_a_file_in_another_form_is_refused_in_one_sentence(
         (b"NaN", "expected a map with the keys .*, found nan"),
         (b"9" * 5000, "expected an anchor in JSON"),
         (b'{"format": 1, "format": 2}', "expected each key once, found 'format, format'"),
-        (b"\xff", "expected an anchor in JSON, found bytes that are no text"),
+        (b"\xff", "expected an anchor in JSON, found bytes that are not text"),
         (format_anchor(ANCHOR).decode().encode("utf-16"), "expected an anchor in JSON"),
         (b"\xef\xbb\xbf" + format_anchor(ANCHOR), "expected an anchor in JSON"),
         (format_anchor(ANCHOR) * 2, "expected an anchor in JSON"),

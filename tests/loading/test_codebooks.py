@@ -118,10 +118,10 @@ data: {{source: a.dta, label: outcome, semantics: {semantics}}}
 def test_a_truth_is_no_code_unless_the_column_is_a_flag():
     model = model_of(read(labelled("a.dta", NO_YES)))
     assert inputs(model, True, "FALSE", "yes", 1, 2.0) == [1, 0, 1, 0, 1]
-    with pytest.raises(DataError, match="0 is no code"):
+    with pytest.raises(DataError, match="0 is not a code"):
         inputs(model, 0, 1)
     assert inputs(model_of(read(labelled("a.dta", {0: "z", 1: "a"}))), True, False) == [0, 1]
-    with pytest.raises(DataError, match="True is no code"):
+    with pytest.raises(DataError, match="True is not a code"):
         inputs(model_of(read(labelled("a.dta", {1: "f", 2: "m"}))), True)
 
 
@@ -260,7 +260,7 @@ def test_only_the_check_doubts_the_unit_of_sites_that_differ_gradually():
 def test_other_words_for_yes_and_no_keep_their_meaning(no, yes):
     model = model_of(read(labelled("a.dta", {0: yes, 1: no})))
     assert inputs(model, True, False, "yes") == inputs(model, yes, no, yes)
-    with pytest.raises(DataError, match="0 is no code"):
+    with pytest.raises(DataError, match="0 is not a code"):
         inputs(model_of(read(labelled("a.dta", {1: no, 2: yes}))), 0, 1)
 
 

@@ -69,12 +69,12 @@ REFUSED = {
     "long padding": (packed(member("a"), bytes(2**20)), "after its last member"),
     "long header": (packed(member("a", pax_headers={"comment": "a" * 20_000})), "a header of"),
     "large file": (packed(member("a", size=10**9)), "1,000 times its own size"),
-    "short file": (packed(member("a", size=10**4)), "is damaged, or no archive"),
+    "short file": (packed(member("a", size=10**4)), "is damaged, or was not made"),
     "hidden member": (packed(member("a"), bytes(512), member("b")), "after its last member"),
     "second frame": (packed(*SOUND) * 2, "data after its end"),
     "checksum": (packed(*SOUND)[:-4] + bytes(4), "is damaged"),
-    "no tar": (packed(b"age,sex\n" * 100), "no archive of tclearn pack"),
-    "no zstd": (b"PK\3\4" + bytes(100), "no archive of tclearn pack"),
+    "no tar": (packed(b"age,sex\n" * 100), "not made by tclearn pack"),
+    "no zstd": (b"PK\3\4" + bytes(100), "not made by tclearn pack"),
 }
 
 

@@ -101,7 +101,7 @@ def test_a_call_that_waits_in_a_thread_moves_to_a_later_worker(address, engine, 
 
 
 def test_a_call_that_kills_its_process_fails_and_the_worker_goes_on(engine):
-    with pytest.raises(WorkersLost, match=r"^the worker tcp:.* lost its process"):
+    with pytest.raises(WorkersLost, match=r"^the worker tcp:.* crashed too often"):
         call(engine, os._exit, 1)
     assert call(engine, abs, -1) == 1
 

@@ -253,7 +253,7 @@ def _remark_on_unused_folds(table: Table, spec: TableSpec) -> Iterator[str]:
         others = [text for text in texts if text not in kept]
         if len(others) > 1 and may_be_fold(name, texts):
             yield (
-                f"the rows {format_names(sorted(others))} of {name!r} are split anew: only the "
+                f"the rows {format_names(sorted(others))} of {name!r} are split again: only the "
                 "values in data.test keep their set"
             )
 
@@ -467,7 +467,7 @@ def _infer_feature(
             continue
         present = int((~np.isnan(values)).sum())
         if len(names) > min(CATEGORIES_MAX, len(table) / 2):
-            kind = "codes, to judge by their leading zeros" if _are_codes(names) else "texts"
+            kind = "codes, judging by their leading zeros" if _are_codes(names) else "texts"
             reason = f"{len(names)} different {kind}"
         elif present < min(VALUES_MIN, len(table) / 2):
             reason = f"{present} of {len(table)} rows have a value"

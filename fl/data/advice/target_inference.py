@@ -91,7 +91,7 @@ def propose_targets(table: Table, spec: TableSpec, task: str | None) -> Proposal
     if task is None:
         return proposal
     key = "data.image and data.mask" if task == "segmentation" else "data.targets"
-    raise DataError(f"{table.path}: name the columns of the task {task!r} with --set {key}")
+    raise DataError(f"{table.path}: name the columns for the {task!r} task with --set {key}")
 
 
 def propose_for_frame(table: Table, spec: TableSpec) -> Proposal:
@@ -200,7 +200,7 @@ def _complete_targets(table: Table, spec: TableSpec, task: str | None) -> Propos
     if task is None:
         task = _guess_task(table, spec)
         if len(spec.targets) > 1 or task != "regression":
-            remarks.append(f"the task {task!r} is a guess; --set task=NAME chooses another")
+            remarks.append(f"the {task!r} task is a guess; --set task=NAME chooses another")
     if task == "survival":
         spec = _complete_survival(table, spec, remarks)
     elif task == "multi-label":
@@ -343,7 +343,7 @@ def _complete_survival(table: Table, spec: TableSpec, remarks: list[str]) -> Tab
                 f"{table.path}, column {name!r}: {(times < 0).sum()} times are negative"
             )
         if negative:
-            remarks.append(f"the negative times in {name!r} are taken for missing values")
+            remarks.append(f"the negative times in {name!r} are treated as missing values")
             markers = (*spec.missing_where.get(name, ()), *negative)
             spec = replace(spec, missing_where={**spec.missing_where, name: markers})
     return spec

@@ -140,7 +140,7 @@ def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[Found | None]:
         elif is_file or not name.lower().endswith(IMAGE_SUFFIXES):
             yield Found(above, folder / name)
         else:
-            raise DataError(f"{folder / name}: a broken link, or no file; replace or remove it")
+            raise DataError(f"{folder / name}: a broken link, or not a file; replace or remove it")
 
 
 def _printable(name: str) -> str:

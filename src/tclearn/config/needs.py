@@ -58,17 +58,18 @@ NEEDS: Final[Mapping[Need, Wording]] = {
     "classes": Wording("classes"),
     "predictions": Wording("a model that predicts", "a dosing policy has no loss for each patient"),
     "independent rows": Wording(
-        "a loss for each patient", "no epsilon would hold if the rows of a batch affect each other"
+        "a loss for each patient",
+        "the privacy guarantee fails if the rows of a batch affect each other",
     ),
-    "dense model": Wording("the model `logistic` or `mlp`"),
+    "dense model": Wording("a `logistic` or `mlp` model"),
     "ordinary training": Wording("ordinary training", "DP-SGD has its own loop, on the CPU"),
     "built-in optimiser": Wording("the built-in loop", "your loop makes its own optimiser"),
-    "sgd": Wording("the optimiser `sgd`"),
-    "fedavg": Wording("the scheme `fedavg`", advice={"fedavg": "set `training.scheme: fedavg`"}),
+    "sgd": Wording("the `sgd` optimiser"),
+    "fedavg": Wording("the `fedavg` scheme", advice={"fedavg": "set `training.scheme: fedavg`"}),
     "turns": Wording("sequential training"),
     "recomputed models": Wording(
-        "validators that build each model again",
-        "otherwise nobody recomputes a leader's moments",
+        "validators that recompute each model",
+        "otherwise nobody checks the leader's optimiser state",
         {
             "selection": "add `selection: {}`",
             "combination": "add `combination: {rules: [mean]}`",
@@ -84,7 +85,7 @@ NEEDS: Final[Mapping[Need, Wording]] = {
         "the plain mean of all hospitals", "the reference update alone decides the step"
     ),
     "cpu": Wording("training on the CPU", "every validator must compute the same reference update"),
-    "plaintext updates": Wording("single updates", "secure aggregation reveals only their sum"),
+    "plaintext updates": Wording("individual updates", "secure aggregation reveals only their sum"),
     "secure aggregation": Wording("secure aggregation", advice=_MASKING),
     "masks": Wording("masked updates", advice=_MASKING),
     "search": Wording("a search to evade", advice={"search": "add `protection.search: {}`"}),
@@ -95,16 +96,16 @@ NEEDS: Final[Mapping[Need, Wording]] = {
         "quorums of more than two thirds", "a fork of the ledger would expose individual updates"
     ),
     "scaling quorums": Wording(
-        "the rule `majority`, `two-thirds` or `quorum-sets`",
+        "the `majority`, `two-thirds` or `quorum-sets` rule",
         "only these define the quorums after a change",
     ),
     "fixed membership": Wording("a fixed membership", "the key for sums is dealt only once"),
     "no barriers": Wording(
-        "a run in one piece",
+        "an uninterrupted run",
         "key holders decrypt one sum per round, so a run cannot have resume points",
     ),
     "exact sums": Wording(
-        "exact sums of training rows", "no epsilon would hold if such sums were published"
+        "exact sums of training rows", "publishing them would void the privacy guarantee"
     ),
     "visible data": Wording(
         "data that reviewers may see", "they would learn what secure aggregation hides"

@@ -31,7 +31,7 @@ from .starter_settings import Choices, choose_rounds, choose_settings
 _LINE_CHARACTERS: Final = 78
 _COMMENT_COLUMN: Final = 24
 _SHARING: Final = "# global_fraction is the share of patients whose records every hospital gets."
-_SELECTION: Final = "selection: {}            # on: drops the worst updates; needs them unhidden"
+_SELECTION: Final = "selection: {}            # on: drops the worst updates; needs them unmasked"
 _SELECTING_HOSPITALS_MIN: Final = 4
 """The fewest hospitals for which `selection` is proposed. It leaves out fewer than a third of the
 updates, so none of three."""
@@ -107,7 +107,7 @@ def find_split_obstacle(
         if parameter == "root_ppm":
             return f"data.root_fraction: {sentence}"
         if parameter == "hospital_count" or dataset.targets is not None:
-            return "There are too few patients for G, T and one hospital; add rows"
+            return "There are too few patients for validation, testing and one hospital; add rows"
         column = label["column"] if isinstance(label, Mapping) else label
         return _describe_absent_class(dataset, column)
     return ""

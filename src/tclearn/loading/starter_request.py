@@ -79,7 +79,7 @@ def read_request(source: str | Mapping[str, str], settings: Sequence[str]) -> St
     scenario = validate_document(document)
     if scenario.task not in TASKS:
         raise ScenarioError(
-            "task: starters are proposed for the built-in tasks only; name your task in a "
+            "task: scenarios are generated for the built-in tasks only; name your task in a "
             "scenario, and check that file"
         )
     data = scenario.data

@@ -54,7 +54,7 @@ def fit_sites(given: MergedSites, reread: Reread, fractions: Fractions, wards: i
             "equal patient ids of merged sites count as one patient, and stay in one set"
         )
     if held_out:
-        remarks.append(f"all rows of {format_names(held_out)} are in T; such a site is no hospital")
+        remarks.append(f"all rows of {format_names(held_out)} are in T; they do not train")
     return replace(sites, remarks=tuple(remarks))
 
 

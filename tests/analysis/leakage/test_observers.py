@@ -283,7 +283,7 @@ def test_what_cannot_protect_is_refused_with_the_reason(
 @pytest.mark.parametrize(
     ("more", "reason"),
     [
-        ({"training": {"scheme": "sequential"}}, "needs the scheme 'fedavg'"),
+        ({"training": {"scheme": "sequential"}}, "needs the 'fedavg' scheme"),
         ({"proof": None}, "needs norm proofs"),
         ({"hospitals": 3}, "needs 4 to 64 hospitals, found 3"),
         ({"hospitals": 65}, "needs 4 to 64 hospitals, found 65"),
@@ -295,7 +295,7 @@ def test_what_cannot_protect_is_refused_with_the_reason(
             {"protocol": {"name": "authority"}},
             "a fork of the ledger would expose individual updates",
         ),
-        ({"combination": {"rules": ["median"]}}, "needs single updates"),
+        ({"combination": {"rules": ["median"]}}, "needs individual updates"),
     ],
     ids=["in turn", "unproven", "three", "65", "by majority", "by one", "compared"],
 )

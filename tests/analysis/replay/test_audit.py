@@ -397,7 +397,7 @@ def test_one_reproduced_hospital_is_the_control(
         write(run, node, blocks)
     report = audit_by_replay(run, "L4")
     if H4 in liars:
-        assert_not_reproduced(report, "verdicts on models of hospital-1, ", "no other hospital's")
+        assert_not_reproduced(report, "verdicts on models of hospital-1, ", "no other hospital was")
     else:
         assert found_in(report) == [("VERDICT_DIFFERS", node, 2) for node in liars]
 
@@ -614,7 +614,7 @@ def test_equal_results_are_valid_under_any_version(
         3,
         0 if here is OTHER_SOURCES else 24,
     )
-    is_noted = any("so its timing was not compared" in each for each in report.limits)
+    is_noted = any("Timing was not compared: a different" in each for each in report.limits)
     assert is_noted is (here is OTHER_SOURCES)
 
 
@@ -776,7 +776,12 @@ def test_progress_goes_to_the_end_of_each_task(small: Path) -> None:
     said: list[tuple[str, int, int]] = []
     audit_by_replay(small, "L5", lambda *words: said.append(words))
     last = {task: (done, total) for task, done, total in said}
-    assert list(last) == ["revalidating", "repeating the trial on G", "retraining", "replaying"]
+    assert list(last) == [
+        "revalidating",
+        "recalibrating the step limit on G",
+        "retraining",
+        "replaying",
+    ]
     size = sum(path.stat().st_size for path in small.glob("ledger/*/*.seg"))
     assert list(last.values()) == [(size, size), (END - 1, END - 1), (size, size), (END, END)]
 

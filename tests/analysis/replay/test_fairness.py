@@ -257,7 +257,7 @@ def test_an_upgraded_package_blames_nobody(tmp_path, install, version, rounds):
     for level in "L4", "L5":
         status, report = audit(run, level)
         assert (status, report["findings"]) == (3, [])
-        assert re.search("own code|net.py", open_points(report))
+        assert re.search("custom code|net.py", open_points(report))
     assert tclearn("replay", run, "--allow-code").returncode in (2, 3)
 
 

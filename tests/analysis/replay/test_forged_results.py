@@ -164,7 +164,7 @@ def test_a_later_version_compares_the_main_results_of_a_portable_run(
     runs = [portable, *(forge(portable, tmp_path, place) for place in MAIN)]
     assert [tclearn.audit(run, level="L5").exit_status for run in runs] == [0, 1, 3, 3, 3]
     limits = tclearn.audit(float32, level="L5").limits
-    assert any("simulation was not repeated" in limit for limit in limits)
+    assert any("simulation was not rerun" in limit for limit in limits)
     assert any("not checked: baselines, intervals, epsilon" in limit for limit in limits)
 
 

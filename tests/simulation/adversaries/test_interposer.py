@@ -291,7 +291,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "frame", "hospital": "hospital-1", "victim": "hospital-2"},
-            "'frame' needs the scheme 'fedavg'",
+            "'frame' needs the 'fedavg' scheme",
         ),
         (
             {"kind": "crash", "hospital": "hospital-1", "at": "2 s", "recover": "1 s"},

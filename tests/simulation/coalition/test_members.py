@@ -293,7 +293,7 @@ def test_a_notice_that_makes_no_sense_is_one_sentence(text: str, sentence: str) 
 @pytest.mark.parametrize(
     ("rest", "sentence"),
     [
-        ("protocol: {rule: 3/4}", "needs the rule 'majority', 'two-thirds' or"),
+        ("protocol: {rule: 3/4}", "needs the 'majority', 'two-thirds' or"),
         (
             (
                 "proof: {norm_bound: 1.0}\nprotection: {aggregation: he-threshold}\n"

@@ -57,8 +57,8 @@ def weights_after(scenario, coalition):
         ("def combine(updates, faulty, public): pass", "'public'"),
         ("def combine(updates, round): pass", "round must follow"),
         ("def combine(updates, faulty, round, /): pass", "round"),
-        ("class combine: pass", "no function"),
-        ("combine = 3", "no function"),
+        ("class combine: pass", "not a function"),
+        ("combine = 3", "not a function"),
     ],
 )
 def test_a_wrong_signature_is_refused_before_the_run(prepare, code, named):

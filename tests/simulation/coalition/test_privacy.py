@@ -93,7 +93,7 @@ def test_what_cannot_be_had_is_refused(changed: str, more: str, sentence: str) -
     ["data: {prepare: {fit: federated, impute: mean}}", "data: {source: scanners}\nreview: {}"],
 )
 def test_training_rows_may_not_leave_a_hospital_without_noise(more):
-    with pytest.raises(ScenarioError, match="no epsilon would hold"):
+    with pytest.raises(ScenarioError, match="void the privacy guarantee"):
         parse(PRIVATE % "record" + more, "private.yaml")
 
 

@@ -118,7 +118,7 @@ def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(
     with monkeypatch.context() as patch:  # as an upgrade might
         patch.setattr(validate, "min_global_score", lambda *_: 1)
         for _ in range(2):
-            with pytest.raises(StoreError, match="computes another block at height 5"):
+            with pytest.raises(StoreError, match="computes a different block at height 5"):
                 resume(cut)
     assert read_files(cut) == files
     assert resume(cut).status == "finished"

@@ -28,7 +28,7 @@ PROTOCOLS = STUDY + "sweep: {protocol.name: [scp, majority]}"
     [
         (SIZES, ["hospitals=10"], "sweep.size overrules --set hospitals"),
         (PROTOCOLS, ["protocol=pbft"], "sweep.protocol.name overrules --set"),
-        (STUDY, ["training.epochs=5"], "training has no effect at the fidelity"),
+        (STUDY, ["training.epochs=5"], "training has no effect at 'protocol' fidelity"),
         (STUDY + "scenario: {expect: {agreement: held}}", [], "expect is unchecked"),
         (
             STUDY + "scenario: {network: {loss: 5 %}}\nsweep: {a: {b: {network: {graph: ring}}}}",

@@ -329,7 +329,7 @@ def test_a_run_stores_no_other_file_than_it_has_used(folder, monkeypatch):
     edit_after_founding(folder / "costs.yaml", monkeypatch)
     status, _, said = called("run", scenario, "--out", folder / "command")
     assert status == 2
-    assert f"{folder / 'costs.yaml'} has another content" in said
+    assert f"{folder / 'costs.yaml'} has changed" in said
     with pytest.raises(InputChangedError):
         tclearn.run(scenario, out=folder / "function")
 
@@ -352,4 +352,4 @@ def test_a_worker_of_an_exploration_names_itself_and_the_file(folder):
         edit(file)
         with pytest.raises(InputChangedError) as refusal:
             list(mapper.map(read, iter([[file]]), lambda _: 1))
-    assert f"{file} has another content on the worker {platform.node()} " in str(refusal.value)
+    assert f"{file} has changed on the worker {platform.node()} " in str(refusal.value)

@@ -74,9 +74,7 @@ def test_a_late_worker_of_another_kind_gives_the_local_bytes_or_a_refusal(tmp_pa
         table, out = tmp_path / "other.csv", tmp_path / "refused"
         with pytest.raises(InputChangedError, match=r"other\.csv is missing on the worker"):
             on_cluster(plan_on(table), out, address, action=table.unlink)
-        with pytest.raises(
-            InputChangedError, match=r"other\.csv has another content on the worker"
-        ):
+        with pytest.raises(InputChangedError, match=r"other\.csv has changed on the worker"):
             on_cluster(plan_on(table), out, address, action=lambda: write_table(table, seed=1))
         assert not out.exists()
 
@@ -107,7 +105,7 @@ def test_a_worker_is_held_to_the_clients_table_although_it_has_its_own_disk(tmp_
         with pytest.raises(InputChangedError, match=r"table\.csv is missing on the worker"):
             run_remotely()
         write_table(theirs / "table.csv", seed=1)
-        with pytest.raises(InputChangedError, match="has another content on the worker"):
+        with pytest.raises(InputChangedError, match="has changed on the worker"):
             run_remotely()
         write_table(theirs / "table.csv")
         run_remotely()

@@ -31,7 +31,7 @@ from .steps import History, StepKind
 
 STEPS_MAX: Final = 20_000
 """After so many steps of a slot, only its decisions are recorded."""
-_FORWARDING: Final = "A statement that another hospital forwards is drawn from its signer."
+_FORWARDING: Final = "A forwarded statement is shown as coming from its signer."
 _OUTAGES: Final = {"crash": (StepKind.CRASH, "crashes"), "recover": (StepKind.RECOVER, "restarts")}
 
 

@@ -104,7 +104,7 @@ def read_hospital_groups(
     elif merge_by is None:
         groups = HospitalGroups(_parse_sizes(sizes or ""))
     else:
-        raise TrustError("--merge-by names a tag of FILE; omit it beside --organisations")
+        raise TrustError("--merge-by names a tag of FILE; omit it when you use --organisations")
     count = sum(map(len, groups.members.values()))
     if not 1 <= count <= HOSPITALS_MAX:
         raise TrustError(f"expected 1 to {HOSPITALS_MAX} hospitals, found {count}")

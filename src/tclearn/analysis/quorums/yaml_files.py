@@ -27,7 +27,7 @@ _FIELDS: Final = ("threshold", "validators", "inner_sets")
 """The keys of a quorum set."""
 _KEYS_MAX: Final = 5
 _FORM: Final = (
-    "a file that is no scenario has either `quorum_sets: {a: {threshold: 2, validators: [a, b]}}` "
+    "a non-scenario file has either `quorum_sets: {a: {threshold: 2, validators: [a, b]}}` "
     "or `slices: {a: [[a, b], [a, c]]}`, with an entry for each node, and no other key"
 )
 

@@ -35,8 +35,8 @@ from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 if TYPE_CHECKING:
     from tclearn.simulation.runs.reading.inputs import RunInputs
 
-_NOT_SIMULATED = "The simulation was not repeated, because {}. Its timing was not compared."
-_NO_TRIAL = "The step limit, or its absence, was taken from the genesis; --level L5 checks it."
+_NOT_SIMULATED = "The simulation was not rerun, because {}. Its timing was not compared."
+_NO_TRIAL = "The step limit, if any, was taken from the genesis block; --level L5 checks it."
 
 
 @dataclass(frozen=True, slots=True)

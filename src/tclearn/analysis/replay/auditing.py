@@ -144,7 +144,7 @@ def _note_old_rules(report: AuditReport) -> Iterator[str]:
     if report.writer is not None and rules.number < usual:
         flaws.append(f"are older than those of the version that wrote it ({usual})")
     if not rules.limits_steps:  # whatever version the run claims
-        flaws.append("have no step limit, even if the scenario lists the check `step`")
+        flaws.append("have no step limit, even if the scenario lists the `step` check")
     if flaws:
         yield f"The rules of this run (data.semantics {rules.number}) {', and '.join(flaws)}."
 

@@ -37,14 +37,14 @@ from .rounding import Gap
 _MILLION: Final = 1_000_000
 _NAMES_MAX: Final = 10
 _OWN_CODE: Final = (
-    "the run has own code or a GPU, and commits neither to what that code imports or reads nor to "
-    "its randomness"
+    "the run used custom code or a GPU, and the ledger does not record that code's imports, inputs "
+    "or randomness"
 )
 _OTHER_MACHINE: Final = (
-    "this machine has other hardware or libraries than the run had, and may round differently: "
+    "this machine's hardware or libraries differ from the run's, and may round differently: "
     "ENVIRONMENT_DIFFERS ({})"
 )
-_NO_CONTROL: Final = "kernels of this machine, since no other hospital's were all reproduced"
+_NO_CONTROL: Final = "this machine's kernels, since no other hospital was fully reproduced"
 ROUNDING: Final = "rounding"
 
 Place = tuple[int, Digest]
@@ -86,7 +86,7 @@ def may_round_otherwise(inputs: RunInputs) -> bool:
 
 def simulation_causes(inputs: RunInputs) -> list[str]:
     """The `innocent_causes` for a simulation, whose timing and attacks depend on the version."""
-    return [*innocent_causes(inputs), *["other sources of tclearn"] * inputs.other_sources]
+    return [*innocent_causes(inputs), *["a different build of tclearn"] * inputs.other_sources]
 
 
 @dataclass(slots=True)
@@ -128,7 +128,7 @@ class Comparisons:
         is_portable = inputs.coalition.plan.model.is_portable
         self._score_causes = innocent_causes(without_environment(inputs) if is_portable else inputs)
         """The innocent reasons that can explain a large difference in a stored model's score."""
-        self._sources = ["other sources of tclearn"] * inputs.other_sources
+        self._sources = ["a different build of tclearn"] * inputs.other_sources
         """A different tclearn source is listed as a cause, but never prevents a finding."""
         self._reproduced: set[tuple[Kind, NodeId]] = set()
         """The signers with an equal statement of a kind; each is a control unless one differs."""

@@ -50,9 +50,9 @@ class Recomputation:
         """The reason why a new simulation may differ from the recorded run; None if it must not."""
         inputs = self.inputs
         if inputs.other_sources:
-            return "other sources of tclearn made the run"
+            return "a different build of tclearn made the run"
         if inputs.unopened or not self.comparisons.all_reproduced or self.tolerated_models:
-            return "not everything before it was reproduced"
+            return "the earlier checks did not reproduce everything"
         return None
 
     @property
@@ -96,7 +96,7 @@ class Recomputation:
             signers = sorted(self.skipped, key=natural_sort_key)
             counts = ", ".join(f"{self.skipped[signer]} of {signer}" for signer in signers)
             self.tally.limit(
-                f"Verdicts that the ledger does not determine were not recomputed: {counts}, "
+                f"Some verdicts cannot be recomputed from the ledger, and were skipped: {counts}, "
                 "counted in all replicas."
             )
 
@@ -110,7 +110,7 @@ class Recomputation:
             if self.comparisons.computes_alike:
                 self.uncompared[Uncompared.LOST].discard(height)
             else:
-                sentence += " This machine may compute otherwise than the leader did."
+                sentence += " This machine may compute differently from the leader's."
             self.tally.limit(sentence)
 
 

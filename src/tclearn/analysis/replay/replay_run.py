@@ -104,7 +104,7 @@ class Replay:
                 *findings,
             )
         if self.stated_digest not in (None, trace.recorded):
-            stated = f"the digest {self.stated_digest} that run.json states"
+            stated = f"the digest {self.stated_digest} that run.json reports"
             return (f"{TRACE_FILE}: expected {stated}, found {trace.recorded}", *findings)
         return findings
 

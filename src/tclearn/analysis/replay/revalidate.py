@@ -326,7 +326,7 @@ def _describe_false_model(
 ) -> Violation:
     if kind is Kind.COSTS:
         expected = f"costs of {_format_costs(rebuilt.costs or {})}"
-        actual = f"{_format_costs(candidate.costs)}, stated by {leader}"
+        actual = f"{_format_costs(candidate.costs)}, claimed by {leader}"
         return Violation(Code.COST_DIFFERS, expected, actual)
     actual = f"{describe_flaw(candidate, rebuilt)}, proposed by {leader}"
     return Violation(Code.MEAN_DIFFERS, "the model that its updates give", actual)

@@ -59,7 +59,7 @@ from .stated_values import Mismatch, ValuePath, compare_csv, compare_json
 from .traces import TraceComparison
 
 _ALWAYS_STATED: Final = (
-    "the start time, command, environment, sources, signature library, description and expectations"
+    "the start time, command, environment, build, signature library, description and expectations"
 )
 _SKIPPED: Final = frozenset(
     {
@@ -74,12 +74,12 @@ _SKIPPED: Final = frozenset(
 )
 """The entries of a run that have checks of their own, or only serve to resume it."""
 PROSE_NOT_COMPARED: Final = (
-    "Other sources of tclearn made the run, so the text of its warnings, reasons and outages was "
-    "not compared."
+    "A different build of tclearn made the run, so the text of its warnings, reasons and outages "
+    "was not compared."
 )
 _UNSTABLE: Final = (
     "warnings, losses, times, traffic, the tables in metrics/, the trace, and all other results "
-    "beside the ledger, except row counts, scores on G and T, baselines, gains, epsilon and the "
+    "outside the ledger, except row counts, scores on G and T, baselines, gains, epsilon and the "
     "status of each invariant"
 )
 NOT_FINISHED: Final = "the results were not compared: the run reports that it did not finish"

@@ -52,7 +52,7 @@ from .stated_values import Mismatch, ValuePath, compare_csv, compare_json, forma
 
 _STILL_STATED: Final = (
     "baselines, intervals, epsilon, invariants, the tables in metrics/, the trace, and all other "
-    "results beside the ledger, except the final model's {}"
+    "results outside the ledger, except the final model's {}"
 )
 _NAMES_MAX: Final = 10
 _OUTPUT_ROUNDING: Final = 1e-4

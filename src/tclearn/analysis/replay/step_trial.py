@@ -22,7 +22,7 @@ _LAST_DIGIT: Final = 0.1
 def repeat_step_trial(inputs: RunInputs, tally: ReplayReportBuilder, progress: Progress) -> None:
     """Report a step limit in the genesis that the trial does not give here."""
     coalition = inputs.coalition
-    watch = partial(progress, "repeating the trial on G")
+    watch = partial(progress, "recalibrating the step limit on G")
     ours = find_step_limit(inputs.scenario, coalition.plan, coalition.first_cohort, watch)
     recorded = coalition.plan.step_limit
     if ours == recorded:
@@ -35,7 +35,7 @@ def repeat_step_trial(inputs: RunInputs, tally: ReplayReportBuilder, progress: P
             tally.note_tolerated()
             return
         causes.append(ROUNDING)
-    expected = f"{_describe(ours)}, as the trial on G gives"
+    expected = f"{_describe(ours)}, as calibration on G gives"
     actual = f"{_describe(recorded)} in the genesis"
     if causes:
         tally.not_reproduced(f"{actual}, instead of {expected}", causes, needed_ppm)

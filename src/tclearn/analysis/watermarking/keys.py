@@ -69,4 +69,4 @@ def note_bit_count(path: Path, bits: int, *, is_new: bool) -> None:
     try:
         replace_file(path, "\n".join([*lines, ""]).encode(), mode=0o600)
     except OSError as error:
-        raise MarkError(f"cannot note the length in the key {path}: {error.strerror}") from None
+        raise MarkError(f"cannot record the length in the key {path}: {error.strerror}") from None

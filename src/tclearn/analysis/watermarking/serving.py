@@ -112,7 +112,7 @@ def complete_model(
         missing = "--allow-code" if lacks_permission else "the data of the run"
         if has_frozen:
             return file, _INCOMPLETE.format(missing)
-        write_stderr(f"the weights were not tried in a new module: that needs {missing}")
+        write_stderr(f"the weights were not tested in a new module: that needs {missing}")
         return file, None
     pin()
     try:
@@ -120,7 +120,7 @@ def complete_model(
     except ScenarioError as error:
         if has_frozen:
             raise
-        write_stderr(f"the weights were not tried in a new module: {error}")
+        write_stderr(f"the weights were not tested in a new module: {error}")
         return file, None  # it has every tensor, so the constructor's checkpoint may be gone
     check_frozen(spec, source.chain)
     if not is_own or spec.net is None:
@@ -154,7 +154,7 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
             raise MarkError(f"{code.place_of(error.__cause__)}: {error}") from None
         raise MarkError(str(error)) from None
     if obstacle is not None:
-        write_stderr(f"the ONNX graph was not tried: {obstacle}")
+        write_stderr(f"the ONNX graph was not tested: {obstacle}")
     return graph
 
 

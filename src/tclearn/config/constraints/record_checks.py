@@ -72,8 +72,8 @@ def _problems_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
         if isinstance(notice, Unlearn) and not any(earlier):
             yield (
                 ("notices", index),
-                "no patient has withdrawn by this round; add a section 'withdraw'",
+                "no patient has withdrawn by this round; add a 'withdraw' section",
             )
     for index, fault in enumerate(scenario.faults):
         if isinstance(fault, IgnoreConsent) and not scenario.withdraw:
-            yield ("faults", index), "'ignore-consent' requires a section 'withdraw'"
+            yield ("faults", index), "'ignore-consent' requires a 'withdraw' section"

@@ -75,7 +75,7 @@ def _problems_in_images(data: DataSection) -> Iterator[tuple[tuple[str, ...], st
     if data.image_size is not None and not (data.has_image_files or has_arrays):
         yield ("data", "image_size"), "applies to a folder of images or to data.image; remove it"
     if data.signer is not None and data.has_image_files:
-        yield ("data", "signer"), "image files cannot be sealed; state data.sha256 instead"
+        yield ("data", "signer"), "image files cannot be sealed; give data.sha256 instead"
     if data.mask is not None and data.image is None:
         yield ("data", "image"), "missing; name the column with the images of the masks"
     if data.mask is not None and (data.label is not None or data.targets):

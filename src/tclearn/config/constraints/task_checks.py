@@ -64,7 +64,7 @@ def problems_in_score(task: str, validation: ValidationSection) -> Iterator[Prob
     """Check that a built-in task supports the chosen `validation.score`."""
     score, scores = validation.score, TASK_SCORES.get(task, ())
     if not is_plugin(task) and score not in scores:
-        expected = f"expected one of {', '.join(scores)} for the task '{task}'"
+        expected = f"expected one of {', '.join(scores)} for the '{task}' task"
         actual = f"found '{sanitise_input(score)}'{suggestion(score, scores)}"
         yield ("validation", "score"), f"{expected}, {actual}"
 
@@ -89,7 +89,7 @@ def _problems_in_meanings(task: str, data: DataSection) -> Iterator[Problem]:
     declared_keys = [key for key in table_settings(data) if key in TASK_OF_KEY]
     for key in declared_keys:
         if task != TASK_OF_KEY[key] and not is_plugin(task):
-            yield ("data", key), f"applies to the task '{TASK_OF_KEY[key]}', found '{task}'"
+            yield ("data", key), f"applies to the '{TASK_OF_KEY[key]}' task, found '{task}'"
         elif key == "findings" and len(declared_keys) > 1:
             yield ("data", key), f"expected this or data.{declared_keys[0]}, found both"
         elif key != "findings" and task != "survival" and len(data.targets) != 2:

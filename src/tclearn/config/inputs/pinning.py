@@ -35,7 +35,7 @@ class InputKey(NamedTuple):
 Pins: TypeAlias = Mapping[InputKey, Digest]
 """The digest that each input must have."""
 
-RESTORE: Final = "put the version with which this command began at that path"
+RESTORE: Final = "restore the version that this command started with"
 
 _UNREADABLE: Final = Digest(b"")
 """Stands for the digest of an input that cannot be read; its reader reports the cause."""
@@ -94,7 +94,7 @@ class Input:
         """Guard a block that reads the input, so that it sees only the pinned version.
 
         Raises:
-            InputChangedError: It has another content, or was written during the body.
+            InputChangedError: Its content differs, or it was written during the body.
         """
         if _PINS.get(None) is None:
             yield
@@ -108,13 +108,13 @@ class Input:
             yield
         finally:  # a half-written file may have made the reader fail
             if self._read_status() != status:
-                raise self._refuse("was written while it was read")
+                raise self._refuse("changed while it was being read")
 
     def _compare(self, status: int | None, pinned: Digest) -> None:
         try:
             if self._hash(status) == pinned:
                 return
-            problem = "has another content"
+            problem = "has changed"
         except Error as error:
             if pinned == _UNREADABLE:
                 return

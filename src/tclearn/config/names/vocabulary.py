@@ -388,8 +388,8 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
         "verdicts",
         "bad accept_bad invalid false_accept",
         (
-            "'poisoned' is the probability of accepting a model that a fault of the kind poison "
-            "has spoilt; without such a fault, write 'good', which then applies to every model"
+            "'poisoned' is the probability of accepting a model that a 'poison' fault has altered; "
+            "without such a fault, write 'good', which then applies to every model"
         ),
     ),
     (

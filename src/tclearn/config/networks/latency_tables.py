@@ -245,8 +245,8 @@ def _refuse_misspelt_sites(
             # A site with times to and from the hospital is another place.
             if hospital and site not in known and (site, hospital) not in two_way:
                 raise ScenarioError(
-                    f"{path}:{entry.number}: '{sanitise_input(spelling)}' is no hospital, but has "
-                    f"a time that '{hospital}' lacks; correct the name, or remove the site"
+                    f"{path}:{entry.number}: '{sanitise_input(spelling)}' is not a hospital but "
+                    f"has a time that '{hospital}' lacks; correct the name, or remove the site"
                 )
 
 

@@ -133,7 +133,7 @@ def advise_on_axis(typed: str, value: object, roots: Sequence[str], grammar: Jso
     if explanation := explain("study", root):
         return Advice(f"; {explanation}")
     if find_synonyms(root, ["replications"]):
-        return Advice("; write a line such as 'replications: 20' beside 'sweep'")
+        return Advice("; write a line such as 'replications: 20' next to 'sweep'")
 
     paths = [path for path in list_paths(grammar) if _as_typed(path)[0] in roots]
     homes = _find_homes(root, paths)
@@ -282,7 +282,7 @@ def _write_fault(example: FaultExample, grammar: JsonSchema) -> str:
 def _advise_line(line: str, verb: str = "write") -> str:
     """Advise a line together with its prerequisites, which spares the user further errors."""
     needs = _name_prerequisites(line)
-    return f"beside {needs}, {verb} {line}" if needs else f"{verb} {line}"
+    return f"together with {needs}, {verb} {line}" if needs else f"{verb} {line}"
 
 
 def _name_prerequisites(line: str) -> str:

@@ -30,7 +30,7 @@ def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
     """Make a pickled call for a client that has these versions.
 
     Raises:
-        EngineError: This worker has other versions, or has lost its process too often.
+        EngineError: This worker has other versions, or has crashed too often.
     """
     from distributed import Reschedule, get_worker
 
@@ -55,7 +55,7 @@ def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
         return await_result(_local_engine(), submit(), submit, drop_if_cancelled)
     except WorkersLost:
         _end_process()
-        raise WorkersLost(f"{who} lost its process too often, perhaps for lack of memory") from None
+        raise WorkersLost(f"{who} crashed too often, perhaps for lack of memory") from None
     finally:
         _CALLING.release()
 

@@ -158,7 +158,7 @@ class MemoryRun:
 
     def read_updates(self, height: int) -> bytes:
         """Raise `StoreError`: nothing was saved."""
-        raise StoreError(f"a run in memory has no barrier at height {height}")
+        raise StoreError(f"a run in memory has no resume point at height {height}")
 
     def check_repeated(self, instance: str, block: Block) -> None:
         """Accept any block: none was discarded."""

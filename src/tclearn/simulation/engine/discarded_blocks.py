@@ -61,7 +61,7 @@ def check_repeated(discarded: Discarded, replica: str, block: Block) -> None:
     """
     if discarded and any(discarded.get(key, new) != new for key, new in _digests(replica, block)):
         raise StoreError(
-            f"the resumed run computes another block at height {block.core.height} than before "
+            f"the resumed run computes a different block at height {block.core.height} than before "
             "it was interrupted; restore the packages and files that changed, or start a new run"
         )
 

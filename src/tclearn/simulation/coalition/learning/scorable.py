@@ -41,7 +41,7 @@ def check_public_sets(
     if _always_scores(spec, thresholds) and report is None:
         return
     if score not in scores:
-        problem = f"expected one of {', '.join(scores)} for the task '{spec.task.name}'"
+        problem = f"expected one of {', '.join(scores)} for the '{spec.task.name}' task"
         raise DataMismatchError(("validation", "score"), f"{problem}, found {score!r:.60}")
     weights = initial_weights(spec, 0)
     global_set = cohort.global_set

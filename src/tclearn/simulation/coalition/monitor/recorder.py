@@ -190,7 +190,7 @@ class Recorder:
             self.updates.restore(saved["updates"])
             self.accountant.restore(saved["accounts"])
         except (ValueError, TypeError, KeyError, OverflowError, RecursionError):
-            raise StoreError("the updates that were saved at a barrier are damaged") from None
+            raise StoreError("the updates saved at a resume point are damaged") from None
 
     def accuse(self, node: str, lie: str) -> None:
         """Record a violation once, however many hospitals have seen it."""

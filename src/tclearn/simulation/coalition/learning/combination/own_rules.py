@@ -126,7 +126,7 @@ def check_round_is_third(function: Plugin) -> None:
 
 def _read_signature(function: Plugin) -> inspect.Signature:
     if inspect.isclass(function.made) or not callable(function.made):
-        function.fail(f"{function.name} is no function; {_USAGE}. It keeps values in round.state")
+        function.fail(f"{function.name} is not a function; {_USAGE}. Keep values in round.state")
     try:
         return inspect.signature(function.made)
     except ValueError:  # compiled functions have none

@@ -47,7 +47,7 @@ _REMEMBERS: Final = (
     "calls, such as a global variable?"
 )
 _LOOP_DIFFERS: Final = (
-    "gave two results for the same model, rows and seed, so nobody could repeat it; keep values "
+    "gave two results for the same model, rows and seed, so nobody could reproduce it; keep values "
     "between calls only in round.state, and seed generators other than the global ones with "
     "round.seed, as in MONAI's transform.set_random_state(round.seed)"
 )
@@ -180,7 +180,7 @@ def _try_rule(
     declared = section.declared_faulty
     for tolerance in list_tolerances(later_rules, row_count, declared, section.arguments):
         if row_count < len(authors) and tolerance.faulty < declared:
-            return f"warning: after a trial of {plugin.name}, {tolerance.describe(declared)}"
+            return f"warning: after a test call of {plugin.name}, {tolerance.describe(declared)}"
     return None
 
 

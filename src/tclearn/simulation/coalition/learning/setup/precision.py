@@ -58,9 +58,9 @@ def is_portable_run(scenario: Scenario, model: ModelSpec) -> bool:
 def _find_obstacle(scenario: Scenario) -> str | None:
     """Name the part of a scenario that needs float32; None if there is none."""
     is_used = {
-        "your own module": isinstance(scenario.model, ModuleModel),
-        "your own loop": scenario.training.loop is not None,
-        "your own task": is_plugin(scenario.task),
+        "a custom module": isinstance(scenario.model, ModuleModel),
+        "a custom training loop": scenario.training.loop is not None,
+        "a custom task": is_plugin(scenario.task),
         "a GPU": scenario.training.device != "cpu",
     }
     return next((name for name in is_used if is_used[name]), None)

@@ -74,11 +74,11 @@ def calibrate_privacy(
     steps = 1
     if level != "hospital":
         if model.has_statistics:
-            why = "batch normalisation mixes the rows of a batch, so no epsilon would hold"
-            raise DataMismatchError(("privacy",), f"{why}; use GroupNorm, or the level 'hospital'")
+            why = "batch normalisation mixes the rows of a batch, which voids the privacy guarantee"
+            raise DataMismatchError(("privacy",), f"{why}; use GroupNorm, or 'level: hospital'")
         if model.net is not None and model.net.detached:
             why = f"DP-SGD trains without dropout, and '{model.net.detached}' then has no gradient"
-            advice = "do not merge or detach it outside training, or use the level 'hospital'"
+            advice = "do not merge or detach it outside training, or use 'level: hospital'"
             raise DataMismatchError(("privacy",), f"{why}; {advice}")
         sampling = section.sampling_ppm / 1_000_000
         steps = scenario.training.steps or step_count(scenario.training.epochs, sampling)
