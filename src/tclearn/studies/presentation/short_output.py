@@ -74,7 +74,8 @@ def show_answer(results: StudyFacts) -> Iterator[Part]:
         yield from (*wrap_prose(state_answer(results)), *map(dim, wrap_prose(about)))
     elif results.thresholds or results.cells:
         yield from _show_tables(results)
-        yield from () if is_table_enough(results) else wrap_prose(state_answer(results))
+        if not is_table_enough(results):
+            yield from wrap_prose(state_answer(results))
     yield from wrap_prose(" ".join(describe(results).conditions))
 
 

@@ -38,7 +38,8 @@ def state_needs(results: StudyFacts) -> str:
 def _list_cases(results: StudyFacts) -> Iterator[_Case]:
     for threshold in results.thresholds:
         failure = name_threshold(results, threshold)
-        yield _Case(failure, threshold.hospitals, *threshold.interval, threshold.decided)
+        held, broken = threshold.interval
+        yield _Case(failure, threshold.hospitals, held, broken, threshold.decided)
     for cells in results.families if has_failure_curves(results) else ():
         passed = list(takewhile(lambda cell: not cell.count_failures(cell.estimate.of), cells))
         held = passed[-1].faulty_count if passed else None
