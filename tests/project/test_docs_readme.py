@@ -196,7 +196,7 @@ def test_the_readme_has_the_measured_thresholds_of_ten_hospitals():
     measured = re.findall(r"^\|10, \D*(\d/\d)\|(\d)\|(\d)\|", results, re.MULTILINE)
     text = README.read_text("utf-8").replace("*", "")
     assert len(measured) == 3
-    assert re.findall(r"^\| (\d/\d)\D*(\d) \| (\d) \|", text, re.MULTILINE) == measured
+    assert re.findall(r"^\| more than (\d/\d)\D*(\d) \| (\d) \|", text, re.MULTILINE) == measured
 
 
 @pytest.mark.slow
