@@ -213,8 +213,8 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         SILENT,
         ("replications=5", "question.level=50 %"),
         (
-            "--set replications=5: replications: expected at least 9, without which no probe of a "
-            "threshold is decided with a confidence of 95.0 %, found 5"
+            "--set replications=5: replications: expected at least 9, the fewest that can "
+            "decide a threshold with a confidence of 95.0 %, found 5"
         ),
     ),
     # adversaries

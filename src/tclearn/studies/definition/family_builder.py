@@ -392,7 +392,7 @@ class FamilyBuilder:
             document = self.file.document
             raise StudyError(
                 f"{document.place(('replications',))}: replications: expected at least {least}, "
-                f"without which no probe of a threshold is decided with a confidence of "
+                f"the fewest that can decide a threshold with a confidence of "
                 f"{percent_of_one(family.question.confidence)}, found {wanted}"
             )
 

@@ -71,7 +71,8 @@ def show_answer(results: StudyFacts) -> Iterator[Part]:
         about = choose_table(results).about
         if not has_overview(results) and results.cells[0].estimate.low is not None:
             about = f"Brackets hold the {name_confidence(results)} confidence interval. {about}"
-        yield from (*wrap_prose(state_answer(results)), *map(dim, wrap_prose(about)))
+        yield from wrap_prose(state_answer(results))
+        yield from map(dim, wrap_prose(about))
     elif results.thresholds or results.cells:
         yield from _show_tables(results)
         if not is_table_enough(results):
