@@ -362,3 +362,15 @@ def test_the_verdicts_of_a_damaged_replica_come_with_a_warning(copy):
     (copy / "ledger/hospital-2/checkpoint").write_text("damaged")
     done = tclearn("ledger", "export", copy, "--replica", "hospital-2", "--verdicts", cwd=copy)
     assert "may be forged" in done.stderr
+
+
+@pytest.mark.parametrize("replica", ["hospital-1", "*.twin"])
+def test_an_audit_of_damage_explains_a_twin_only_if_that_is_damaged(twins, tmp_path, replica):
+    copy = shutil.copytree(twins, tmp_path / "copy")
+    (segment,) = copy.glob(f"ledger/{replica}/*.seg")
+    content = bytearray(segment.read_bytes())
+    content[len(content) // 2] ^= 1
+    segment.write_bytes(content)
+    text = " ".join(tclearn("audit", copy).stdout.split())
+    assert "damaged or altered" in text
+    assert ("kept a second replica" in text) == (replica == "*.twin")

@@ -238,7 +238,7 @@ PAGES = {
         "disjoint": (quorum_page(3), "bad"),
         "undecided": (quorum_page(5, intersection=None), "unsure"),
     },
-    "sequence/counterexample.py": {
+    "counterexample.py": {
         "violated": (explore_page("majority-twin"), "bad"),
         "harmless": (explore_page("quickstart", "--case", "l1/t0/AAAAA"), "unsure"),
         "livelock": (explore_page("scp-honest", "--set=hospitals=4", "--case", LIVELOCK), "unsure"),
