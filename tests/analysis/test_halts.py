@@ -77,7 +77,7 @@ def test_a_dead_link_is_named(tmp_path):
 def test_a_lost_key_is_named(tmp_path):
     loss = {"kind": "replace", "hospital": "c", "from_round": 2}
     run = store_run(tmp_path, notices=[loss], faults=[crash("d")])
-    assert dict(waits_of(run)["a"].missing)["c"].endswith("its key in round 2")
+    assert dict(waits_of(run)["a"].missing)["c"].endswith("a key lost in round 2")
 
 
 def test_a_deaf_hospital_is_the_one_that_is_cut_off(tmp_path):
