@@ -32,7 +32,6 @@ README = ROOT / "README.md"
 SHOWN = (
     README,
     *sorted((ROOT / "docs").glob("*.md")),
-    ROOT / "docs" / "extras" / "screening.md",
     ROOT / "docs" / "reference" / "protocols.md",
 )
 """The documents whose console blocks are run. Mere patterns of commands are in `sh` blocks."""

@@ -31,6 +31,12 @@ def ask(tmp_path):
     return run
 
 
+def test_the_first_study_finds_the_forks_that_the_quorum_says(ask):
+    fewest = [2 * quorum - 9 for quorum in (5, 6, 7)]
+    intervals = [threshold.interval for threshold in ask("forks", fewest).thresholds]
+    assert intervals == [[count - 1, count] for count in fewest]
+
+
 def test_forks_and_halts_begin_where_the_quorum_says(ask):
     fewest = [count for quorum in (5, 6, 7) for count in (2 * quorum - 9, 9 - quorum + 1)]
     forks, halts = fewest[::2], fewest[1::2]
