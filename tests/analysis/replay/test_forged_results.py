@@ -165,7 +165,7 @@ def test_a_later_version_compares_the_main_results_of_a_portable_run(
     assert [tclearn.audit(run, level="L5").exit_status for run in runs] == [0, 1, 3, 3, 3]
     limits = tclearn.audit(float32, level="L5").limits
     assert any("simulation was not rerun" in limit for limit in limits)
-    assert any("not checked: baselines, intervals, epsilon" in limit for limit in limits)
+    assert any("by the run): baselines, intervals, epsilon" in limit for limit in limits)
 
 
 def test_a_tolerance_skips_no_result_of_own_code(tmp_path):
