@@ -1,4 +1,4 @@
-"""Four published defences as rules of one's own, as in `rules: [defences.py:foolsgold]`.
+"""Four published defences as custom rules, used as in `rules: [defences.py:foolsgold]`.
 
 They show the interface, and are no advice: `opposite-noise` breaks FoolsGold, for example.
 """

@@ -1,4 +1,4 @@
-"""What replaces flower_client.py: tclearn brings the model and the data, and takes the update."""
+"""The training loop that replaces flower_client.py; tclearn supplies the model and the data."""
 
 from flower_task import train
 from torch.utils.data import DataLoader

@@ -1,7 +1,7 @@
 # FoolsGold, a rule with memory, against two hospitals that send the same poison:
 #   tclearn run examples/foolsgold.yaml --allow-code
 scenario: foolsgold
-description: Seven unlike hospitals combine their updates by FoolsGold; two of them collude.
+description: Seven hospitals with non-IID data combine their updates by FoolsGold; two of them collude.
 hospitals: 7
 rounds: 10
 data: {source: low-dose, redraw: true, global_fraction: 5 %, prepare: {scale: false}, partition: dirichlet, alpha: 0.5}

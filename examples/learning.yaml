@@ -1,7 +1,7 @@
 # A custom rule, attack and check, all in one file:
 #   tclearn run examples/learning.yaml --allow-code
 scenario: learning
-description: Seven hospitals combine updates by a rule of their own; two of them collude.
+description: Seven hospitals combine updates by a custom rule; two of them collude.
 hospitals: 7
 rounds: 5
 training: {scheme: fedavg}

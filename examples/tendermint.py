@@ -1,4 +1,4 @@
-"""Tendermint for one slot, and two twins of it with a bug each.
+"""Tendermint for one slot, and two variants that each contain a bug.
 
 Algorithm 1 of Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus", arXiv 1807.04938;
 the comments name its lines. Its PRECOMMIT is the `commit` here, of which a quorum shows a decision.

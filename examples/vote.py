@@ -1,4 +1,4 @@
-"""The smallest protocol: one vote each, and what enough hospitals vote for is decided."""
+"""The smallest protocol: each hospital votes once, and a value with enough votes is decided."""
 
 from tclearn.protocols import Begin, Externalize, Justified, Message, Recall, Receive, say
 

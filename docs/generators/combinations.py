@@ -7,23 +7,28 @@ from tclearn.config.needs import NEEDS, Need
 INTRODUCTION = """\
 # What works with what
 
-Any two settings work together, unless this table says otherwise. A scenario that breaks one of its
-rows is refused with the reason. `make docs` generates this page from the table that
-the program itself checks, `config/constraints/features.py`.
+Any two settings work together unless this table says otherwise. If a scenario combines settings \
+that conflict, tclearn rejects it and gives the reason. `make docs` generates this page from the \
+rules that the program checks, in `config/constraints/features.py`.
 
 | these settings | need | and do not work with | because |
 |---|---|---|---|"""
 
 CLOSING = """
-[Attacks](methods.md#attacks) have needs too. Four refusals depend on files, and so come only during
-the run. A model must give the outputs of its task, and reviews of images with `withdraw` need
-`images: sums`. Your own adversary cannot be resumed, and your own loop cannot keep a `round.state`
-with `training.pipeline`.
+[Attacks](methods.md#attacks) have requirements too.
 
-`make campaign` runs a set of short scenarios in which every allowed pair of settings occurs, apart
-from a GPU and stolen keys (`tests/pairs/`). Each has a crash, runs with and without an attacker,
-and is audited at level L5. Three settings together are tested only where that set happens to hold
-them.
+Four further requirements depend on the contents of your files, so tclearn can check them only \
+during the run:
+
+- A model must produce the outputs that its task needs.
+- Peer review of images needs `images: sums` if the scenario also uses `withdraw`.
+- A run with a custom adversary cannot be resumed.
+- A custom training loop cannot keep a `round.state` together with `training.pipeline`.
+
+`make campaign` tests every allowed pair of settings, except for GPUs and stolen keys, in a set of \
+short scenarios (`tests/pairs/`). Each scenario includes a crash, runs with and without an \
+attacker, and is audited at level L5. A combination of three settings is tested only if one of \
+those scenarios happens to contain it.
 """
 
 

@@ -1,6 +1,6 @@
 """Draw the figures of the documents.
 
-python -m docs.generators.figures                           the quorums, and the kept studies
+python -m docs.generators.figures                           the charts of the manual and the gallery
 python -m docs.generators.figures runs/tour                 `report.png`, with chromium
 python -m docs.generators.figures studies/seven-threshold   `threshold/seven.svg`
 
@@ -10,11 +10,14 @@ The commands of the README write these two folders.
 import json
 import shutil
 import sys
+import tempfile
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 
 from pydantic import TypeAdapter
 
+import tclearn
 from tclearn.loading.scenario import load
 from tclearn.reports.charts.chart import Chart, ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import series
@@ -23,7 +26,9 @@ from tclearn.reports.page.document import render
 from tclearn.reports.page.parts import Choice, unfold_charts
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.trust_chart import trust_chart
+from tclearn.reports.run_charts import learning_charts
 from tclearn.reports.study.attackers import panel_parts
+from tclearn.reports.study.charts import estimate_parts
 from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.reports.study.votes import chart_votes
 from tclearn.reports.threshold.curve import chart_scores
@@ -37,6 +42,13 @@ from . import ROOT
 FOLDER = ROOT / "docs" / "figures"
 STUDIES = {"two-thirds": "two-faced", "voting-coalitions": "two-thirds"}
 """Each study that has a figure, and the value by which its chart is chosen."""
+GALLERY_STUDIES = {
+    "honest-majority": ("5",),
+    "non-iid": (),
+    "price-of-privacy": (),
+    "round-latency": ("europe", "alone"),
+}
+"""The studies drawn only for the gallery, with the axis values that select one of their charts."""
 COMMITTEE_SIZES = (7, 16, 31)
 
 
@@ -48,6 +60,28 @@ def draw(folder: Path) -> None:
     charts |= {f"real-{each.key}": each for each in chart_votes(_read_results("real-votes"))}
     trust = load("federated-trust")
     charts["federated-trust"] = trust_chart(trust, trust, None, ())
+    _write(charts, folder)
+
+
+def draw_gallery(folder: Path) -> None:
+    """Write the charts that only the gallery shows. This runs two small scenarios."""
+    charts: dict[str, Chart] = {}
+    for name, values in GALLERY_STUDIES.items():
+        (part,) = estimate_parts(_read_results(name))
+        choices = dict(part.charts) if isinstance(part, Choice) else {(): unfold_charts([part])[0]}
+        chart = choices[values]
+        if isinstance(chart, LineChart):  # these studies sweep over orders of magnitude
+            chart = replace(chart, x=replace(chart.x, log=True, low=None, high=None))
+        charts[name] = chart
+    with tempfile.TemporaryDirectory() as runs:
+        quickstart = tclearn.run("quickstart", Path(runs, "quickstart"))
+        charts["quickstart"] = unfold_charts(learning_charts(quickstart))[0]
+        fork = run_page(tclearn.run("majority-twin", Path(runs, "fork"))).fork_chart
+        (charts["majority-twin"],) = unfold_charts([fork])
+    _write(charts, folder)
+
+
+def _write(charts: dict[str, Chart], folder: Path) -> None:
     for name, chart in charts.items():
         (folder / f"{name}.svg").write_text(svg(chart, PAPER_PX, "white"), "utf-8")
 
@@ -108,6 +142,7 @@ def _chart_fork_rates() -> Chart:
 if __name__ == "__main__":
     if not sys.argv[1:]:
         draw(FOLDER)
+        draw_gallery(FOLDER / "gallery")
     for result in map(Path, sys.argv[1:]):
         if (result / THRESHOLD_FILE).is_file():
             draw_curve(result, FOLDER / "threshold" / "seven.svg")

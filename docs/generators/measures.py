@@ -9,18 +9,25 @@ from tclearn.studies.wording.captions import capitalise
 
 INTRODUCTION = """# Metrics
 
-Each replication of a [study](../studies.md) has the metrics of its fidelity. Their names are the
-values of `question.of`, and columns of `results.csv`. `make docs` generates this page.
-G is the shared validation set, and T the test set.
+This page lists what a [study](../studies.md) can measure in each of its runs. Use a metric's name \
+as the value of `question.of`, or look for it among the columns of `results.csv`. Which metrics \
+are available depends on the study's fidelity, that is, on how much of a run it simulates. \
+`make docs` generates this page.
 
-A status is `held`, `violated` or `undecided`, and a study shows the share of runs in which it held.
-A number is empty in a run that has nothing to measure. The set on which a score is measured decides
-its [interval](../spec/intervals.md#intervals-of-scores). Costs are totals of all hospitals,
-unless their meaning says otherwise. Tables show scores and shares in percent, gains in points,
-times in ms, and data in MB. Only gains can be negative.
+A metric is either a status or a number. A status is `held`, `violated` or `undecided`, and a \
+study reports the share of runs in which it held. A number is left empty if a run has nothing to \
+measure. Only gains can be negative, and costs are totals over all hospitals unless stated \
+otherwise.
+
+Printed tables show scores and shares in percent, gains in percentage points, times in ms, and \
+data in MB. The stored units are given below.
+
+G is the shared validation set, and T is the test set. The \
+[confidence interval](../spec/intervals.md#intervals-of-scores) of a score depends on the set on \
+which it was measured.
 """
 SENTENCES = {
-    "fidelities": "Each of these metrics needs the fidelity {}.",
+    "fidelities": "These metrics need the {} fidelity.",
     "stored as": "Each is stored as {}.",
     "better": "A {} value is better.",
 }

@@ -17,7 +17,7 @@ from tclearn.config.overrides.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
 from tclearn.studies.definition.schema import json_schema as study_schema
 
-from . import ROOT, combinations, measures, methods, python_api, study_folder
+from . import ROOT, combinations, commands, gallery, measures, methods, python_api, study_folder
 
 Schema = dict[str, Any]
 Keys = tuple[str, ...]
@@ -43,6 +43,8 @@ def generated() -> dict[Path, str]:
         ROOT / "scenarios/schema/study.schema.json": _json(study),
         FOLDER / "scenario-keys.md": _page("scenario", "scenario-files.md", scenario, links),
         FOLDER / "study-keys.md": _page("study", "../studies.md", study, links),
+        ROOT / "docs" / "gallery.md": gallery.page(),
+        FOLDER / "commands.md": commands.page(),
         FOLDER / "python.md": python_api.page(),
         FOLDER / "measures.md": measures.page(),
         FOLDER / "methods.md": methods.page(),
@@ -63,9 +65,11 @@ def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
     lines = [
         f"# {kind.capitalize()} keys",
         "",
-        f"Every key of a [{kind} file]({guide}). A key is optional unless marked as required.",
+        f"This page lists every key of a [{kind} file]({guide}).",
+        "A key is optional unless it is marked as required.",
+        "`make docs` generates the page from the JSON Schema.",
+        "",
         "G is the shared validation set, L a hospital's local validation set, and T the test set.",
-        "`make docs` generates this page from the JSON Schema.",
     ]
     for path, variants in sections:
         lines += ["", f"## {path or 'Top level'}", ""]
@@ -138,9 +142,9 @@ def _tables(variants: list[Schema], links: dict[str, str]) -> Iterator[str]:
     families = [list(family) for _, family in groupby(pairs, lambda pair: _tags(pair[0])[:1])]
     usual, _ = Counter(_list_shared(family, shared) for family in families).most_common(1)[0]
     if shared:
-        yield from ("Shared keys:", "", *HEADER, *shared.values(), "")
+        yield from ("Several kinds share these keys:", "", *HEADER, *shared.values(), "")
     if usual:
-        yield from (f"A kind has the shared keys {_quote(usual)}, unless its row lists others.", "")
+        yield from (f"Each kind takes {_quote(usual)}, unless its row lists other shared keys.", "")
     yield from HEADER
     for family in families:
         yield from _family(family, shared, usual)
@@ -173,7 +177,9 @@ def _family(variants: list[Variant], shared: dict[str, str], usual: Keys) -> Ite
     of_all = _list_shared(variants, shared)
     of_kind = "" if of_all == usual else f" Shared keys: {_quote(of_all) or 'none'}."
     if len(variants) > 1:
-        yield _format_heading(_tags(variants[0][0])[0], f"Needs one of the attacks below.{of_kind}")
+        yield _format_heading(
+            _tags(variants[0][0])[0], f"Choose one of the attacks below.{of_kind}"
+        )
     for variant, rows in variants:
         keys = _list_shared([(variant, rows)], shared)
         fields = variant["properties"]
@@ -183,7 +189,7 @@ def _family(variants: list[Variant], shared: dict[str, str], usual: Keys) -> Ite
         if len(variants) == 1:
             meaning += of_kind
         elif further := tuple(key for key in keys if key not in of_all):
-            meaning += f" Further shared keys: {_quote(further)}."
+            meaning += f" It also takes these shared keys: {_quote(further)}."
         yield _format_heading(title, meaning)
         yield from (row for key, row in rows.items() if key not in (*tags, *keys))
 
@@ -235,7 +241,7 @@ def _value(field: Schema, links: dict[str, str]) -> str:
         case {"anyOf": options} | {"oneOf": options}:
             return " or ".join(dict.fromkeys(_value(each, links) for each in options))
         case {"format": "hospital"}:
-            return "[hospital](../running.md#naming-hospitals)"
+            return "[hospital](../tutorial.md#naming-hospitals)"
         case {"const": value}:
             return f"`{value}`"
         case {"enum": values}:
@@ -247,7 +253,7 @@ def _value(field: Schema, links: dict[str, str]) -> str:
         case {"type": "integer" | "number" as kind}:
             return f"{kind} {_range(field)}".strip()
         case {"pattern": pattern} if r"\.py" in pattern:
-            return "[Python file](../own-code.md)"
+            return "[Python file](../extending.md)"
         case {"type": str(kind)}:
             return TYPES[kind]
         case _:

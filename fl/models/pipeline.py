@@ -101,7 +101,7 @@ class PreprocessingModel(nn.Module):
     def __init__(self, fitted: ModelInputs | FittedPreprocessing, model: nn.Module) -> None:
         super().__init__()
         inputs = fitted if isinstance(fitted, ModelInputs) else extract_inputs(fitted)
-        self.preprocessing = inputs.description
+        self.preprocessing: Mapping[str, Any] = inputs.description
         """Every parameter of the preprocessing, as JSON values."""
         columns, features = self.preprocessing["columns"], self.preprocessing["features"]
         self.columns: Sequence[str] = inputs.columns
@@ -112,10 +112,10 @@ class PreprocessingModel(nn.Module):
             column["name"]: column["categories"] for column in columns if "categories" in column
         }
         """The code of each category, by column. Distinct numbers are their own codes."""
-        self.disclosed = inputs.disclosed
+        self.disclosed: Mapping[str, int] = inputs.disclosed
         """By column, how many of those categories are rare; only for runs that did not pool
         them."""
-        self.model = model
+        self.model: nn.Module = model
         """The trained model, which takes preprocessed features."""
         self._other_codes = {
             at: column["other"] for at, column in enumerate(columns) if "other" in column

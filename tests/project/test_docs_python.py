@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import tclearn
+from docs.generators.python_api import RESULTS
 from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 
@@ -17,18 +18,37 @@ EXPORTING = ("tclearn", "tclearn.protocols", "tclearn.adversaries")
 
 
 def entry(name):
-    """The line of a name, with those that are indented under it."""
-    (found,) = re.findall(rf"^- `{re.escape(name)}[`(].*(?:\n  .*)*", PAGE, re.MULTILINE)
+    """The section of the page that describes a name."""
+    heading = rf"^### (?:tclearn\.)?{re.escape(name)}\n"
+    (found,) = re.findall(rf"{heading}((?:(?!##).*\n)*)", PAGE, re.MULTILINE)
     return found
 
 
 @pytest.mark.parametrize("module", [*map(import_module, EXPORTING)], ids=EXPORTING)
 def test_every_exported_name_is_described_with_its_arguments(module):
     for name in module.__all__:
-        value, text = getattr(module, name), entry(name)
-        assert not callable(value) or re.search(r"`: \w", text), name
+        value = getattr(module, name)
+        if not callable(value):
+            assert f"{module.__name__}.{name}`" in PAGE
+            continue
+        assert value.__doc__.splitlines()[0].replace("``", "`") in entry(name), name
         if inspect.isfunction(value):
-            assert set(inspect.signature(value).parameters) <= set(re.findall(r"\w+", text)), name
+            typed = set(re.findall(r"(\w+): \w", entry(name)))
+            assert set(inspect.signature(value).parameters) <= typed, name
+
+
+def test_every_function_shows_the_example_of_its_docstring():
+    for name in tclearn.__all__:
+        if inspect.isfunction(function := getattr(tclearn, name)):
+            lines = re.findall(r">>> .*", function.__doc__)
+            assert lines == re.findall(r">>> .*", entry(name)) != [], name
+
+
+@pytest.mark.parametrize("name", RESULTS)
+def test_every_attribute_of_a_result_has_a_type_and_a_description(name):
+    members = re.findall(r"^- `.*", entry(name), re.MULTILINE)
+    assert members
+    assert [each for each in members if not re.match(r"- `\w+(: |\().+`: \S", each)] == []
 
 
 def test_the_result_of_every_function_is_described():
@@ -43,7 +63,7 @@ def test_every_released_attribute_of_a_result_is_named():
     found = re.findall(r"^attribute tclearn:(\w+)\(\)\.(?!parts$)(\w+)$", released, re.MULTILINE)
     assert len(found) > 40
     for function, name in found:
-        assert re.search(rf"`{name}[`(]", entry(kinds[function])), name
+        assert re.search(rf"`{name}[:(]", entry(kinds[function])), name
 
 
 def test_whatever_the_manual_and_the_examples_import_is_described():

@@ -268,7 +268,7 @@ def test_every_file_that_the_architecture_names_exists() -> None:
 
 def test_the_schemas_and_reference_pages_are_generated_from_the_code() -> None:
     for file, content in generated().items():
-        assert file.read_text("utf-8") == content, "run make docs"
+        assert file.read_text("utf-8") == content, f"{file.name} is stale; run make docs"
 
 
 def test_the_reference_pages_name_every_key() -> None:

@@ -26,7 +26,7 @@ def run(
     """Run a scenario, and return its results.
 
     Args:
-        scenario: A library name, the path of a file, its text, or its keys and values.
+        scenario: A built-in name, the path of a YAML file, YAML text, or a mapping of keys.
         out: The directory to write; by default ``runs/NAME``. If it exists, the run uses the next
             free number: ``runs/NAME-2``.
         settings: Changes, such as ``{"rounds": 5}``, or ``["rounds=5"]`` as ``--set`` takes them. A
@@ -35,11 +35,11 @@ def run(
         seed: Replaces the scenario's seed.
         data: A frame to train on instead of the scenario's source; saved as ``out`` plus ``.csv``.
             The other keys of `data` stay, as far as they apply to the frame.
-        label: Its outcome column.
-        site: Its site column; each site becomes a hospital.
-        patient: Its column of patient ids.
-        workers: Local workers; by default one per CPU if the model is large, else none. They
-            change no result.
+        label: The outcome column of `data`.
+        site: The site column of `data`; each site becomes a hospital.
+        patient: The column of patient ids in `data`.
+        workers: The number of worker processes, which does not affect the results. By default,
+            a large model uses one per CPU, and a small one trains in this process.
         allow_code: Whether the Python files that the scenario names may run.
 
     Raises:
@@ -78,8 +78,8 @@ def check(
     Args:
         data: A frame, or the path of a table or of a scenario.
         label: The outcome column; guessed from the names if absent.
-        site: The site column, likewise.
-        patient: The column of patient ids, likewise.
+        site: The site column; guessed from the names if absent.
+        patient: The column of patient ids; guessed from the names if absent.
 
     Raises:
         DataError: The data cannot be read.
@@ -119,14 +119,14 @@ def study(
     """Run or resume a study, and return its results.
 
     Args:
-        name: A library name, the path of a file, its text, or its keys and values.
+        name: A built-in name, the path of a YAML file, YAML text, or a mapping of keys.
         out: The directory to write or resume; by default a new one, ``studies/NAME``.
         settings: See `run`.
         seed: Replaces the study's seed.
         data: A frame to train on, as in `run`.
-        label: Its outcome column.
-        site: Its site column; each site becomes a hospital.
-        patient: Its column of patient ids.
+        label: The outcome column of `data`.
+        site: The site column of `data`; each site becomes a hospital.
+        patient: The column of patient ids in `data`.
         workers: Local processes; by default one per CPU.
         scheduler: Compute on a Dask cluster instead: its address, scheduler file or `Client`.
         quick: Stop after the first passes, with provisional thresholds.
@@ -182,9 +182,9 @@ def threshold(
         settings: See `run`.
         seed: Replaces the scenario's seed.
         data: A frame to train on, as in `run`.
-        label: Its outcome column.
-        site: Its site column; each site becomes a hospital.
-        patient: Its column of patient ids.
+        label: The outcome column of `data`.
+        site: The site column of `data`; each site becomes a hospital.
+        patient: The column of patient ids in `data`.
         workers: Local processes; by default one per CPU.
         allow_code: Whether the Python files that the scenario names may run.
 
@@ -353,8 +353,8 @@ def report(
     """Write the results of a run, a study or a threshold as one HTML page, and return its path.
 
     Args:
-        directory: Their directory, the archive of a run, or what `run` or `study` returned.
-        out: The page; by default next to the directory.
+        directory: A directory of results, the archive of a run, or what `run` or `study` returned.
+        out: The HTML file to write; by default next to the directory.
         slots: The slots of a run whose messages are drawn, besides the notable ones.
         figures: A directory for a file of each chart.
         figure_format: The format of those files.

@@ -64,6 +64,7 @@ class QuorumAnalysis:
     """The answers to all questions about a trust graph."""
 
     graph: TrustGraph
+    """The nodes and quorum sets that were analysed."""
     failed: frozenset[NodeId]
     """Nodes that are assumed to have failed."""
     satisfiable: frozenset[NodeId]

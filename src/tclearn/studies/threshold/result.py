@@ -396,13 +396,17 @@ class FaultTolerance:
     """How many attackers a scenario tolerates."""
 
     scenario: Scenario
+    """The scenario whose thresholds were measured."""
     path: Path
     """The folder with the studies and the run."""
     thresholds: Mapping[str, Tolerance] = field(default_factory=dict)
     """The thresholds that were measured so far, by their names in `FAILURES`."""
     scores: ModelScores | None = None
+    """The mean test scores behind the model's threshold; None if they were not measured."""
     votes: RealVotes | None = None
+    """The outcomes of real votes on the scenario's data; None if they were not measured."""
     fork_run: ForkRun | None = None
+    """The full run in which the fewest attackers try to fork the ledger; None if none was made."""
     defence: DefenceTrial | None = None
     """The recommended defence; only if the model breaks before the ledger, and any defence fits the
     scenario."""

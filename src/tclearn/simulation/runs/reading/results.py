@@ -51,8 +51,8 @@ class RunResult(Displayable):
     """The results of one run; a table is read on first use.
 
     The tables and their columns are described in ``docs/reference/outputs.md``. Scores are in
-    millionths, times in simulated microseconds, sizes in bytes; a gap is a missing value. Columns
-    that end with ``_fraction`` and ``_s`` have the same as fractions and in seconds.
+    millionths, times in simulated microseconds, sizes in bytes; an empty cell is a missing value.
+    Columns that end with ``_fraction`` and ``_s`` give the same values as fractions and in seconds.
     """
 
     def __init__(
@@ -66,15 +66,15 @@ class RunResult(Displayable):
         *,
         allow_code: bool = False,
     ) -> None:
-        self.path = path
+        self.path: Path = path
         """The run directory; a temporary one if the run is packed."""
-        self.summary = summary
-        """``run.json``: what the run says of itself."""
-        self.facts = facts
+        self.summary: Mapping[str, Any] = summary
+        """The content of ``run.json``, which the run reports about itself and nobody signs."""
+        self.facts: Summary = facts
         """The summary as typed values."""
-        self.stopped_by = stopped_by
+        self.stopped_by: int | None = stopped_by
         """The signal that interrupted the run, as far as this process knows."""
-        self.anchor = anchor
+        self.anchor: Path | None = anchor
         """The file to which the run wrote its anchor, as far as this process knows."""
         self._allows_code = allow_code
         self._read_scenario = scenario
@@ -145,7 +145,7 @@ class RunResult(Displayable):
 
     @property
     def rounds(self) -> "pd.DataFrame":
-        """One row per height, as the first hospital to record it did.
+        """One row per block height, as recorded by the first hospital that reached it.
 
         Raises:
             ReportError: When the table is missing or damaged; so do all others.
@@ -238,7 +238,7 @@ class RunResult(Displayable):
             raise PluginError(refusal) from None
 
     def events(self) -> Iterator[dict[str, Any]]:
-        """Yield the lines of the trace; one that was cut off by a kill ends them.
+        """Yield the events of the trace; if the run was killed, stop at the incomplete line.
 
         Raises:
             ReportError: When there is no trace, or a line is not one of ours.

@@ -72,7 +72,9 @@ class SharedCopy:
     path: Path
     """The directory of the copy."""
     file_count: int
+    """The number of files that were copied."""
     size_bytes: int
+    """The total size of the copied files."""
     report: AuditReport
     """The audit of the copy, at the highest level that it supports."""
     warnings: tuple[str, ...]
