@@ -4,7 +4,8 @@
     python -m benchmarks.checks.falsification --trace pbft-oldest-certificate
 
 Each command runs in a process of its own, as a user types it. A cell names the violated properties
-and the CPU seconds of the whole command. docs/spec/exploration.md has the commands and the results.
+and the CPU seconds of the whole command. docs/results/protocol-measurements.md has the commands and
+the results.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 """Protocols that are broken on purpose: each mutant edits the source of one rule.
 
 The sections are those that the code cites: Castro and Liskov (OSDI 1999) for PBFT, Mazières (2015)
-for SCP. docs/spec/exploration.md has the results.
+for SCP. docs/results/protocol-measurements.md has the results.
 
 Two rules have no mutant, because they only save time: a PBFT node joins a view change that f + 1
 others have begun, and an SCP node follows a v-blocking set to a higher counter.
