@@ -93,7 +93,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     assert all(thresholds[name]["agrees"] for name in ("reject", "accept", "fork"))
     # One lying leader halts this protocol, although it survives one silent hospital.
     halt = thresholds["halt"]
-    assert halt["note"].endswith("of silent hospitals it tolerates 1")
+    assert halt["note"].endswith("only stay silent, it tolerates 1")
     replayed = tclearn("explore", "small.yaml", "--termination", "--case", halt["case"])
     assert "termination" in replayed.stdout
     assert replayed.returncode == 1
@@ -137,7 +137,7 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     # Without hospital-2, hospital-1 has no quorum, and the other two need it.
     assert (result.thresholds["halt"].breaks, result.thresholds["halt"].stops_all) == (1, 1)
     assert len(repr(result).splitlines()) <= 15
-    assert "faults other than poison were left out" in plain(result.parts(verbose=True))
+    assert "were left out, except for poisoning" in plain(result.parts(verbose=True))
 
 
 @pytest.mark.usefixtures("few_runs")
@@ -184,7 +184,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     assert not stored["thresholds"]["model"]["decided"]
     assert re.search(r"^model .* \d to \d\? +\d\? \(", done.stdout, re.MULTILINE)
     assert "Accuracy may tolerate" in (tmp_path / "out/threshold.html").read_text()
-    assert "the model goes bad?" in (tmp_path / "out/threshold.svg").read_text()
+    assert "the score drops too far?" in (tmp_path / "out/threshold.svg").read_text()
     # SCP may be delayed by attackers that go on, which is a note and changes no number.
     halt = stored["thresholds"]["halt"]
     assert (halt["tolerated"], halt["agrees"]) == (1, True)

@@ -94,7 +94,7 @@ def test_quorum_arithmetic_does_not_pass_for_real_votes(tmp_path):
     store_result(tmp_path)
     table = tolerance_page(tmp_path).sections[0].parts[0]
     assert [row[0] for row in table.rows if row[1].endswith("*")] == ["reject", "accept"]
-    assert table.about.startswith("* With unanimous")
+    assert table.about.endswith("judges the model correctly.")
 
 
 def test_every_attack_of_the_search_has_words_of_its_own():
@@ -155,7 +155,7 @@ def test_an_undecided_break_is_not_stated_as_a_failure(most, halt, state, cell, 
     model = Tolerance(tolerated=1, breaks=2, decided=False, tolerated_here=(0, most))
     result = store_result(tmp_path, model=model, halt=Tolerance(tolerated=halt - 1, breaks=halt))
     verdict = tolerance_page(tmp_path).verdict
-    assert ("'model' may break" in verdict.reason) == cell.endswith("?")
+    assert ("drops too far with 2 attackers (undecided)" in verdict.reason) == cell.endswith("?")
     assert tolerance_table(result.thresholds, 7).rows[0][3] == f"{cell} (29 %)"
     assert verdict.state == state
 
@@ -241,7 +241,7 @@ SLIGHT = {"attacked": 0.12, "low": 0.01, "high": 0.05}
     ("fields", "clause", "words"),
     [
         ({}, "2 attackers can plant a backdoor.", "'benign'): 59 % with 2 attackers, 9 % without"),
-        ({"low": -0.1}, "2 attackers may plant a backdoor.", "may be chance"),
+        ({"low": -0.1}, "2 attackers may plant a backdoor.", "may be due to chance"),
         (
             {"kind": "class", "cut_off_rates": (0.1, 0.2)},
             "2 attackers can make it miss 'benign'.",
@@ -304,4 +304,6 @@ def test_the_page_denies_no_backdoor_and_draws_no_undecided_failure(tmp_path):
     page = tolerance_page(tmp_path)
     assert "plant a backdoor" in repr(page.verdict)
     assert "No failure" not in repr(page.verdict)
-    assert [bars.values[:2] for bars in page.picture.bars] == [(2, 2), (5, 1), (0, 4)]
+    model, ledger = (next(iter(rows.values())) for rows in page.picture.panels[0].groups.values())
+    assert [cell.has_failed for cell in model] == [False] * 2 + [None] * 5
+    assert [cell.has_failed for cell in ledger] == [False] * 2 + [True] * 5

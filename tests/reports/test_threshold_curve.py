@@ -1,4 +1,4 @@
-"""The page of a threshold opens with the score against the share of malicious hospitals."""
+"""The page of a threshold opens with the score against the number of attackers."""
 
 import json
 from dataclasses import replace
@@ -60,19 +60,40 @@ def build_page(result):
 def test_the_curve_has_the_intervals_on_these_patients_and_the_best_defence(result):
     page = build_page(result)
     attacked, defended, margin = page.picture.lines
-    assert (attacked.x, defended.x) == ((0, 1 / 8), (1 / 8,))
+    assert (attacked.x, defended.x) == ((0, 1), (1,))
     assert (attacked.low[1], attacked.y[1], attacked.high[1]) == pytest.approx((0.75, 0.8, 0.82))
     assert (*defended.low, *defended.y, *defended.high) == pytest.approx((0.85, 0.88, 0.91))
     assert margin.y == pytest.approx((0.87, 0.87))
-    assert page.picture.reference == ("one third", 1 / 3)
-    assert [band.start for band in page.picture.bands] == [3 / 8]
+    assert [band.start for band in page.picture.bands] == [2.5]
     assert [chart.key for chart in collect_charts(page)] == ["attacks", "threshold"]
 
 
-def test_without_scores_the_page_opens_with_the_bars(result):
+def test_without_scores_the_page_opens_with_the_grid(result):
     page = build_page(replace(result, scores=None))
     assert collect_charts(page) == (page.picture,)
     assert page.picture.key == "threshold"
+
+
+@pytest.mark.parametrize(
+    ("model", "expected"),
+    [
+        (Tolerance(tolerated=0, breaks=1), "xxxxxxxx"),
+        (Tolerance(tolerated=2, breaks=3), "..xxxxxx"),
+        (Tolerance(tolerated=2, breaks=3, tolerated_here=(1, 2)), ".?xxxxxx"),
+        (Tolerance(tolerated=2, breaks=3, tolerated_here=(2, 3)), "..??????"),
+        (Tolerance(tolerated=3, breaks=None, tolerated_here=(2, 3)), "..?-----"),
+        (Tolerance(tolerated=2, breaks=3, margin_too_wide=True), "??xxxxxx"),
+        (Tolerance(tolerated=None, breaks=None, decided=False), "--------"),
+        (Tolerance(tolerated=None, breaks=0), "xxxxxxxxx"),
+    ],
+)
+def test_the_grid_has_a_cell_for_each_number_of_attackers(result, model, expected):
+    rows = {**result.thresholds, "model": model}
+    (panel,) = draw_opening(replace(result, thresholds=rows, scores=None)).panels
+    (cells,) = panel.groups["Model"].values()
+    signs = {True: "x", False: ".", None: "?"}
+    assert "".join(signs[cell.has_failed] if cell else "-" for cell in cells) == expected
+    assert panel.columns[panel.below_third] == "3"
 
 
 @pytest.mark.slow

@@ -261,7 +261,7 @@ def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(
 @pytest.mark.parametrize(
     ("halt", "words"),
     [
-        ({"breaks": 2}, "'halt' breaks with 2"),
+        ({"breaks": 2}, "the ledger halts with 2 attackers"),
         ({"breaks": 3}, "No failure"),
         ({"breaks": 2, "members": "five", "member_count": 5}, "No failure"),
     ],
@@ -482,8 +482,8 @@ def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_kn
     ("after", "low", "words"),
     [
         (0.9, 0.3, "With it, the model scores 90.0 % under disguised label flips"),
-        (0.9, 0.3, "broke the model leaves 50.0 %, so the gain is 40.0 points (30.0"),
-        (0.9, 0.3, "The search has not attacked this defence."),
+        (0.9, 0.3, "50.0 % under the worst attack found, so the gain is 40.0 points (30.0"),
+        (0.9, 0.3, "The full search was not run against this defence."),
         (0.6, -0.1, "none helped clearly"),
         (0.501, None, "none helped clearly"),
         (0.5, None, "none helped."),

@@ -267,7 +267,8 @@ class OverlapChart:
 class GridCell:
     """The common outcome of the runs with one setting and one number of faulty hospitals."""
 
-    has_failed: bool
+    has_failed: bool | None
+    """None if the runs leave the outcome undecided."""
     contradicts_theory: bool = False
     """Whether theory rules out the cell's outcome."""
     note: str = ""
@@ -297,6 +298,8 @@ class GridChart:
     about: str
     """The caption of the chart."""
     panels: tuple[GridPanel, ...]
+    meanings: tuple[str, str] = ("every run failed", "no run failed")
+    """The legend entries of the cells that failed, and of those that held."""
     footnote: tuple[str, ...] = ()
     """Caveats printed below the chart, also in its exported file."""
 

@@ -5,10 +5,8 @@ from typing import Final
 
 from .chart import ChartAxis, Line, LineChart
 
-ONE_THIRD: Final = "one third"
-"""The label of the mark."""
-THIRD_MARK: Final = (ONE_THIRD, 1 / 3)
-"""The mark on an axis of shares."""
+THIRD_MARK: Final = ("one third", 1 / 3)
+"""The label and the position of the mark on an axis of shares."""
 
 
 def chart_by_liars(key: str, title: str, about: str, y: str, lines: Sequence[Line]) -> LineChart:

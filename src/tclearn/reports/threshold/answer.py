@@ -14,8 +14,8 @@ from .model import describe_points, explain_unmeasured, name_metric
 _EFFECTS: Final = {
     "halt": "halts",
     "fork": "forks",
-    "reject": "refuses good models",
-    "accept": "adopts bad models",
+    "reject": "rejects good models",
+    "accept": "accepts bad models",
 }
 
 
@@ -76,7 +76,7 @@ def explain_doubt(model: Tolerance, scores: ModelScores | None) -> str:
         case Certainty.UNMEASURED:
             return f"the model was not measured: {explain_unmeasured(scores)}"
         case Certainty.CONTRADICTED:
-            return "an encrypted run gave another score, so do not rely on these losses"
+            return "an encrypted run gave a different score, so do not rely on these losses"
         case Certainty.MARGIN_TOO_WIDE:
             return "even a constant prediction would be tolerated; --verbose says what to change"
         case Certainty.UNTESTED:
@@ -86,7 +86,7 @@ def explain_doubt(model: Tolerance, scores: ModelScores | None) -> str:
         case Certainty.OPEN:
             return "more runs or attacks may change what the model tolerates"
         case Certainty.LOWER_BOUND | Certainty.DECIDED:
-            return "other data or attacks may be worse"
+            return "other data or untried attacks may do more harm"
 
 
 def tabulate_attackers(rows: Mapping[str, Tolerance], scores: ModelScores | None) -> Table:

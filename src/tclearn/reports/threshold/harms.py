@@ -16,8 +16,8 @@ _DEEDS: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
 _PLURALS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
 _REASONS: Final[Mapping[NoBackdoor, str]] = {
     "no-classes": "the model does not predict one class for each patient",
-    "no-attacker": "no attacker was found to be tolerated",
-    "no-trigger": "G offers no trigger that can be tested on T",
+    "no-attacker": "they are tried only if an attacker is tolerated",
+    "no-trigger": "the validation data offer no trigger for the test set",
 }
 
 
@@ -47,7 +47,9 @@ def describe_harms(scores: ModelScores, *, is_brief: bool = False) -> Iterator[t
             line += f"; at each run's own cut-off, {attacked} against {honest}"
         if harm.score_drop > scores.margin or not is_brief:
             runs = plural(harm.seeds, "run")
-            line += f"; in {runs}, this attack cost the score {harm.score_drop * 100:z.1f} points"
+            line += (
+                f"; in {runs}, this attack lowered the score by {harm.score_drop * 100:z.1f} points"
+            )
         yield harm.kind, line
 
 
@@ -79,6 +81,6 @@ def _describe_rates(harm: AimedHarm) -> str:
         case "none":
             return f"{rates}; no rise found"
         case "possible":
-            return f"{rates}; the rise may be chance"
+            return f"{rates}; the rise may be due to chance"
         case "shown":
             return rates

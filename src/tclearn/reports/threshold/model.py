@@ -46,15 +46,15 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     yield "model", f"{score} on the test set T without attackers; {seeds}"
 
     for drop in scores.drops:
-        yield f"with {len(drop.hospitals)}", _describe_cost(drop, scores)
+        yield plural(len(drop.hospitals), "attacker"), _describe_cost(drop, scores)
         yield from (("", line) for line in _describe_details(drop, scores))
     if not scores.drops:  # a stored result may have only the mean scores
         for count in sorted({count for each in scores.attacked.values() for count in each}):
             least = min(each[count] for each in scores.attacked.values() if count in each)
-            yield f"with {count}", f"test score {percent_of_one(least)} under the worst attack"
+            yield plural(count, "attacker"), f"the lowest test score is {percent_of_one(least)}"
 
     yield from explain_silence(scores)
-    yield "margin", f"the model goes bad if it loses more than {scores.margin * 100:g} points"
+    yield "margin", f"a drop of more than {scores.margin * 100:g} points counts as a failure"
     yield from describe_harms(scores)
     yield from describe_missing_harms(scores)
     yield from _describe_limits(scores)
@@ -74,7 +74,7 @@ def explain_silence(scores: ModelScores) -> Iterator[tuple[str, str]]:
         yield "delay", f"{wasted}; {verdict}: {longer}"
     if (poison := scores.poison_at_limit) is not None:
         cost = describe_points(poison.value, *poison.first_interval)
-        line = f"the worst found by {plural(len(poison.hospitals), 'attacker')} costs {cost}"
+        line = f"the worst poisoning by {plural(len(poison.hospitals), 'attacker')} costs {cost}"
         line += f": {join_names([word_attack(label) for label in group_attackers(poison)])}"
         yield "poison", line + (", but an attacker never acted" if poison.untested else "")
 
@@ -83,7 +83,7 @@ def describe_global_set(scores: ModelScores) -> Iterator[str]:
     """Yield the size of the shared validation set G, on which the vote and most defences rest."""
     if scores.global_patients is not None:
         patients = f"{scores.global_patients:,} patients"
-        yield f"the shared validation set G has {patients}, and a smaller G may pass more poison"
+        yield f"the shared validation set G has {patients}, and a smaller one may miss more attacks"
 
 
 def name_metric(scores: ModelScores | None) -> str:
@@ -140,7 +140,7 @@ def describe_attack(drop: ScoreDrop) -> str:
         roles = [f"{word_attack(label)} by {list_hospitals(team)}" for label, team in teams.items()]
         clauses = [join_names(roles)]
     if any(fault.get("kind") == "hide" for fault in drop.faults):
-        clauses.append("hiding updates as leader")
+        clauses.append("omitting honest updates as leader")
     tactics = {f"'{tactic}'" for fault in drop.faults for tactic in fault.get("tactics", ())}
     if tactics:
         clauses.append(f"with the tactic {join_names(sorted(tactics))}")
@@ -216,7 +216,7 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         intervals = join_names([describe_interval(drop.low, drop.high) for drop in drops])
         subject = "the interval is" if len(drops) == 1 else "the intervals are"
         whom = "test patients" if scores.test_set.origin == "given" else "patients"
-        yield "others", f"for other {whom}, {subject} {intervals}; more patients narrow this"
+        yield "sample", f"allowing for a different sample of {whom}, {subject} {intervals}"
     yield from (("G", line) for line in describe_global_set(scores))
 
     # The frequency at which all seeds together still miss a failure with `_MISS_PROBABILITY`.
@@ -234,10 +234,10 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
             if drop.plans
         ]
         tried = join_names(counts) if counts else plural(len(scores.tried), "attack")
-        yield "search", f"{tried}, on other seeds; a worse attack may exist"
+        yield "search", f"tried {tried}, on separate seeds; a worse attack may exist"
     if scores.confirmed is not None:
         outcome = "the same score" if scores.confirmed else "another score, so do not rely on these"
-        yield ("sums", f"added in plaintext; a run with encryption gave {outcome}")
+        yield ("sums", f"updates were added in plaintext; a run with encryption gave {outcome}")
     if scores.not_tried:
         yield "not run", "; ".join(scores.not_tried)
 

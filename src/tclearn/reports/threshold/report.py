@@ -25,8 +25,7 @@ from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
 from ..chain.fork import chart_audited_fork
 from ..charts.address_space import explain_address_limit
-from ..charts.chart import BarChart, Bars, ChartAxis, LineChart
-from ..charts.one_third import ONE_THIRD
+from ..charts.chart import GridCell, GridChart, GridPanel, LineChart
 from ..drawing import PAPER_PX, svg
 from ..page.document import render
 from ..page.parts import Absent, KeyNumber, Listing, Page, PageSection, Part, Verdict
@@ -37,12 +36,14 @@ from .answer import (
     find_weakest_of_ledger,
     is_ledger_settled,
     state_answer,
+    word_margin,
     word_tolerated,
 )
 from .curve import chart_scores
 from .harms import VICTIMS, state_harms
 from .model import explain_unmeasured, list_plans, name_metric
 from .text import (
+    COLUMN_MEANINGS,
     PAGE_FILE,
     PICTURE_FILE,
     UNANIMITY,
@@ -98,16 +99,16 @@ def tolerance_page(folder: Path) -> Page:
     """
     facts = _read_facts(folder)
     table = tolerance_table(facts.thresholds, facts.hospitals, facts.scores)
-    table = replace(table, about=UNANIMITY)
+    table = replace(table, about=f"{COLUMN_MEANINGS} {UNANIMITY}")
     advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
     rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
-    words = "The number of attackers rises step by step. The other hospitals have no faults."
+    words = "The number of attackers was raised until each failure occurred. The rest are honest."
 
-    # The curve opens the page if there is one, and otherwise the bars do.
+    # The curve opens the page if there is one, and otherwise the grid does.
     curve = chart_scores(facts)
-    bars = _chart_thresholds(facts)
-    overview = (table, evidence) if curve is None else (bars, table, evidence)
+    grid = _chart_thresholds(facts)
+    overview = (table, evidence) if curve is None else (grid, table, evidence)
     return Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario + ("" if facts.extent == "complete" else " (provisional)"),
@@ -120,18 +121,18 @@ def tolerance_page(folder: Path) -> Page:
             PageSection(
                 key="model",
                 title="Attacks on the model",
-                words="Each study in this folder has a page of its own:",
+                words="For a report on the runs behind these attacks:",
                 parts=tuple(_show_plans(facts)),
                 command=command_line(["tclearn", "report", str(folder / "model")]),
             ),
             *_show_fork(facts, folder),
         ),
         repeat=(("seed", str(facts.seed)),),
-        picture=curve or bars,
+        picture=curve or grid,
     )
 
 
-def draw_opening(result: FaultTolerance) -> LineChart | BarChart:
+def draw_opening(result: FaultTolerance) -> LineChart | GridChart:
     """The figure with which the page of a result opens."""
     facts = TypeAdapter(ToleranceFacts).validate_python({**result.to_json(), "advice": ""})
     return chart_scores(facts) or _chart_thresholds(facts)
@@ -141,19 +142,19 @@ def _show_votes(facts: ToleranceFacts) -> Iterator[PageSection]:
     if facts.votes is None:
         return
     words = (
-        "Each honest hospital judges on its own patients. Attackers reject every model, or flip "
-        "their labels and accept every model, or use the worst attack found. A lost or poisoned "
-        "model need not lower the test score."
+        "With real training, honest hospitals can misjudge a model, so fewer attackers may sway a "
+        "vote than the table above says. Here they reject every model, or accept their own "
+        "poisoned ones. A wrong decision does not always lower the test score."
     )
     parts = chart_votes(facts.votes, facts.hospitals), tabulate_counts(facts.votes)
-    yield PageSection("real-votes", "Real votes", words, parts)
+    yield PageSection("real-votes", "Votes on trained models", words, parts)
 
 
 def _show_plans(facts: ToleranceFacts) -> Iterator[Part]:
     if facts.scores is None or facts.scores.honest is None:
         yield Absent("The scores", explain_unmeasured(facts.scores))
     for heading, faults in list_plans(facts.scores):
-        about = "To repeat it, put these lines in place of the scenario's faults."
+        about = "To reproduce it, replace the scenario's faults with these lines."
         yield Listing(heading, about, faults)
 
 
@@ -202,13 +203,13 @@ def _list_numbers(facts: ToleranceFacts) -> Iterator[KeyNumber]:
 
     if scores is None or scores.honest is None:
         return
-    limit = f"without attackers; a loss of {scores.margin * 100:g} points is allowed"
+    limit = f"without attackers; a drop of up to {word_margin(scores)} is tolerated"
     yield KeyNumber(f"Test {name_metric(scores)}", percent_of_one(scores.honest), limit)
 
     for harm in scores.aimed:
-        label = f"{capitalise(harm.kind)} attack by {len(harm.hospitals)}"
+        label = f"{capitalise(harm.kind)} attack by {plural(len(harm.hospitals), 'hospital')}"
         victims = VICTIMS[harm.kind].format(harm.label)
-        note = f"of {victims}; {percent_of_one(harm.honest)} unattacked"
+        note = f"{victims}; {percent_of_one(harm.honest)} without attackers"
         if harm.finding in ("idle", "untested"):
             yield KeyNumber(label, "not tested")
         else:
@@ -236,7 +237,8 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     doubt = capitalise(explain_doubt(rows["model"], facts.scores))
     reason = f"{compare_with_third(rows, size, facts.scores)} {doubt}."
     if differing := [f"'{name}'" for name, row in rows.items() if row.agrees is False]:
-        return Verdict("bad", answer, f"{reason} Theory differs for {join_names(differing)}.")
+        reason += f" The result for {join_names(differing)} differs from theory."
+        return Verdict("bad", answer, reason)
     certain = [row for row in rows.values() if not row.may_tolerate_break]
     if any(row.breaks == 1 or breaks_below_third(row, size) for row in certain):
         return Verdict("bad", answer, reason)
@@ -246,41 +248,34 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     return Verdict("good", answer, reason)
 
 
-def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
-    """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
-    count = facts.hospitals
-    measured = facts.thresholds.values()
-    tolerated = tuple(map(_count_tolerated, measured))
-    broken = tuple(
-        count - row.breaks if row.breaks is not None and not row.may_tolerate_break else 0
-        for row in measured
-    )
-    between = tuple(count - sum(ends) for ends in zip(tolerated, broken, strict=True))
-    notes = tuple(f"tolerated: {word_tolerated(row)}" for row in measured)
+def _chart_thresholds(facts: ToleranceFacts) -> GridChart:
+    """A row for each kind of failure, with a cell for each number of attackers."""
+    fails_alone = any(row.breaks == 0 for row in facts.thresholds.values())
+    counts = range(0 if fails_alone else 1, max(1, facts.hospitals) + 1)
+    groups: dict[str, dict[str, tuple[GridCell | None, ...]]] = {"Model": {}, "Ledger": {}}
+    for name, row in facts.thresholds.items():
+        failure = name_failure(name, row) + ("" if row.certainty.is_settled else "?")
+        cells = tuple(_make_cell(row, count) for count in counts)
+        groups["Model" if name == "model" else "Ledger"][failure] = cells
 
-    return BarChart(
+    below_third = sum(3 * count < facts.hospitals for count in counts)
+    title = f"attackers, of {plural(facts.hospitals, 'hospital')}"
+    return GridChart(
         key="threshold",
         title="Attackers that the coalition tolerates",
-        about="Red begins at the fewest attackers that caused a failure. The bars for refused "
-        "and for bad models assume that all honest hospitals give the same verdict.",
-        x=ChartAxis(""),
-        y=ChartAxis(f"attackers among {plural(count, 'hospital')}", 0, count, whole=True),
-        categories=tuple(
-            name_failure(name, row) + ("" if row.certainty.is_settled else "?")
-            for name, row in facts.thresholds.items()
-        ),
-        bars=(
-            Bars("tolerated", tolerated, "accepted", notes),
-            Bars("in between or undecided", between, "faint", notes),
-            Bars("fails", broken, "rejected", notes),
-        ),
-        stacked=True,
-        horizontal=True,
-        reference=(ONE_THIRD, count / 3),
+        about="In each row, red starts at the fewest attackers that caused the failure.",
+        panels=(GridPanel(title, tuple(map(str, counts)), groups, below_third),),
+        meanings=("fails", "tolerated"),
+        footnote=(UNANIMITY,),
     )
 
 
-def _count_tolerated(row: Tolerance) -> int:
-    """The attackers that a row is shown to tolerate."""
-    least, _ = row.tolerated_here or (row.tolerated or 0, None)
-    return least if row.certainty.has_number else 0
+def _make_cell(row: Tolerance, count: int) -> GridCell | None:
+    """The outcome with `count` attackers; None if the search stopped before that number."""
+    least, most = row.tolerated_here or (row.tolerated, row.tolerated)
+    if row.breaks is not None and count >= row.breaks:
+        return GridCell(has_failed=None if row.may_tolerate_break else True)
+    if row.certainty.has_number and least is not None and count <= least:
+        return GridCell(has_failed=False)
+    is_untried = row.breaks is None and (most is None or count > most)
+    return None if is_untried else GridCell(has_failed=None)

@@ -20,6 +20,7 @@ from .answer import (
 from .harms import describe_harms, describe_missing_harms
 from .model import describe_attack, describe_global_set, explain_silence, list_framing, list_plans
 from .text import (
+    COLUMN_MEANINGS,
     PAGE_FILE,
     PICTURE_FILE,
     UNANIMITY,
@@ -90,7 +91,7 @@ def _list_limits(result: FaultTolerance) -> Iterator[str]:
     if weakest.note and (weakest.members or weakest.stranded or not weakest.certainty.is_settled):
         yield weakest.note
     elif warns_of_endless_delay(rows["halt"].note):
-        yield "not tried: an attacker who times its messages may halt the ledger"
+        yield "an attacker might halt the ledger by timing its messages, which was not tried"
     yield from result.notes
 
 
@@ -98,6 +99,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     """Each way to fail, the real votes, the evidence, the files, the plans, and advice."""
     size = len(result.scenario.hospitals)
     yield from (tolerance_table(result.thresholds, size, result.scores), UNANIMITY)
+    yield Paragraph(COLUMN_MEANINGS)
     yield from (compare_with_third(result.thresholds, size, result.scores), "")
     if result.votes is not None:
         yield from (tabulate_counts(result.votes), "")
@@ -105,7 +107,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
 
     rows = list(describe_evidence(result, result.path))
     if result.scenario.faults:
-        rows.append(("faults", "the scenario's faults other than poison were left out"))
+        rows.append(("faults", "the scenario's own faults were left out, except for poisoning"))
     files = (result.path / f"{name}.yaml" for name in _STUDIES)
     studies = (quote_word(str(file)) for file in files if file.exists())
     rows.append(("studies", ", ".join(studies)))
@@ -114,7 +116,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     yield from (Facts(rows), "")
 
     for heading, faults in list_plans(result.scores):
-        yield f"{heading}, to repeat in a scenario:"
+        yield f"{heading}, as the faults of a scenario:"
         yield from (Span(line, code=True) for line in faults.splitlines())
         yield ""
     yield from list_advice(result)

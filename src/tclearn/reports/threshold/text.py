@@ -30,8 +30,12 @@ from .model import describe_model, describe_points, group_attackers, list_hospit
 
 PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
-UNANIMITY: Final = "* With unanimous honest verdicts. On trained models, these verdicts may differ."
-"""The footnote of the table."""
+UNANIMITY: Final = "* Assumes that every honest hospital judges the model correctly."
+"""The footnote of the failures that are caused by votes."""
+COLUMN_MEANINGS: Final = (
+    "'breaks' is the fewest attackers that caused the failure, and 'theory' is the number that the "
+    "quorum sets predict. A '?' marks a number that more runs could change."
+)
 _EMPTY: Final = "\N{EN DASH}"
 _DEFENCE_NAMES: Final = {
     "selection": "loss-based filtering",
@@ -60,7 +64,7 @@ def tolerance_table(
             attack, attackers = _name_model_attack(row, scores)
         line = (
             name,
-            name_failure(name, row) + ("*" if name in OF_UNANIMOUS_VOTES else ""),
+            name_failure(name, row),
             word_tolerated(row) + ("?" if is_uncertain else ""),
             _describe_breaks(row, _count_members(row, hospital_count)),
             bad(f"{theory}, differs") if row.agrees is False else theory,
@@ -73,8 +77,9 @@ def tolerance_table(
 
 
 def name_failure(name: str, row: Tolerance) -> str:
-    """A way to fail, in words."""
-    return "a hospital is cut off" if row.stranded else FAILURES[name]
+    """A kind of failure in words, with an asterisk if `UNANIMITY` applies."""
+    failure = "a hospital is cut off" if row.stranded else FAILURES[name]
+    return f"{failure}*" if name in OF_UNANIMOUS_VOTES else failure
 
 
 def _name_model_attack(model: Tolerance, scores: ModelScores | None) -> tuple[str, str]:
@@ -118,7 +123,7 @@ def _describe_repeat(
         return
     weakest = min(files, key=lambda name: thresholds[name].breaks or 0)
     command = command_line(["tclearn", "run", str(folder / files.pop(weakest)), *_permission()])
-    yield "see", f"{command} (also {', '.join(files)})" if files else command
+    yield "see", f"{command} (that folder also has {', '.join(files)})" if files else command
 
 
 def describe_extent(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
@@ -148,7 +153,7 @@ def _describe_fork(run: ForkRun, folder: Path) -> str:
     """The outcome of the forking run, with the command that audits it."""
     audit = command_line(["tclearn", "audit", str(folder / run.path.name)])
     culprits = join_names(run.culprits) if run.culprits else "nobody"
-    outcome = "forks" if run.forked else "did not fork, although agreement alone does"
+    outcome = "forks" if run.forked else "did not fork, although a consensus-only run did"
     return f"a full run {outcome}; its audit convicts {culprits}: {audit}"
 
 
@@ -156,18 +161,20 @@ def compare_with_third(
     thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
 ) -> str:
     """Say which rows were broken, or which harm was done, by fewer than a third of all."""
+    early = {name: r for name, r in thresholds.items() if breaks_below_third(r, hospital_count)}
     clauses = [
-        f"'{name}' {'may break' if row.may_tolerate_break else 'breaks'} with {row.breaks}"
-        for name, row in thresholds.items()
-        if breaks_below_third(row, hospital_count)
+        f"{name_failure(name, row).rstrip('*')} with {plural(row.breaks or 0, 'attacker')}"
+        + (" (undecided)" if row.may_tolerate_break else "")
+        for name, row in early.items()
     ]
     if clauses:
-        return f"Below one third of the hospitals, {join_names(clauses)}."
+        verb = "may be" if all(row.may_tolerate_break for row in early.values()) else "are"
+        return f"Fewer than one third of the hospitals {verb} enough: {join_names(clauses)}."
     if (count := count_harming(scores)) is not None and 3 * count < hospital_count:
         return "The targeted attack used fewer than one third of the hospitals."
     is_judged = all(row.certainty.has_number for row in thresholds.values())
     failure = "No failure" if is_judged else "No failure with a known threshold"
-    return f"{failure} occurred with attackers below one third of the hospitals."
+    return f"{failure} occurred while fewer than one third of the hospitals attacked."
 
 
 def breaks_below_third(row: Tolerance, hospital_count: int) -> bool:
@@ -184,13 +191,15 @@ def list_advice(result: FaultTolerance, *, is_brief: bool = False) -> list[Text]
     """The changes that help against the weakest point, with their effects, as lines."""
     # A coalition that fails without any attacker needs no defence yet.
     if "reject" in result.weakest and result.thresholds["reject"].breaks == 0:
-        return ["Try longer timeouts or a better network; 'tclearn run' says what comes too late."]
+        return ["Try longer timeouts or a better network; 'tclearn run' shows what is late."]
 
     lines = list(_advise_against_delay(result.scores))
     if result.extent != "complete":
         # The weakest point is not known yet, or the trial of its remedies may be missing.
         if not is_brief:
-            lines.append("For the whole search and advice, let it finish without --quick.")
+            lines.append(
+                "For the full search and its advice, let the command finish without --quick."
+            )
         return lines
 
     if "model" in result.weakest:
@@ -205,7 +214,7 @@ def list_advice(result: FaultTolerance, *, is_brief: bool = False) -> list[Text]
     # If no setting helps, only another network or more members can.
     if not lines and result.weakest and (count := result.thresholds[result.weakest[0]].breaks):
         if result.thresholds[result.weakest[0]].attack == ATTACKS["cut"]:
-            return ["Add links to network.graph, so that routes lead around these relays."]
+            return ["Add links to network.graph, so that messages can bypass these hospitals."]
         if not is_brief:
             lines.append(f"Two-thirds quorums need {3 * count + 1} members to tolerate {count}.")
     return lines
@@ -238,18 +247,18 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> Iterator
         yield f"Try {name}, which scored {score} under a few attacks: ", options
     elif trial.helps:
         yield (
-            f"Of {tried} tried, the choice is {name}. "
+            f"Of {tried} tried, {name} is recommended. "
             f"With it, the model scores {score} "
             f"under {word_attack(trial.attack)}, the worst of a few attacks. "
-            f"Without it, the attack that broke the model leaves {percent_of_one(trial.before)}, "
+            f"Without it, it scores {percent_of_one(trial.before)} under the worst attack found, "
             f"so the gain is {gain}."
         )
-        caveat = "The search has not attacked this defence."
+        caveat = "The full search was not run against this defence."
         yield f"{caveat} To find its threshold, repeat the command with ", options
     elif trial.after <= trial.before:
         yield f"Of {tried} tried, none helped."
     else:
-        yield f"Of {tried} tried, none helped clearly. The choice, {name}, gains {gain}."
+        yield f"Of {tried} tried, none helped clearly. The best, {name}, gains {gain}."
 
 
 def _as_options(settings: Sequence[str]) -> Span:

@@ -7,8 +7,7 @@ from tclearn.formatting.humanize import percent_of_one, plural
 from tclearn.formatting.parts import Table
 from tclearn.studies.threshold.result import RealVotes, VoteShare
 
-from ..charts.chart import Line, LineChart
-from ..charts.one_third import chart_by_liars
+from ..charts.chart import ChartAxis, Line, LineChart
 from ..charts.palette import series
 
 _EMPTY: Final = "\N{EN DASH}"
@@ -32,13 +31,13 @@ def tabulate_counts(votes: RealVotes) -> Table:
 
 
 def chart_votes(votes: RealVotes, hospital_count: int) -> LineChart:
-    """Chart the shares of lost and adopted models against the share of attackers."""
+    """Chart the shares of lost and adopted models against the number of attackers."""
     lines = []
     for number, (name, shares) in enumerate(_name_series(votes).items()):
         points = [share for share in shares if share.models]
         line = Line(
             name=name,
-            x=tuple(point.liars / hospital_count for point in points),
+            x=tuple(point.liars for point in points),
             y=tuple(point.share for point in points),
             role=series(number),
             low=tuple(point.low for point in points),
@@ -46,8 +45,14 @@ def chart_votes(votes: RealVotes, hospital_count: int) -> LineChart:
             notes=tuple(f"{plural(e.liars, 'attacker')}: {_describe_share(e)}" for e in points),
         )
         lines.append(line)
-    about = f"Each share comes from {plural(votes.seeds, 'run')}, and has a 95 % interval."
-    return chart_by_liars("votes", "Models lost and adopted", about, "share of models", lines)
+    return LineChart(
+        key="votes",
+        title="Honest models lost, and poisoned models adopted",
+        about=f"Points pool {plural(votes.seeds, 'run')}. Bars are 95 % confidence intervals.",
+        x=ChartAxis(f"attackers among {plural(hospital_count, 'hospital')}", whole=True),
+        y=ChartAxis("share of models", 0, 1, percent=True),
+        lines=tuple(lines),
+    )
 
 
 def _name_series(votes: RealVotes) -> Mapping[str, Sequence[VoteShare]]:

@@ -143,7 +143,7 @@ def _add_active_attackers(
             agrees=False if is_refuted else None,
             hospitals=_name_attackers(family, count),
             attack=ACTIVE_ATTACK,
-            note=f"{search.reason}; of silent hospitals it tolerates {silence.tolerated}",
+            note=f"{search.reason}; if they only stay silent, it tolerates {silence.tolerated}",
             case=search.case,
             stranded=(),
             provisional=silence.provisional and count > 1,  # no run can lower a threshold of one
@@ -156,7 +156,7 @@ def _note_search(silence: Tolerance, search: HaltSearch, count: int) -> Toleranc
     scope = search.note
     if search.runs and not scope:
         liars = plural(count, "attacker")
-        scope = f"no halt was found in {plural(search.runs, 'run')} in which {liars} kept lying"
+        scope = f"no halt was found in {plural(search.runs, 'run')} with {liars} active throughout"
     return replace(silence.with_note(scope), case=search.case)
 
 
@@ -199,7 +199,7 @@ def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFact
     is_open = bool(threshold.provisional) or not threshold.decided
     note = (threshold.provisional or threshold.note) if is_open else ""
     if failure == "accept" and _only_stalls(facts, family, threshold):
-        note = "with them no model was decided, good or bad"
+        note = "with these attackers, no model was decided at all"
 
     # Runs with an idle attack are not counted. With fewer attackers they had no candidate either.
     probes = threshold.probes

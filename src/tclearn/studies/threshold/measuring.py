@@ -226,7 +226,7 @@ def measure_tolerance(
             # The ledger comes first, because its thresholds limit the search against the model.
             ledger_progress = _LedgerProgress(measurement, meter, ledger_plan)
             study = folder.run_study(ledger_tree, ledger_plan, engine, ledger_progress, quick=quick)
-            progress.working("a halt by hospitals that keep lying")
+            progress.working("a halt by Byzantine hospitals")
             ledger_rows = read_ledger_thresholds(ledger_plan, study.facts, stopped)
             _add_ledger(measurement, ledger_rows, memberships)
             always_rejects = ledger_rows["reject"].breaks == 0
@@ -304,7 +304,7 @@ def _add_ledger_break(
     if run.has_failed:
         row = folder.keep_break(failure, row, run.scenario)
     elif failure != "fork":  # whose run says so
-        row = row.with_note("only agreement alone has shown this; the full runs did not fail")
+        row = row.with_note("only consensus-only runs showed this; the full runs did not fail")
     measurement.add({failure: row})
 
 

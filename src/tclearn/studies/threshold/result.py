@@ -12,10 +12,10 @@ from ..estimation.sides import compare
 from .aimed_harm import AimedHarm, NoBackdoor
 
 FAILURES: Final = {
-    "model": "the model goes bad",
+    "model": "the score drops too far",
     "halt": "the ledger halts",
-    "reject": "good models are refused",
-    "accept": "a bad model is voted in",
+    "reject": "good models are rejected",
+    "accept": "a bad model is accepted",
     "fork": "the ledger forks",
 }
 """The ways to fail, by name."""

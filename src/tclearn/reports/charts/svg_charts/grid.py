@@ -1,10 +1,11 @@
 """Draws a grid of cells that failed or held, in panels that wrap onto further rows."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from math import ceil
 from typing import Final
 
 from tclearn.formatting.markup import Markup, join, tag
+from tclearn.formatting.parts import Role
 
 from ..chart import GridCell, GridChart, GridPanel
 from ..palette import colour_of
@@ -17,6 +18,12 @@ _TEXT_PX: Final = 15
 _CELL_PX_MIN: Final = 17
 """The narrowest cell with which two panels still stand side by side."""
 _CELL_PX_MAX: Final = 40
+_FILLS: Final[Mapping[bool | None, tuple[Role, str | None]]] = {
+    True: ("rejected", None),
+    False: ("accepted", "0.18"),
+    None: ("neutral", "0.55"),
+}
+"""The colour and opacity of a cell, by `GridCell.has_failed`."""
 
 
 def draw_grid(chart: GridChart, width_px: int, background: str | None) -> Markup:
@@ -28,7 +35,7 @@ def draw_grid(chart: GridChart, width_px: int, background: str | None) -> Markup
     # All panels have the same cells, which are as wide as the widest panel allows.
     names = [name for panel in chart.panels for rows in panel.groups.values() for name in rows]
     names += (panel.title for panel in chart.panels)
-    names_px = min(max(map(text_width, names)) + _MARGIN_PX, 0.4 * room_px)
+    names_px = min(max(map(text_width, names)) + _MARGIN_PX, 0.45 * room_px)
     column_count = max(len(panel.columns) for panel in chart.panels)
     half_px = (room_px - _GAP_PX) // 2
     fits_twice = len(chart.panels) > 1 and names_px + column_count * _CELL_PX_MIN <= half_px
@@ -45,10 +52,13 @@ def draw_grid(chart: GridChart, width_px: int, background: str | None) -> Markup
 
 
 def _list_legend(chart: GridChart) -> Iterator[tuple[Markup, str]]:
-    yield _draw_cell(GridCell(has_failed=True), LINE_PX), "every run failed"
-    yield _draw_cell(GridCell(has_failed=False), LINE_PX), "no run failed"
+    failed, held = chart.meanings
+    yield _draw_cell(GridCell(has_failed=True), LINE_PX), failed
+    yield _draw_cell(GridCell(has_failed=False), LINE_PX), held
     groups = (rows for panel in chart.panels for rows in panel.groups.values())
     cells = [cell for rows in groups for row in rows.values() for cell in row]
+    if any(cell and cell.has_failed is None for cell in cells):
+        yield _draw_cell(GridCell(has_failed=None), LINE_PX), "undecided"
     if None in cells:
         yield _draw_cell(None, LINE_PX), "not tried"
     if any(cell and cell.contradicts_theory for cell in cells):
@@ -92,16 +102,19 @@ def _head_columns(
 def _draw_cell(cell: GridCell | None, cell_px: float) -> Markup:
     """Draw a cell around the origin. A failure is dark, so that it also shows without colour."""
     if cell is None:
-        return label(0, 0, "\N{EN DASH}", "neutral", text_anchor="middle")
+        dash = f"M{number(-cell_px / 6)},0h{number(cell_px / 3)}"
+        return tag("path", d=dash, stroke=colour_of("neutral"))
+    role, opacity = _FILLS[cell.has_failed]
+    gap_px = min(2, cell_px / 4)
     box = tag(
         "rect",
         tag("title", cell.note) if cell.note else None,
-        x=number(1 - cell_px / 2),
+        x=number((gap_px - cell_px) / 2),
         y=number(1 - LINE_PX / 2),
-        width=number(cell_px - 2),
+        width=number(cell_px - gap_px),
         height=number(LINE_PX - 2),
-        fill=colour_of("rejected" if cell.has_failed else "accepted"),
-        fill_opacity=None if cell.has_failed else "0.18",
+        fill=colour_of(role),
+        fill_opacity=opacity,
     )
     sign = label(0, 0, "!", text_anchor="middle", font_weight="bold")
     return join(box, sign if cell.contradicts_theory else None)
