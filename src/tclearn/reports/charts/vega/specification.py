@@ -30,21 +30,23 @@ def specification(chart: VegaChart, width_px: int) -> Spec:
         body["title"] |= {"anchor": "start", "frame": "bounds", "fontSize": 11}
     return {
         "$schema": "https://vega.github.io/schema/vega-lite/v6.json",
-        "padding": 2,
-        "config": _config(width_px, _estimate_entry_px(chart)),
+        # Vega leaves no room for the half of the last tick's label that passes the end of its axis.
+        "padding": {"left": 2, "top": 2, "right": 10, "bottom": 2},
+        "config": _config(width_px, _count_legend_columns(chart, width_px)),
         **body,
     }
 
 
-def _estimate_entry_px(chart: VegaChart) -> int:
-    """The width of a legend's column, which grows with long names of lines."""
+def _count_legend_columns(chart: VegaChart, width_px: int) -> int:
+    """The columns of the legend that fit above the plot; Vega would let a wider legend overflow."""
     if isinstance(chart, PanelChart):
-        return max(map(_estimate_entry_px, chart.panels))
+        return min(_count_legend_columns(panel, width_px) for panel in chart.panels)
     lines = chart.lines if isinstance(chart, LineChart) else ()
-    return max([160, *(9 * len(line.name) for line in lines)])
+    column_px = 44 + 6 * max((len(line.name) for line in lines), default=0)
+    return max(1, min((width_px - 40) // column_px, max(2, width_px // 160)))
 
 
-def _config(width_px: int, entry_px: int) -> Spec:
+def _config(width_px: int, legend_columns: int) -> Spec:
     text = colour_of("text")
     quiet = colour_of("neutral")
     line = colour_of("faint")
@@ -67,7 +69,7 @@ def _config(width_px: int, entry_px: int) -> Spec:
         },
         "legend": {
             "orient": "top",
-            "columns": max(2, width_px // entry_px),
+            "columns": legend_columns,
             # Room for a reader whose font is wider than the one that measured the labels.
             "columnPadding": 24,
             "title": None,
