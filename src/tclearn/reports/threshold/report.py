@@ -207,9 +207,10 @@ def _list_numbers(facts: ToleranceFacts) -> Iterator[KeyNumber]:
     yield KeyNumber(f"Test {name_metric(scores)}", percent_of_one(scores.honest), limit)
 
     for harm in scores.aimed:
-        label = f"{capitalise(harm.kind)} attack by {plural(len(harm.hospitals), 'hospital')}"
+        label = f"{capitalise(harm.kind)} attack"
         victims = VICTIMS[harm.kind].format(harm.label)
-        note = f"{victims}; {percent_of_one(harm.honest)} without attackers"
+        attackers = plural(len(harm.hospitals), "attacker")
+        note = f"{victims} with {attackers}; {percent_of_one(harm.honest)} without"
         if harm.finding in ("idle", "untested"):
             yield KeyNumber(label, "not tested")
         else:

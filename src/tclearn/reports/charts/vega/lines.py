@@ -100,7 +100,7 @@ def _reference(chart: LineChart, height_px: int) -> list[Spec]:
     data = {"values": [{"x": x}]}
     style = {"color": colour_of("neutral"), "aria": False}
     rule = {"type": "rule", "strokeDash": [3, 3], "strokeWidth": 1.5, **style}
-    text = {"type": "text", "text": name, "dy": -8, **style}
+    text = {"type": "text", "text": name, "dy": -12, **style}
     top = {"y": {"value": 0}}
     return [
         {"data": data, "mark": rule, "encoding": {**top, "y2": {"value": height_px}}},
