@@ -192,7 +192,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     # The printed interval is that of the stored study.
     study = json.loads((tmp_path / "out/model/results.json").read_text())
     drop = study["thresholds"][-1]["probes"][-1]["drop"]
-    assert f"{drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f}; more" in done.stdout
+    assert f"{drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f}\n" in done.stdout
     # The conformal check would begin after 20 candidates. The other is tried, but not advised.
     assert stored["defence"]["tried"] == ["useless"]
     assert "quarantine_after" not in done.stdout
