@@ -33,7 +33,7 @@ def decrypt_file(key: bytes, name: Digest, ciphertext: bytes) -> bytes:
     """Decrypt an encrypted file.
 
     Raises:
-        EncryptedFileError: It was encrypted under another key or name, or altered.
+        EncryptedFileError: The file was encrypted under another key or name, or altered.
     """
     try:
         return _cipher(key, name).decrypt(_NONCE, ciphertext, None)

@@ -100,7 +100,7 @@ def verify_inclusion(
     """Check that a leaf hash is at an index of the tree of this size and root.
 
     Raises:
-        MerkleError: It is not, or the proof does not show it (section 2.1.3.2).
+        MerkleError: The leaf is not at that index, or the proof does not show it (section 2.1.3.2).
     """
     if not 0 <= index < size <= LEAVES_MAX:
         raise MerkleError(f"expected an index below the size, found index {index} of {size}")
@@ -130,7 +130,7 @@ def verify_consistency(
     A first tree without leaves is refused: every tree begins with it, so nothing would be shown.
 
     Raises:
-        MerkleError: It does not, or the proof does not show it (section 2.1.4.2).
+        MerkleError: The trees are inconsistent, or the proof does not show it (section 2.1.4.2).
     """
     _check_prefix(size1, size2)
     if size1 == size2:

@@ -40,7 +40,7 @@ def follow(records: Iterable[StoredRecord | TornTail]) -> Iterator[tuple[ChainSt
         records: The records, as they are read.
 
     Raises:
-        StoreError: They cannot be read.
+        StoreError: The blocks cannot be read.
     """
     state: ChainState | None = None
     keys: Keyring | None = None

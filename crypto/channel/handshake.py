@@ -88,7 +88,7 @@ class PendingSession:
         """Return the fresh key and forget it.
 
         Raises:
-            ChannelError: It was taken before.
+            ChannelError: The key was taken before.
         """
         key = self._key
         self._key = None

@@ -72,8 +72,9 @@ class Receiver:
         """Return the message of a record.
 
         Raises:
-            ChannelError: It is truncated, altered or of another kind, direction, epoch or session;
-                or it was seen before, is too old to know, or out of order. It changes nothing then.
+            ChannelError: The record is truncated, altered or of another kind, direction, epoch or
+                session; or it was seen before, is too old to know, or out of order. It changes
+                nothing then.
         """
         if len(record) < OVERHEAD:
             raise ChannelError(

@@ -137,7 +137,7 @@ def hpke_decrypt(key: KemPrivateKey, info: Sequence[Value], ciphertext: bytes) -
     """Decrypt a message that was encrypted to a key.
 
     Raises:
-        ChannelError: It was altered, or encrypted to another key or with another context.
+        ChannelError: The message was altered, or encrypted to another key or with another context.
     """
     suite = key.public_key.suite
     try:

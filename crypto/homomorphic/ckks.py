@@ -154,7 +154,7 @@ class CkksKey:
         Another key yields noise: CKKS has no integrity check.
 
         Raises:
-            HomomorphicError: It is malformed or of other parameters.
+            HomomorphicError: The ciphertext is malformed or of other parameters.
         """
         plain = sealapi().Plaintext()
         with seal_errors("decrypting"):

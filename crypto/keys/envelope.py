@@ -44,7 +44,7 @@ def verify_value(
     """Check that a signature of these fields under this label verifies under a public key.
 
     Raises:
-        SignatureError: It does not.
+        SignatureError: The signature is invalid.
         EncodingError: The label is malformed, or a field has no encoding.
     """
     verify(public_key, signature, preimage(label, fields), label_bytes(label))

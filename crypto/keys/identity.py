@@ -22,7 +22,7 @@ def node_id(text: str) -> NodeId:
     """Return a text as the name of a node.
 
     Raises:
-        IdentityError: It is not a lower-case letter and up to 63 letters, digits and hyphens.
+        IdentityError: The text is not a lower-case letter and up to 63 letters, digits and hyphens.
     """
     if _NODE_ID.fullmatch(text) is None:
         raise IdentityError(

@@ -74,7 +74,7 @@ def verify(
     """Check that a signature of a message under a context verifies under a public key.
 
     Raises:
-        SignatureError: It does not, or it or the context has the wrong length.
+        SignatureError: The signature is invalid, or it or the context has the wrong length.
         ProviderError: No provider can check it.
     """
     _check_context(context)

@@ -85,7 +85,7 @@ def check_packet(body: bytes, digests: bytes, secret_count: int, holder: int) ->
     """Check that a packet contains the shares that were dealt to a holder.
 
     Raises:
-        MaskingError: It does not.
+        MaskingError: The packet does not contain those shares.
     """
     dealt = digests[DIGEST_SIZE * secret_count * holder :][: DIGEST_SIZE * secret_count]
     if len(body) != SHARE_SIZE * secret_count or dealt != b"".join(map(sha256, shares_in(body))):

@@ -67,7 +67,7 @@ def check_seed(opening: SeedOpening, slot: int, slot_count: int, commitment: Dig
     """Check that a seed is the one that a pair committed to for a slot.
 
     Raises:
-        MaskingError: It is not.
+        MaskingError: The seed does not match the commitment.
     """
     leaf = leaf_hash(opening.seed)
     try:

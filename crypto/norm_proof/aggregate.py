@@ -76,7 +76,7 @@ def decode_payload(params: Params, data: bytes) -> Ints:
     """Read a payload, or a sum of some, int64[R, m + 16, 256].
 
     Raises:
-        ProofError: It has another size.
+        ProofError: The payload has the wrong size.
     """
     shape = (params.blocks, params.payload, N)
     expected = 8 * shape[0] * shape[1] * shape[2]

@@ -105,7 +105,7 @@ def check_centre(params: Params, around: Centre | None) -> None:
     """Check that a centre was made for these parameters.
 
     Raises:
-        ProofError: It was made for others.
+        ProofError: The centre was made for other parameters.
     """
     if around is not None and around.params != params:
         raise ProofError(f"centre: expected one for {params}, found one for {around.params}")
@@ -177,7 +177,7 @@ def checked_values(params: Params, values: Ints) -> Ints:
     """Return the values after checking that they are int64[d], each below 2^26.
 
     Raises:
-        ProofError: They are not.
+        ProofError: The values have the wrong type, shape or magnitude.
     """
     if not is_ints(values, (params.length,)):
         raise ProofError(f"expected values int64[{params.length}], found {describe_array(values)}")
@@ -190,7 +190,7 @@ def checked_randomness(randomness: bytes) -> bytes:
     """Return secret randomness after checking its type and size.
 
     Raises:
-        ProofError: It is not 32 bytes; the message does not show it.
+        ProofError: The randomness is not 32 bytes; the message does not show it.
     """
     if type(randomness) is not bytes or len(randomness) != RANDOMNESS_SIZE:
         raise ProofError(f"expected {RANDOMNESS_SIZE} bytes of randomness")

@@ -47,7 +47,7 @@ def make_witness(
     """Return the witness that the opening is within the bounds.
 
     Raises:
-        ProofError: It is not; the message does not say by how much.
+        ProofError: The opening exceeds a bound; the message does not say by how much.
     """
     params = matrices.params
     values = collect(params, opening.payload)
@@ -72,7 +72,7 @@ def randomness_slack(opening: Opening, stream: Stream) -> tuple[int, int, int, i
     """Return four integers that fill the squared norm of the randomness up to its bound.
 
     Raises:
-        ProofError: It is above the bound.
+        ProofError: The squared norm is above the bound.
     """
     params = opening.params
     spare = params.block_randomness2 - squared_norm(opening.payload[:, params.width :])

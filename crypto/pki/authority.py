@@ -124,7 +124,7 @@ def certified_key(trusted: bytes, certificate: bytes, name: str, now: datetime) 
         now: In simulated time, UTC.
 
     Raises:
-        StepError: It is malformed, of another authority or name, or not valid now.
+        StepError: The certificate is malformed, of another authority or name, or not valid now.
     """
     root = read_certificate(trusted)
     leaf = read_certificate(certificate)
@@ -153,7 +153,7 @@ def read_certificate(data: bytes) -> x509.Certificate:
     """Read a certificate.
 
     Raises:
-        StepError: It is malformed.
+        StepError: The certificate is malformed.
     """
     try:
         return x509.load_der_x509_certificate(data)

@@ -199,7 +199,7 @@ def read_arrays(path: Path) -> dict[str, _Array]:
     """Return the arrays of an `.npz` file by name.
 
     Raises:
-        DataError: It cannot be read, or one of them is damaged or holds Python objects.
+        DataError: The file cannot be read, or an array is damaged or holds Python objects.
     """
     try:
         with zipfile.ZipFile(path) as archive:
@@ -472,7 +472,7 @@ def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
     """Return the names in arrays of numbers or text.
 
     Raises:
-        DataError: One is missing.
+        DataError: A name is missing.
     """
     words, codes = np.unique(
         np.concatenate([each.astype(np.str_) for each in values]), return_inverse=True

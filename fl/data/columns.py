@@ -288,7 +288,7 @@ def encode_categories(
     """Return the numbers of categories (NaN for none), their names, and all their spellings.
 
     Raises:
-        DataError: One is missing and not declared to be, or there are too many.
+        DataError: A value is missing without being declared so, or there are too many categories.
     """
     where, gaps = f"{tables[0].path}, column {name!r}", spec.gaps(name)
     parts = _read_categories(tables, name, spec)

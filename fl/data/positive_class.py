@@ -15,7 +15,7 @@ def with_positive_class(dataset: Dataset, name: str) -> Dataset:
     """Return the data set with this class as the second of its two.
 
     Raises:
-        DataError: It does not have two classes, or not this one.
+        DataError: The data set does not have two classes, or not this one.
     """
     classes = dataset.class_names
     where = f"{dataset.name}: data.label.positive"

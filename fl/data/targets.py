@@ -42,7 +42,8 @@ def read_targets(
     """Return the targets, float32[n, k], given the decimal separator of each table.
 
     Raises:
-        DataError: One is missing, nothing says what it means, or the declared event never occurs.
+        DataError: A target is missing, nothing says what it means, or the declared event never
+            occurs.
     """
     parts = [
         np.column_stack([_read_target(table, name, spec, separator) for name in spec.targets])

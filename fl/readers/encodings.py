@@ -32,7 +32,7 @@ def as_utf8(path: Path, data: bytes, declared: str | None) -> bytes:
         declared: The encoding that the scenario names, if it does.
 
     Raises:
-        DataError: It is in another encoding; the message says in which it can be read.
+        DataError: The file is in another encoding; the message says in which it can be read.
     """
     for mark, encoding in _MARKS:
         if data.startswith(mark):

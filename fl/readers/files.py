@@ -15,7 +15,7 @@ def read_bytes(path: Path, size_max: int = FILE_BYTES_MAX) -> bytes:
     """Return the contents of a data file.
 
     Raises:
-        DataError: It cannot be read, or is too large.
+        DataError: The file cannot be read, or is too large.
     """
     try:
         size_bytes = path.stat().st_size

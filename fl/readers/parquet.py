@@ -27,7 +27,7 @@ def read_parquet(path: Path, rows_max: int = ROW_COUNT_MAX) -> Table:
     """Read a Parquet file; a row's number takes the place of its line.
 
     Raises:
-        DataError: It cannot be read, or is too large.
+        DataError: The file cannot be read, or is too large.
     """
     try:
         with parquet.ParquetFile(path) as file:

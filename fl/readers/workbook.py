@@ -56,7 +56,7 @@ def read_workbook(
     `keeps_empty` is that of `drop_non_data`.
 
     Raises:
-        DataError: It is not a workbook, or several of its sheets may be meant.
+        DataError: The file is not a workbook, or several of its sheets may be meant.
     """
     with open_sheets(path) as book:
         sheets = {each.title: each for each in _eligible(path, book, sheet)}
@@ -72,7 +72,7 @@ def read_sheets_as_text(path: Path, row_count: int) -> dict[str, list[Row]]:
     A duration is written with its unit, and a merged cell holds for all that it covers.
 
     Raises:
-        DataError: It is not a workbook.
+        DataError: The file is not a workbook.
     """
     with open_sheets(path) as book:
         contents = [

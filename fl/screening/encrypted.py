@@ -149,7 +149,7 @@ def decrypt_score(form: ScorerShape, key: CkksKey, result: bytes) -> float:
     """Decrypt a score: the patient's part.
 
     Raises:
-        HomomorphicError: It is malformed or of other parameters.
+        HomomorphicError: The ciphertext is malformed or of other parameters.
     """
     return float(key.decrypt(result)[0] * form.scale)
 

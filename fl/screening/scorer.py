@@ -48,7 +48,7 @@ def build_scorer(
         threshold: The score that divides the classes; a network is fitted best around it.
 
     Raises:
-        SpecError: It has more than two classes or more than one hidden layer.
+        SpecError: The model has more than two classes or more than one hidden layer.
     """
     if spec.class_count != 2:
         raise SpecError(f"screening needs 2 classes, and the model has {spec.class_count}")

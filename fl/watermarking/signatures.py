@@ -79,7 +79,7 @@ def embed_signature(images: Images, key: PrivateKey) -> Images:
     """Return images that carry the signature of their originals.
 
     Raises:
-        DataSignatureError: They have no room for it.
+        DataSignatureError: The images have no room for the signature.
     """
     return _embed(images, sign_value(key, _EMBEDDED, _content(images)))
 

@@ -56,7 +56,7 @@ def sign_data_file(path: Path, key: PrivateKey) -> bytes:
     """Return the signature of a file.
 
     Raises:
-        DataError: It cannot be read.
+        DataError: The file cannot be read.
     """
     seal = sign_rows([leaf.value for leaf in leaves(path)], key)
     fields = {"leaves": [each.hex() for each in seal.leaves], "signature": seal.signature.hex()}
@@ -84,7 +84,7 @@ def check_signed(path: Path, signer: str) -> None:
 
     Raises:
         DataError: A file cannot be read.
-        DataSignatureError: It was changed, or the signature is not that of the signer.
+        DataSignatureError: The file was changed, or the signature is not that of the signer.
     """
     changed = find_changed_rows(path, signature_path(path), public_key(signer))
     if changed:

@@ -48,7 +48,7 @@ def check_record(
         policy: The signatures that the checkpoint needs.
 
     Raises:
-        CheckpointError: It is not in the log, or the checkpoint has too few signatures.
+        CheckpointError: The block is not in the log, or the checkpoint has too few signatures.
         Violation: It is not a block of the chain, or its commit certificate is invalid.
     """
     block, value = decode_block(payload)

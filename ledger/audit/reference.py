@@ -68,7 +68,7 @@ class Reference:
         """Check that the run has one genesis, before a command acts on the chain.
 
         Raises:
-            StoreError: It has several.
+            StoreError: The run has several genesis blocks.
         """
         if self.others:
             raise StoreError(

@@ -68,8 +68,8 @@ def identify_target(path: Path) -> AuditTarget:
     """Identify the run or replica at a path that a user names.
 
     Raises:
-        StoreError: It is neither a run nor a replica, or it is a link. A link hides the run that
-            a replica is part of.
+        StoreError: The path is neither a run nor a replica, or it is a link. A link hides the run
+            that a replica is part of.
     """
     if (path / LEDGER_FOLDER).exists() or not any(_segments(path)):
         return identify_run(path)

@@ -90,11 +90,11 @@ def author_functional(
     Args:
         collection: Core hash of the collection.
         entry: The author's update.
-        proof_file: The file that it names.
+        proof_file: The file that the update names.
 
     Raises:
         Violation: The file is another one, or is not a proof file.
-        ProofError: It contains no proof.
+        ProofError: The file contains no proof.
     """
     from tclearn.crypto.masking import functional
 

@@ -25,7 +25,7 @@ def check_size(what: str, value: bytes, size: int) -> None:
     which no evidence file could then hold.
 
     Raises:
-        MaskingError: It has another size.
+        MaskingError: The value has the wrong size.
     """
     if len(value) != size:
         raise MaskingError(f"{what}: expected {size} bytes, found {len(value)}")
@@ -46,7 +46,7 @@ def check_pair_seed(
         path: The Merkle path from the seed to the commitment of the pair.
 
     Raises:
-        MaskingError: It is not.
+        MaskingError: The seed is not that of the pair.
         Violation: They are not a pair of the epoch.
     """
     from tclearn.crypto.masking import check_seed
@@ -73,7 +73,8 @@ def rebuild_dealt_seed(
         shares: Enough shares to rebuild it, by holder, each checked against the pledge.
 
     Raises:
-        MaskingError: It is not the seed that the author pledged, which proves the author faulty.
+        MaskingError: The result is not the seed that the author pledged, which proves the author
+            faulty.
     """
     from tclearn.crypto.masking import reconstruct_secret
 
@@ -109,7 +110,7 @@ def check_share(
     """Check that a share is the one that an author dealt to a holder.
 
     Raises:
-        MaskingError: It is not, or there is none.
+        MaskingError: The share is not the one that was dealt, or there is none.
     """
     from tclearn.crypto.masking import share_digest
 

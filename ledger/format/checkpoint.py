@@ -191,7 +191,7 @@ def verify_cosignature(
     """Check that a cosignature is of this checkpoint, by this key under this name.
 
     Raises:
-        CheckpointError: It is not.
+        CheckpointError: The cosignature is for another checkpoint, key or name, or is invalid.
     """
     _check_cosigning(public_key)
     _check_known(name, key_id(name, public_key), cosignature)
@@ -235,7 +235,7 @@ def parse_note(data: bytes) -> Note:
     """Read a note; no signature is verified.
 
     Raises:
-        CheckpointError: It is not a signed checkpoint in canonical form, or exceeds a limit.
+        CheckpointError: The note is not a signed checkpoint in canonical form, or exceeds a limit.
     """
     check_count("bytes of a note", len(data), 0, NOTE_SIZE_MAX)
     try:

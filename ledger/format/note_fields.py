@@ -45,7 +45,7 @@ def parse_decimal(text: str, what: str) -> int:
     """Read an unsigned 64-bit number in decimal without leading zeros.
 
     Raises:
-        CheckpointError: It is malformed.
+        CheckpointError: The text is malformed.
     """
     if _DECIMAL.fullmatch(text) is None or int(text) > UINT64_MAX:
         raise CheckpointError(f"{what} in decimal, at most {UINT64_MAX}", quote_untrusted(text))
@@ -56,7 +56,7 @@ def parse_digest(text: str, what: str) -> Digest:
     """Read a digest in base64.
 
     Raises:
-        CheckpointError: It is malformed.
+        CheckpointError: The text is malformed.
     """
     value = parse_base64(text, what)
     if len(value) != DIGEST_SIZE:
@@ -68,7 +68,7 @@ def parse_base64(text: str, what: str) -> bytes:
     """Read bytes in base64: RFC 4648, section 4, padded, no spare bits set, not empty.
 
     Raises:
-        CheckpointError: It is another text.
+        CheckpointError: The text is not in this form.
     """
     try:
         data = b64decode(text, validate=True)
@@ -93,7 +93,8 @@ def check_name(name: str) -> None:
     """Check that a text is valid as the name of a signer.
 
     Raises:
-        CheckpointError: It is no valid line, or has a space or a plus sign, which separate fields.
+        CheckpointError: The name is not a valid line, or has a space or a plus sign, which separate
+            fields.
     """
     check_line(name, "a signer's name", NAME_SIZE_MAX)
     if "+" in name or any(map(str.isspace, name)):
@@ -106,7 +107,7 @@ def check_line(text: str, what: str, size_max: int) -> None:
     """Check that a line is valid in a note: not empty, UTF-8, no control character of ASCII.
 
     Raises:
-        CheckpointError: It breaks one of these rules, or has more than `size_max` bytes.
+        CheckpointError: The line breaks one of these rules, or has more than `size_max` bytes.
     """
     try:
         size = len(text.encode())
@@ -122,7 +123,7 @@ def check_count(what: str, count: int, least: int, most: int) -> None:
     """Check that a number is in its limits.
 
     Raises:
-        CheckpointError: It is not.
+        CheckpointError: The number is out of range.
     """
     if not least <= count <= most:
         raise CheckpointError(f"{least} to {most} {what}", str(count))

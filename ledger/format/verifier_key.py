@@ -67,8 +67,8 @@ def parse_vkey(text: str) -> VerifierKey:
     """Read the text of a verifier key.
 
     Raises:
-        CheckpointError: It is malformed, its key id is not that of the key, or its type is not
-            known.
+        CheckpointError: The text is malformed, its key id is not that of the key, or its type is
+            not known.
     """
     parts = text.split("+", 2)
     if len(parts) != 3:

@@ -78,7 +78,7 @@ class EpochKeyStore(Guard):
         """Store the secrets that others sent, before this hospital announces that it has them.
 
         Raises:
-            StoreError: It cannot be stored.
+            StoreError: The key file cannot be written.
         """
         earlier = self._stored.received
         if earlier is not None and earlier.slot == received.slot:
@@ -98,7 +98,7 @@ class EpochKeyStore(Guard):
         """Adopt the keys of an epoch that is on the chain, and erase all earlier ones.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The key file cannot be written.
         """
         if self._stored.number >= epoch.number:
             return

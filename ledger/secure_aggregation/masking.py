@@ -214,7 +214,7 @@ def read_packet(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> b
     """The shares that an author dealt to the owner of some keys.
 
     Raises:
-        MaskingError: They are not what the author pledged, or not encrypted to this hospital.
+        MaskingError: The shares are not what the author pledged, or not encrypted to this hospital.
     """
     members = sorted([keys.node, *keys.pairs])
     packet = dict(pledge.packets).get(keys.node)

@@ -100,7 +100,7 @@ class BlobStore:
         """Keep ``content`` and return its digest; it is on the disk when this returns.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The blob cannot be written.
         """
         name = sha256(content)
         path = self.path(name)
@@ -124,7 +124,7 @@ class BlobStore:
         """The content of a blob, checked against its name.
 
         Raises:
-            BlobError: It is missing, unreadable or too large, or does not match its name.
+            BlobError: The blob is missing, unreadable or too large, or does not match its name.
         """
         path = self.path(name)
         try:
@@ -167,7 +167,7 @@ class BlobStore:
         """SHA-256 of the content of a file of the store.
 
         Raises:
-            BlobError: It cannot be read, is too large, or fails to decrypt.
+            BlobError: The file cannot be read, is too large, or fails to decrypt.
         """
         name = named_digest(path)
         if not self.encrypted or name is None:
@@ -193,7 +193,7 @@ def encrypt_store(directory: Path, key: bytes) -> None:
     """Make an empty store encrypt its files; its key is stored next to it.
 
     Raises:
-        StoreError: That cannot be written.
+        StoreError: The key or the marker file cannot be written.
     """
     add_key(directory, key)
     try:
@@ -207,7 +207,7 @@ def add_key(directory: Path, key: bytes) -> None:
     """Store one more key next to a store.
 
     Raises:
-        StoreError: It cannot be written.
+        StoreError: The key cannot be written.
     """
     keys = _read_keys(directory)
     if key in keys:
@@ -248,7 +248,7 @@ def file_digest(path: Path) -> Digest:
     """SHA-256 of a file, read in pieces.
 
     Raises:
-        BlobError: It cannot be read or is too large.
+        BlobError: The file cannot be read or is too large.
     """
     state = hashlib.sha256()
     try:

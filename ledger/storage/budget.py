@@ -80,7 +80,7 @@ class BudgetBook(Guard):
         The same update again, as after a crash, costs nothing.
 
         Raises:
-            StoreError: It could not be written to disk; the update must not be sent then.
+            StoreError: The booking could not be written to disk; the update must not be sent then.
         """
         self._journal.check_open()
         if (slot, update) in self._bookings:

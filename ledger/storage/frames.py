@@ -67,7 +67,7 @@ def read_frames(path: Path, *, last: bool = True) -> Iterator[StoredRecord | Tor
 
     Raises:
         ReadError: At the first byte that is neither a record nor the beginning of the last one.
-        StoreError: It cannot be read.
+        StoreError: The file cannot be read.
     """
     try:
         with open_regular(path) as file:

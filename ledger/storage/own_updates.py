@@ -38,7 +38,7 @@ class OwnUpdates(Guard):
         """Log an update before it is signed.
 
         Raises:
-            StoreError: It cannot be written; the update must not be signed then.
+            StoreError: The log cannot be written; the update must not be signed then.
         """
         self._journal.check_open()
         with self._journal.changing():

@@ -55,7 +55,7 @@ def read_salt_secrets(file: Path) -> SaltSecrets:
     """Read the file.
 
     Raises:
-        StoreError: It is unreadable or damaged. The message quotes none of it.
+        StoreError: The file is unreadable or damaged. The message quotes none of it.
     """
     try:
         document = json.loads(read_regular(file, SIZE_MAX))

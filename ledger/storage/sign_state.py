@@ -227,8 +227,8 @@ class SignState(Guard):
             sign: Makes the signature; called only if there is none.
 
         Raises:
-            ConflictError: It contradicts an earlier statement of the slot, or the node has
-                forgotten the slot.
+            ConflictError: The statement contradicts an earlier statement of the slot, or the node
+                has forgotten the slot.
             StoreError: The signature could not be written to disk; it is then not released.
             Violation: ``BAD_SCHEMA`` when the statement or the signature breaks a limit.
         """
@@ -333,7 +333,7 @@ class SignState(Guard):
         """Never sign again in slots below this one, and drop their signatures.
 
         Raises:
-            StoreError: It could not be written to disk.
+            StoreError: The change could not be written to disk.
         """
         self._journal.check_open()
         if INTEGER.read_as("slot", slot) <= self._floor:
@@ -347,7 +347,7 @@ class SignState(Guard):
         """Drop the records of forgotten slots from the file, too.
 
         Raises:
-            StoreError: It could not be written.
+            StoreError: The file could not be written.
         """
         self._journal.check_open()
         with self._journal.changing():
@@ -449,7 +449,8 @@ class WitnessState(Guard):
 
         Raises:
             ConflictError: The log got smaller, or has another root at the same size.
-            StoreError: It could not be written to disk; the cosignature must not be released.
+            StoreError: The entry could not be written to disk; the cosignature must not be
+                released.
             Violation: ``BAD_SCHEMA`` when the origin, the size or the root breaks a limit.
         """
         self._journal.check_open()
@@ -488,7 +489,7 @@ def read_cosigned(path: Path) -> Mapping[str, Checkpoint]:
     The file is unsigned, so it convicts no hospital.
 
     Raises:
-        StoreError: It cannot be read.
+        StoreError: The guard's file cannot be read.
         Violation: It is damaged.
     """
     heads: dict[str, Checkpoint] = {}

@@ -129,7 +129,7 @@ def check_policy(
     key is always an error.
 
     Raises:
-        CheckpointError: It is not; the message names the missing signers.
+        CheckpointError: Signatures are missing; the message names the missing signers.
     """
     keys = _known_keys(policy)
     signed: set[VerifierKey] = set()
@@ -188,7 +188,7 @@ def parse_policy(data: bytes) -> Policy:
     """Read the text of a policy.
 
     Raises:
-        PolicyError: It is malformed or exceeds a limit; the message names the line.
+        PolicyError: The policy is malformed or exceeds a limit; the message names the line.
     """
     count = data.count(b"\n")
     if len(data) > POLICY_SIZE_MAX or count > LINES_MAX:

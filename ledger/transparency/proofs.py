@@ -137,7 +137,7 @@ def proof_file(included: InclusionProof, note: Note, extra: bytes = b"") -> LogP
     """Combine an inclusion proof with a checkpoint of the same log.
 
     Raises:
-        LogProofError: They do not belong together.
+        LogProofError: The proof and the checkpoint do not belong together.
     """
     file = LogProofFile(included.height, included.proof, note, extra)
     if note.checkpoint.size != included.size:
@@ -181,7 +181,7 @@ def parse_proof(data: bytes) -> LogProofFile:
     """Read a proof file; nothing is verified.
 
     Raises:
-        CheckpointError: It is not in canonical form, or exceeds a limit.
+        CheckpointError: The file is not in canonical form, or exceeds a limit.
     """
     if len(data) > PROOF_SIZE_MAX:
         raise LogProofError(f"a proof of at most {PROOF_SIZE_MAX} bytes", str(len(data)))

@@ -36,7 +36,7 @@ def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
         gain: The benefit of installing it, as the end of a sentence.
 
     Raises:
-        SolverMissingError: It was requested and is not installed.
+        SolverMissingError: The solver was requested and is not installed.
     """
     if engine is Engine.PYTHON:
         return False

@@ -75,7 +75,7 @@ class Fbas:
         """The mask of these nodes.
 
         Raises:
-            QuorumSetError: One of them is not a node.
+            QuorumSetError: A name is not that of a node.
         """
         node_bits = {node: 1 << index for index, node in enumerate(self.nodes)}
         mask = 0

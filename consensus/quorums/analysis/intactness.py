@@ -31,7 +31,7 @@ def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = nev
     """Whether a set is a DSet: quorum intersection and quorum availability despite it.
 
     Raises:
-        QuorumSetError: One of them is not in the network.
+        QuorumSetError: One of the nodes is not in the network.
         UndecidedError: The deadline expired.
     """
     trust = fbas.trust

@@ -38,7 +38,7 @@ def decode_proof(proof: bytes, size: int) -> tuple[bytes, Ints]:
     """Return the seed of a proof, and all entries of its responses.
 
     Raises:
-        HomomorphicError: It does not have `size` bytes.
+        HomomorphicError: The proof does not have `size` bytes.
     """
     if len(proof) != size:
         raise HomomorphicError(f"expected a proof of {size} bytes, found {len(proof)}")

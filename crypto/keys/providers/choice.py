@@ -50,7 +50,7 @@ def choose(algorithm: Algorithm, name: str | None = None) -> Provider:
         name: A provider by name; None for the choice of the environment.
 
     Raises:
-        ProviderError: It is unknown, not available, or does not do this algorithm.
+        ProviderError: The provider is unknown, not available, or does not do this algorithm.
     """
     if name is None:
         names = _candidates(algorithm)

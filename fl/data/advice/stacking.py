@@ -22,7 +22,7 @@ def stack_tables(tables: Mapping[str, Table]) -> Table:
     """Return one table of the columns that all have.
 
     Raises:
-        DataError: They have too few in common.
+        DataError: The tables have too few columns in common.
     """
     first, *others = files = list(tables.values())
     if not others:
@@ -58,7 +58,7 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
     """Return the columns that only some files have, each with what the others have instead.
 
     Raises:
-        DataError: One of them seems to be the outcome, or the patient of several rows.
+        DataError: One of these columns seems to be the outcome, or the patient of several rows.
     """
     files = stacked.parts.values()
     reasons: dict[str, str] = {}

@@ -36,7 +36,7 @@ def read_descriptions(paths: Sequence[Path]) -> Description:
     """Read the descriptions of all sites as one.
 
     Raises:
-        DataError: One cannot be read, or they contradict each other.
+        DataError: A description cannot be read, or the descriptions contradict each other.
     """
     labels: dict[int, str] = {}
     regions: dict[str, tuple[int, ...]] = {}

@@ -89,7 +89,7 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
     """Recognise the layout of a folder.
 
     Raises:
-        DataError: It cannot be read, or has none of the known layouts.
+        DataError: The folder cannot be read, or has none of the known layouts.
     """
     entries = list(islice(_walk(root, ()), ENTRY_COUNT_MAX + 1))
     if len(entries) > ENTRY_COUNT_MAX:

@@ -91,7 +91,7 @@ def read_header(path: Path) -> Header:
     """Describe an image without decoding it.
 
     Raises:
-        DataError: It cannot be read or is too large, or the library for it is not installed.
+        DataError: The image cannot be read or is too large, or the library for it is not installed.
     """
     with _decoding(path):
         header = _volume_header(path) if is_volume(path) else _picture_header(path)
@@ -189,7 +189,7 @@ def look_like_masks(paths: Sequence[Path]) -> bool:
     """Whether a sample of some images has as few different values as masks have.
 
     Raises:
-        DataError: One of the sample cannot be read.
+        DataError: A sampled image cannot be read.
     """
     return all(map(_has_few_values, paths[:: 1 + len(paths) // _FILES_INSPECTED]))
 

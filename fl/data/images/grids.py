@@ -31,7 +31,7 @@ def check_same_grid(
         whose: Names the other file in a message.
 
     Raises:
-        DataError: It has another size, or its voxels lie at other places.
+        DataError: The file has another size, or its voxels lie at other places.
     """
     if header.size != expected.size:
         raise DataError(

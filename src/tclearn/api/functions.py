@@ -446,7 +446,7 @@ def compare(*runs: "lazy.RunResult | str | Path") -> "lazy.Comparison":
     """Compare 2 to 10 runs: their settings, results and costs.
 
     Raises:
-        ReportError: One of them is not a run, or there are too few or too many.
+        ReportError: An argument is not a run, or there are too few or too many.
 
     Examples:
         >>> shorter = tclearn.run("quickstart", "runs/shorter", settings={"rounds": 4})

@@ -33,7 +33,7 @@ def open_document(name: str | Path, kind: Kind | None = "scenario") -> Document:
     """Read a file or an entry of the library. With `kind` None, it may be of either kind.
 
     Raises:
-        ScenarioError: It does not exist, is not a YAML mapping, or is of the other kind.
+        ScenarioError: The document does not exist, is not a YAML mapping, or is of the other kind.
     """
     path, label = _locate(str(name), kind or "scenario")
     document = read_document(read_file(path, label), label, kind or "scenario", path.parent)

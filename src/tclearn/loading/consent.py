@@ -58,7 +58,7 @@ def withdrawal_rounds(
 
     Raises:
         DataError: A list cannot be read.
-        DataMismatchError: It names an unknown patient.
+        DataMismatchError: A list of withdrawals names an unknown patient.
     """
     rounds = np.full(len(index.patients), NEVER, np.int64)
     remarks: list[str] = []

@@ -263,7 +263,7 @@ def split_cohort(scenario: Scenario) -> Cohort:
     If records arrive or are withdrawn, these are the data of the last round.
 
     Raises:
-        DataError: They cannot be read or scaled.
+        DataError: The data cannot be read or scaled.
         DataMismatchError: There are too few patients.
     """
     seed = cohort_seed(scenario)

@@ -93,7 +93,7 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
     """Describe the data of a scenario.
 
     Raises:
-        DataError: They cannot be read.
+        DataError: The data cannot be read.
         DataMismatchError: Records arrive or are withdrawn, and do not fit the scenario.
     """
     data = scenario.data
@@ -114,7 +114,7 @@ def inspect_data_file(name: str | Sequence[str], overrides: Sequence[str] = ()) 
     """Describe a data file, or that of each site, given overrides such as ``data.label=outcome``.
 
     Raises:
-        DataError: It cannot be read.
+        DataError: A file cannot be read.
         ScenarioError: An override is invalid.
     """
     arguments = [name] if isinstance(name, str) else name

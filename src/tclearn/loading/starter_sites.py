@@ -41,7 +41,7 @@ def fit_sites(given: MergedSites, reread: Reread, fractions: Fractions, wards: i
     """Merge sites until each can be a hospital.
 
     Raises:
-        DataError: That would leave a single hospital, or the merged data cannot be read.
+        DataError: Merging would leave a single hospital, or the merged data cannot be read.
     """
     held_out = _find_test_sites(given.dataset)
     if held_out and len(given.dataset.hospital_sites) < 2:

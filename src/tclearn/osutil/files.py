@@ -33,7 +33,7 @@ def read_input(path: Path) -> bytes:
     """The bytes of a small file that a user names.
 
     Raises:
-        StoreError: It cannot be read or is too large.
+        StoreError: The file cannot be read or is too large.
     """
     try:
         return read_regular(path, INPUT_SIZE_MAX)
@@ -98,7 +98,7 @@ def write_unclaimed(
         The file that has the content.
 
     Raises:
-        OSError: It cannot be written.
+        OSError: The file cannot be written.
         StoreError: Too many files have its name.
     """
     for numbered in iter_numbered_paths(path.with_suffix("")):
@@ -161,7 +161,7 @@ def check_new(path: Path, option: str = "--out") -> None:
     """Check that a file does not exist, before long work begins.
 
     Raises:
-        StoreError: It exists.
+        StoreError: The file exists.
     """
     if path.exists() or path.is_symlink():
         raise StoreError(f"{path} exists; give another file with {option}, or remove it")

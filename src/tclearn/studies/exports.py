@@ -29,7 +29,7 @@ def write_exports(directory: StudyDirectory, results: StudyResults) -> None:
     """Write the CSV files that have rows and, for a study of means or failure curves, its tables.
 
     Raises:
-        StoreError: They cannot be written.
+        StoreError: The files cannot be written.
     """
     _write_csv(directory, CSV_FILE, results.iter_replications)
     _write_csv(directory, CURVES_FILE, partial(iter_curves, results))

@@ -83,7 +83,8 @@ def measure_unlearning(
     """Attack the final models of a scenario, for at least two seeds.
 
     Raises:
-        DataMismatchError: It has no withdrawn training patients, no T, or no classifier.
+        DataMismatchError: The scenario has no withdrawn training patients, no test set, or no
+            classifier.
     """
     if scenario.learns_policy:
         raise DataMismatchError(

@@ -88,7 +88,7 @@ def load(path: Path) -> SuspectModel:
     """Read a model in any form that `weight_import` knows, without checking its origin.
 
     Raises:
-        MarkError: It cannot be read, or contains no model.
+        MarkError: The file cannot be read, or contains no model.
     """
     try:
         weights = import_weights(_read(path))

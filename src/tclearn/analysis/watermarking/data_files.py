@@ -100,7 +100,7 @@ def read_cells(
 
     Raises:
         DataError: The file is not a table, or a number is ambiguous.
-        MarkError: It has no rows.
+        MarkError: The table has no rows.
     """
     table = read_table(path, TableSpec("", decimal=decimal))
     if not len(table):
@@ -172,8 +172,8 @@ def mark_file(
         decimal: The decimal separator, if the table is ambiguous.
 
     Raises:
-        DataError: It cannot be read.
-        MarkError: It contains no images, or no cell was changed.
+        DataError: The file cannot be read.
+        MarkError: The file contains no images, or no cell was changed.
     """
     if is_arrays(path):
         arrays = read_arrays(path)
@@ -199,8 +199,8 @@ def mark_file_learnably(path: Path, key: bytes, destination: str) -> MarkedFile:
     """Return an `.npz` file whose watermark is detectable in models trained on it.
 
     Raises:
-        DataError: It cannot be read.
-        MarkError: It contains no labelled images.
+        DataError: The file cannot be read.
+        MarkError: The file contains no labelled images.
     """
     if not is_arrays(path):
         raise MarkError(f"{path}: a learnable watermark needs images; give an .npz file")

@@ -29,7 +29,7 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
     """Read a watermark key of 64 hexadecimal digits; with `make`, generate a missing one.
 
     Raises:
-        MarkError: It cannot be read or written, or is not a key.
+        MarkError: The file cannot be read or written, or is not a key.
     """
     try:
         if make and not path.exists():

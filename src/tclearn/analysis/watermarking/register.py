@@ -56,7 +56,7 @@ def read_registrations(run: Path, chain: ChainState) -> tuple[Registration, ...]
     """Read the register of a run; without a file there are none.
 
     Raises:
-        MarkError: It was changed, or cannot be read.
+        MarkError: The register was changed, or cannot be read.
     """
     return _read(run, chain)[0]
 

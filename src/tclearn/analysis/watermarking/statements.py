@@ -78,7 +78,7 @@ def verify_statement(
     """Verify a statement of the given kind; `keys` has those of each signer, the newest first.
 
     Raises:
-        MarkError: It is malformed, of another kind, or not signed by a member.
+        MarkError: The statement is malformed, of another kind, or not signed by a member.
     """
     try:
         payload, node, signature = _unpack_envelope(data)

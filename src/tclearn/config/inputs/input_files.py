@@ -43,7 +43,7 @@ def read_bytes(path: Path, name: str, size_max: int) -> bytes:
     """Return the content of a file.
 
     Raises:
-        ScenarioError: It cannot be read, or is larger than ``size_max`` bytes.
+        ScenarioError: The file cannot be read, or is larger than ``size_max`` bytes.
     """
     if is_folder(path):
         raise ScenarioError(f"{name}: expected a file, found a directory")
@@ -66,7 +66,7 @@ def read_file(path: Path, name: str, size_max: int = DOCUMENT_SIZE_MAX) -> str:
     """Return the text of a file.
 
     Raises:
-        ScenarioError: It cannot be read, is too large, or is not text.
+        ScenarioError: The file cannot be read, is too large, or is not text.
     """
     data = read_bytes(path, name, size_max)
     is_utf16 = data.startswith((BOM_UTF16_LE, BOM_UTF16_BE))  # as PowerShell and Notepad write

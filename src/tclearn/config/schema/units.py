@@ -103,7 +103,7 @@ def parse_duration(text: str) -> int:
     """Return the microseconds of a duration such as ``50 ms``, ``1.5 s`` or ``2 min``.
 
     Raises:
-        ScenarioError: It has no unit, an unknown one, a sign, or a part of a microsecond.
+        ScenarioError: The text has no unit, an unknown one, a sign, or a part of a microsecond.
     """
     return _parse(text, _DURATION)
 
@@ -117,7 +117,7 @@ def parse_bandwidth(text: str) -> int:
     """Return the bits per second of a bandwidth such as ``20 Mbit/s``.
 
     Raises:
-        ScenarioError: It has no unit, an unknown one, a sign, or a part of a bit per second.
+        ScenarioError: The text has no unit, an unknown one, a sign, or a part of a bit per second.
     """
     return _parse(text, _BANDWIDTH)
 
@@ -133,7 +133,7 @@ def parse_fraction(value: str | float) -> int:
     A float is taken as its shortest round-trip decimal, which is what its author wrote.
 
     Raises:
-        ScenarioError: It is not from 0 to 1, or not a whole number of millionths.
+        ScenarioError: The value is not from 0 to 1, or not a whole number of millionths.
     """
     expected = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
     if isinstance(value, str):
@@ -165,7 +165,7 @@ def parse_delay(text: str, unit: str = "ms") -> int:
     """Return a measured delay rounded to microseconds; a bare number is in the given unit.
 
     Raises:
-        ScenarioError: It is not a delay, or the unit is unknown.
+        ScenarioError: The value is not a delay, or the unit is unknown.
     """
     number, own = _split(text)
     if number is None:

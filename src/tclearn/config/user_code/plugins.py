@@ -126,7 +126,7 @@ class Plugin:
         """Call the class or function, with a time limit.
 
         Raises:
-            PluginError: It raised an exception, or did not finish.
+            PluginError: The user's code raised an exception, or did not finish.
         """
         return self.calling(lambda: self.made(*arguments), f"in {self.name}", LEARNING_SECONDS_MAX)
 
@@ -138,7 +138,8 @@ class Plugin:
             seconds: The limit of CPU time. It includes the user code that this code calls.
 
         Raises:
-            PluginError: It raised an exception, or did not finish; the message names the line.
+            PluginError: The user's code raised an exception, or did not finish; the message names
+                the line.
         """
         sets_timer = _is_timer_free()
         try:
@@ -256,7 +257,7 @@ def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
     """The content of a scenario's file; for user code, the version that was read first.
 
     Raises:
-        ScenarioError: It cannot be read.
+        ScenarioError: The file cannot be read.
     """
     if not is_plugin(file.name):
         with file_input(file).unchanged():
@@ -271,7 +272,7 @@ def read_siblings(file: Path) -> Siblings:
     """The files of its folder that a user's file imports; none if it is not a Python file.
 
     Raises:
-        ScenarioError: One cannot be read, or there are too many.
+        ScenarioError: An imported file cannot be read, or there are too many.
     """
     return {path: each for path, each in read_sought(file).items() if each is not None}
 

@@ -33,7 +33,7 @@ class EngineChoice:
         """Start the engine, by default with one worker per CPU.
 
         Raises:
-            EngineError: It cannot be started.
+            EngineError: The engine cannot be started.
         """
         count = self.workers or default_worker_count()
         match self.name:

@@ -121,7 +121,7 @@ def connect_client(distributed: Any, whereto: Any, security: Any = None) -> Any:
     The library gives its event loop ten seconds to start, and fails an assertion after that.
 
     Raises:
-        EngineError: It took longer each time.
+        EngineError: The event loop did not start in time in any attempt.
     """
     for _ in range(STARTS_MAX):
         with suppress(AssertionError):

@@ -17,7 +17,7 @@ def find_address(scheduler: Scheduler) -> str:
     """Return a scheduler's address. Its file is read here, because Dask would await it for ever.
 
     Raises:
-        EngineError: It is neither an address, nor a scheduler file, nor an open client.
+        EngineError: The argument is neither an address, nor a scheduler file, nor an open client.
     """
     if isinstance(scheduler, DaskClient):
         if scheduler.scheduler is None:

@@ -57,7 +57,7 @@ def detect_result_kind(directory: Path) -> str:
     """Whether a directory is a run, a study or the folder of `tclearn threshold`.
 
     Raises:
-        ReportError: It is none of them.
+        ReportError: The directory is none of these.
     """
     if (directory / RUN_FILE).is_file():
         return "run"

@@ -27,7 +27,7 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
     """Lay out the report of a shared copy, which `tclearn share` wrote.
 
     Raises:
-        StoreError: It has no ledger that can be audited.
+        StoreError: The copy has no ledger that can be audited.
     """
     progress("auditing the ledgers")
     audit = audit_run(copy)

@@ -53,7 +53,7 @@ def position(entry: CellResult | ThresholdResult, axis: str) -> float:
     """The value of a numeric axis at a cell or threshold.
 
     Raises:
-        ReportError: It is no number.
+        ReportError: The value is not a number.
     """
     value = entry.axes[axis]
     if isinstance(value, str):

@@ -95,7 +95,7 @@ def tolerance_page(folder: Path) -> Page:
 
     Raises:
         ReportError: Its result is damaged.
-        StoreError: It cannot be read.
+        StoreError: The measurement cannot be read.
     """
     facts = _read_facts(folder)
     table = tolerance_table(facts.thresholds, facts.hospitals, facts.scores)

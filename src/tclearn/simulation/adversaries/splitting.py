@@ -82,7 +82,7 @@ def analyse_splitting(quorum_sets: QuorumSets) -> Splitting | None:
     is the same on every machine.
 
     Raises:
-        SimulationError: It takes more steps than that.
+        SimulationError: The analysis exceeds its limit of steps.
     """
     fbas = Fbas(quorum_sets)
     minimum = minimum_splitting_set(fbas, after(STEPS_MAX), Engine.PYTHON)

@@ -27,7 +27,7 @@ def remember_bookings(file: Path, replicas: Iterable[Path], barrier_copy: Path) 
 
     Raises:
         OSError: The file cannot be read or written.
-        StoreError: It is damaged.
+        StoreError: The file is damaged.
     """
     counts = _read_counts(file)
     for replica in replicas:

@@ -44,7 +44,7 @@ def parse_bound(bound: float | str) -> tuple[float, str]:
     """Return a bound as a plain number, a fraction or microseconds, with the unit "", "%" or "ms".
 
     Raises:
-        ScenarioError: It is a text that is neither a share nor a duration.
+        ScenarioError: The bound is a text that is neither a share nor a duration.
     """
     if not isinstance(bound, str):
         return bound, ""

@@ -25,7 +25,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
     """Check a question against what is measured, and against the axes of the study.
 
     Raises:
-        DataMismatchError: It cannot be answered.
+        DataMismatchError: The question cannot be answered.
     """
     section = _resolve_short_forms(section, file)
     section = _resolve_against(section, file)

@@ -33,7 +33,7 @@ class Measurements:
         """Return a measurement; make and save it if it is missing or damaged.
 
         Raises:
-            StoreError: It cannot be saved.
+            StoreError: The measurement cannot be saved.
         """
         file, adapter = self._folder / f"{name}.json", TypeAdapter(kind)
         self._progress(f"appendix: {name}", self._asked_count, self.total)

@@ -120,7 +120,7 @@ def load_attacks(name: str) -> Sequence[Attack]:
     """The attacks of a user's file: all that it has, or the one that is named.
 
     Raises:
-        PluginError: It has none.
+        PluginError: The file defines no attack.
     """
     first = load_plugin(name, *_ATTACKS)
     if name != first.file:

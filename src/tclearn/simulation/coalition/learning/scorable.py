@@ -34,7 +34,7 @@ def check_public_sets(
     """Check that the task has the score, and that G and T can be scored.
 
     Raises:
-        DataMismatchError: One of these does not hold.
+        DataMismatchError: The task lacks the score, or a set cannot be scored.
     """
     score = thresholds.score
     scores = spec.task.scores

@@ -66,7 +66,7 @@ class KeptRequests(Guard):
         """Keep these requests instead of the earlier ones, as far as one file can hold them.
 
         Raises:
-            StoreError: They cannot be written.
+            StoreError: The requests cannot be written.
         """
         requests = _select_fitting(requests)
         if requests or self.requests:
@@ -125,7 +125,7 @@ class KeptEvidence(Guard):
         """Keep this evidence instead of the earlier, as far as one file can hold it.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The evidence cannot be written.
         """
         parts: list[_EvidencePart] = []
         room = FILE_SIZE_MAX - _PART_SIZE_MAX

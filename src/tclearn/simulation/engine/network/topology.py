@@ -199,7 +199,7 @@ class Routes:
         """Return the links from one hospital to another.
 
         Raises:
-            SimulationError: One is not in the graph, or no path leads there.
+            SimulationError: A hospital is not in the graph, or no path connects the two.
         """
         if sender not in self._costs or receiver not in self._costs:
             raise SimulationError(f"expected two hospitals, found '{sender}' and '{receiver}'")

@@ -93,7 +93,8 @@ def check_frozen(spec: "ModelSpec", chain: ChainState) -> None:
     """Check that a module has the frozen tensors with which the coalition trained.
 
     Raises:
-        ReportError: It has others, so the recorded weights would give other results.
+        ReportError: The module has other frozen tensors, so the recorded weights would give other
+            results.
     """
     from tclearn.fl.models.frozen import frozen_digest
 

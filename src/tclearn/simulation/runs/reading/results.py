@@ -308,7 +308,7 @@ def load_run(directory: str | Path) -> RunResult:
     """Open the directory of a run, or its archive, which stays unpacked while the result lives.
 
     Raises:
-        ReportError: It is not a run, or its summary cannot be read.
+        ReportError: The path is not a run, or its summary cannot be read.
         StoreError: The archive is refused.
     """
     with ExitStack() as stack:

@@ -28,7 +28,7 @@ def check_scenario(scenario: Scenario, genesis: Genesis) -> None:
     """Check that a stored scenario, with the files that it names, is the one of a genesis.
 
     Raises:
-        IncomparableError: It is another, or one of its files cannot be read.
+        IncomparableError: The scenario differs, or one of its files cannot be read.
     """
     if genesis.format.number < FIRST_RECOMPUTED_FORMAT:
         return
@@ -56,7 +56,7 @@ def check_committed(reference: Reference | None, scenario: Scenario) -> None:
     A run without a readable genesis passes: it has no model to use, and is never valid.
 
     Raises:
-        ReportError: It is another, or one of its files cannot be read.
+        ReportError: The scenario differs, or one of its files cannot be read.
     """
     if reference is None or reference.state is None:
         return

@@ -93,8 +93,8 @@ def read_run_scenario(run: Path) -> Scenario:
     """Read the scenario of a run; no file outside its directory is looked at.
 
     Raises:
-        ScenarioError: It is missing or faulty, names other files outside than its data, or does
-            not say their SHA-256.
+        ScenarioError: The scenario is missing or faulty, names other files outside than its data,
+            or does not say their SHA-256.
     """
     name = str(run / SCENARIO_FILE)
     if is_folder(run / LEDGER_FOLDER) and not os.path.lexists(name):

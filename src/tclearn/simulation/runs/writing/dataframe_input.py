@@ -211,7 +211,7 @@ def check_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
     """Describe a data frame, and say how to learn from it.
 
     Raises:
-        DataError: It cannot be read.
+        DataError: The data frame cannot be read.
         ScenarioError: There is no such column.
     """
     import pyarrow as arrow
@@ -310,7 +310,7 @@ def _is_text(column: "pd.Series[Any]") -> bool:
     """Whether a column holds text that is not declared as categories.
 
     Raises:
-        ScenarioError: It holds dates or periods.
+        ScenarioError: The column holds dates or periods.
     """
     if isinstance(column.dtype, pd.CategoricalDtype) or is_numeric_dtype(column):
         return False
@@ -327,7 +327,7 @@ def _are_numbers(name: str, words: list[str]) -> bool:
     """Whether a text column holds measurements; the reader converts them or names the odd cell.
 
     Raises:
-        ScenarioError: It holds dates.
+        ScenarioError: The column holds dates.
     """
     present = [word for word in words if not is_missing_marker(word)]
     if 2 * sum(map(looks_like_date, present)) > len(present):

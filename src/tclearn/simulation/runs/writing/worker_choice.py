@@ -38,7 +38,7 @@ def open_workers(
     """Yield the workers when they are ready, and end them afterwards, whatever they are computing.
 
     Raises:
-        EngineError: They cannot be started.
+        EngineError: The workers cannot be started.
     """
     process_count, thread_count = count_workers(choice, scenario, coalition)
     uses_processes = process_count > 1 or choice.name == "dask"

@@ -129,8 +129,8 @@ def read(kind: type[_File], path: Path) -> _File:
     """Read a file of one kind.
 
     Raises:
-        StoreError: It cannot be read.
-        VaultError: It is of another kind or format, or damaged.
+        StoreError: The file cannot be read.
+        VaultError: The file is of another kind or format, or damaged.
     """
     data = read_input(path)
     content, checksum = data[:-_CHECKSUM_BYTES], data[-_CHECKSUM_BYTES:]

@@ -115,7 +115,7 @@ def check_round_is_third(function: Plugin) -> None:
     """Refuse a rule whose parameter `round` would get the updates or their number f instead.
 
     Raises:
-        PluginError: It is one of the first two.
+        PluginError: `round` is one of the rule's first two parameters.
     """
     signature = _read_signature(function)
     if "round" in list(signature.parameters)[:2]:

@@ -61,7 +61,8 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
     """Try the files that a scenario names; return the warnings on them, if there are any.
 
     Raises:
-        PluginError: One does not repeat its results; the message names it and the likely cause.
+        PluginError: A file does not reproduce its results; the message names it and the likely
+            cause.
     """
     model = plan.model
     warnings: list[str | None] = []

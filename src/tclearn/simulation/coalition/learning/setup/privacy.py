@@ -63,7 +63,7 @@ def calibrate_privacy(
     """The parameters of private training, if the scenario asks for it.
 
     Raises:
-        DataMismatchError: They do not fit the data or the norm bound.
+        DataMismatchError: The parameters do not fit the data or the norm bound.
     """
     section = scenario.privacy
     if section is None:
