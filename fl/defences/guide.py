@@ -52,7 +52,7 @@ def train_guide(
 def renew_statistics(
     spec: ModelSpec, model: torch.Tensor, samples: Samples, training: TrainingSpec
 ) -> torch.Tensor:
-    """Give a model, float32[n_params], the running statistics of its weights on some rows."""
+    """Return a model, float32[n_params], with batch-norm statistics recomputed on `samples`."""
     if not spec.has_statistics:
         return model
     one_pass = replace(training, loop=_measure_statistics, epochs=1, steps=None)

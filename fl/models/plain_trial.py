@@ -63,7 +63,7 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
     # Loaded again, because the training has moved the running statistics.
     outputs = evaluate_module(net, net.load(weights, into=constructed), rows)
 
-    plain = replace(net, swaps_weights=False, kept_in_scoring=(), kept_in_training=())
+    plain = replace(net, swaps_weights=False, cached_in_scoring=(), cached_in_training=())
     if not _behaves_as(plain, weights, rows, outputs, trained):
         net.template.stop_copying()
 
@@ -81,8 +81,8 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
     fast = replace(
         plain,
         swaps_weights=True,
-        kept_in_scoring=_find_recurring(plain, weights, training=False),
-        kept_in_training=_find_recurring(plain, weights, training=True),
+        cached_in_scoring=_find_recurring(plain, weights, training=False),
+        cached_in_training=_find_recurring(plain, weights, training=True),
     )
     if not _behaves_as(fast, weights, rows, outputs, trained):
         return plain
@@ -185,7 +185,7 @@ def _behaves_as(
         return {"outputs": net.scores(weights, rows)}
 
     def train() -> Tensors:
-        return _train(net, net.load(weights), net.kept_in_training)
+        return _train(net, net.load(weights), net.cached_in_training)
 
     return _gives(score, {"outputs": outputs}) and _gives(train, trained)
 

@@ -38,7 +38,7 @@ _STORED_KEYS = codec(_StoredKeys)
 
 
 class EpochKeyStore(Guard):
-    """Stores the keys, and follows the chain."""
+    """Stores a hospital's keys in a locked file, and replaces them at each epoch on the chain."""
 
     def __init__(
         self,
@@ -48,14 +48,14 @@ class EpochKeyStore(Guard):
         *,
         durable: bool = True,
     ) -> None:
-        """Open the file and read it; a new one begins with a first secret.
+        """Open and read the key file, or create it.
 
         Args:
-            first: 32 secret bytes.
+            first: The initial secret of a new file, 32 bytes.
             durable: Whether writes are synced to disk.
 
         Raises:
-            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
+            StoreError: The file is locked by another store, is damaged, or cannot be written.
         """
         self._node = node
         self._stored = _StoredKeys(first)
@@ -82,7 +82,7 @@ class EpochKeyStore(Guard):
         """
         earlier = self._stored.received
         if earlier is not None and earlier.slot == received.slot:
-            # A card from before a crash still announces these, and the leader may rely on it.
+            # Keep the earlier secrets: a `KeyCard` sent before a crash told the leader of them.
             roots = {**earlier.roots, **received.roots}
             received = ReceivedKeys(received.slot, roots, {**earlier.parts, **received.parts})
         self._write(replace(self._stored, received=received))

@@ -22,18 +22,18 @@ def each_once(level: Level) -> bool:
     return True
 
 
-def plain_demands(trust: TrustStructure) -> tuple[tuple[Level, int], ...]:
+def demands_without_repeats(trust: TrustStructure) -> tuple[tuple[Level, int], ...]:
     """The quorum sets that name no node twice, each with the mask of the nodes that declare it."""
     return tuple((level, owners) for level, owners in trust.demands if each_once(level))
 
 
-def missing_nodes_bound(plain: tuple[tuple[Level, int], ...], chosen: int) -> int:
+def missing_nodes_bound(demands: tuple[tuple[Level, int], ...], chosen: int) -> int:
     """A lower bound on the further nodes of a quorum that contains ``chosen``.
 
-    `plain` is the result of `plain_demands`.
+    `demands` is the result of `demands_without_repeats`.
     """
     return max(
-        (_missing(level, chosen) for level, owners in plain if owners & chosen),
+        (_missing(level, chosen) for level, owners in demands if owners & chosen),
         default=0,
     )
 
@@ -42,7 +42,7 @@ def _missing(level: Level, chosen: int) -> int:
     """A lower bound on the further nodes that satisfy a level together with ``chosen``."""
     if is_satisfied(level, chosen):
         return 0
-    validators = level.layers[0] if level.layers else 0
+    validators = level.layers[0] if level.layers else 0  # bit mask of the directly named nodes
     inner_costs = [_missing(inner, chosen) for inner in level.inner]
     entries_needed = level.threshold - (validators & chosen).bit_count() - inner_costs.count(0)
 

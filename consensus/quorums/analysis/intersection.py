@@ -8,7 +8,7 @@ whose size is bounded from below by the cheapest slice of its members.
 from tclearn.crypto.keys.identity import NodeId
 
 from . import sat
-from .bounds import missing_nodes_bound, plain_demands
+from .bounds import demands_without_repeats, missing_nodes_bound
 from .deadline import Deadline, check, never
 from .engine import Engine, by_engine, solver_wanted
 from .fbas import Fbas, TrustStructure, closure, restrict
@@ -77,7 +77,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
         UndecidedError: The deadline expired.
     """
     classes = Classes.of(trust)
-    plain = plain_demands(trust)
+    plain = demands_without_repeats(trust)
     # The smaller of two disjoint quorums has at most half of the nodes that both can have.
     size_max = sum(map(_joint_count_max, classes.parts, classes.takes)) // 2
     stack = [(0, trust.members, 0)]

@@ -11,7 +11,7 @@ the chosen ones), and those whose class is ``decided``.
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from .bounds import missing_nodes_bound, plain_demands
+from .bounds import demands_without_repeats, missing_nodes_bound
 from .deadline import Deadline, check, never
 from .fbas import (
     Fbas,
@@ -93,7 +93,7 @@ def minimal_quorum_masks(
     Raises:
         UndecidedError: The deadline expired.
     """
-    plain = () if size_max is None else plain_demands(trust)
+    plain = () if size_max is None else demands_without_repeats(trust)
     stack = [(0, trust.members, 0)]
     while stack:
         check(deadline)

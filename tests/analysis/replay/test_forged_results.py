@@ -57,10 +57,10 @@ def float32(tmp_path_factory):
     return make_run(tmp_path_factory.mktemp("float32"), FLOAT32, MLP)
 
 
-def list_places(value, path=()):
+def list_discarded_heights(value, path=()):
     if isinstance(value, dict | list):
         for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from list_places(inner, (*path, str(key)))
+            yield from list_discarded_heights(inner, (*path, str(key)))
     elif value is not None:
         yield ".".join(path)
 
@@ -103,7 +103,7 @@ def audit_elsewhere(run, tolerance=None, error=0.0, **options):
 def test_with_other_kernels_every_edited_score_and_invariant_is_a_finding(
     portable, float32, tmp_path, batch
 ):
-    places = filter(SCORES_AND_INVARIANTS.fullmatch, list_places(summary(portable)))
+    places = filter(SCORES_AND_INVARIANTS.fullmatch, list_discarded_heights(summary(portable)))
     runs = {place: forge(portable, tmp_path, place) for place in batch.take(thinned(places, MAIN))}
     assert runs
     expected = dict.fromkeys(runs, (1, 1)) | {"portable": (0, 0), "float32": (3, 0)}

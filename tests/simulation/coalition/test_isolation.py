@@ -96,8 +96,8 @@ def list_secrets(coalition, hospitals):
         for salts in (records.train.salts, records.local.salts):
             yield node, "record key", salts.key
             yield node, "salts of blocks", salts.source
-        if records.salts.kept is not None:
-            yield node, "salts of the round", records.salts.kept.current
+        if records.salts.stored_secrets is not None:
+            yield node, "salts of the round", records.salts.stored_secrets.current
 
 
 def list_rows(scenario, coalition):

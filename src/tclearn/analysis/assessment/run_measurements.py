@@ -107,7 +107,7 @@ class RunMeasurements:
     """The bytes sent; None if the run wrote no tables."""
     tolerated_count: int | None
     """The number of arbitrary hospitals that may be faulty; None if undecided in time."""
-    third_count: int
+    one_third_bound: int
     """The one-third bound, (n - 1) // 3: the most faults that are tolerable without synchrony."""
     invariants: Mapping[str, Status]
     """The status of each invariant; empty if the run did not finish."""
@@ -150,7 +150,7 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
         ending=read_ending(run, audit),
         traffic=traffic,
         tolerated_count=tolerated_count(run.scenario),
-        third_count=count_tolerated(len(hospitals)),
+        one_third_bound=count_tolerated(len(hospitals)),
         invariants=_invariants(run),
         busy_us=busy_us,
         readers=find_readers(run.scenario, run.facts, run.reference),

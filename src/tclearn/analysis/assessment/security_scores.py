@@ -42,29 +42,29 @@ def _quantum_resistance(measured: RunMeasurements) -> SecurityScore:
     total = 0 if recorded is None else sum(recorded.signatures.values())
     if recorded is None or not total:
         return _unmeasured(name, formula, "no replica contains a signature")
-    secrecy = _long_term_security(measured)
-    if secrecy.value is None:
+    long_term = _long_term_security(measured)
+    if long_term.value is None:
         return _unmeasured(name, formula, "the run has no tables of its traffic")
     safe = sum(count for each, count in recorded.signatures.items() if is_post_quantum(each))
     algorithms = ", ".join(sorted(recorded.signatures))
     sentence = (
         f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {safe} are "
-        f"post-quantum; {secrecy.sentence}"
+        f"post-quantum; {long_term.sentence}"
     )
     inputs = (
         ("post-quantum signatures", safe),
         ("signatures", total),
-        ("long-term security", secrecy.value),
+        ("long-term security", long_term.value),
     )
-    return SecurityScore(name, (safe / total + secrecy.value) / 2, formula, inputs, sentence)
+    return SecurityScore(name, (safe / total + long_term.value) / 2, formula, inputs, sentence)
 
 
 def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
     name = "Byzantine tolerance"
     formula = "min(1, tolerated / one-third bound) * invariants held / invariants"
-    tolerated, third, total = (
+    tolerated, bound, total = (
         measured.tolerated_count,
-        measured.third_count,
+        measured.one_third_bound,
         len(measured.invariants),
     )
     if tolerated is None:
@@ -73,16 +73,16 @@ def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
         )
     if not total:
         return _unmeasured(name, formula, "the run reports no invariants")
-    ratio = min(1.0, tolerated / third) if third else 0.0
+    ratio = min(1.0, tolerated / bound) if bound else 0.0
     broken = sorted(each for each, status in measured.invariants.items() if status != "held")
     outcome = f"{', '.join(broken)} did not hold" if broken else "all invariants held"
     sentence = (
         f"any {plural(tolerated, 'hospital')} may be Byzantine, where the one-third bound allows "
-        f"{third}; in this run {outcome}"
+        f"{bound}; in this run {outcome}"
     )
     inputs = (
         ("tolerated", tolerated),
-        ("third", third),
+        ("third", bound),
         ("invariants held", measured.held_count),
         ("invariants", total),
     )
@@ -142,8 +142,10 @@ def _long_term_security(measured: RunMeasurements) -> SecurityScore:
         "an attacker with recorded traffic and a quantum computer reads {clear} of {size} "
         "bytes{why}"
     )
-    read = "bytes that a recorder reads"
-    return _score_readable_bytes(measured, "long-term security", read, sentence, later=True)
+    bytes_name = "bytes that a recorder reads"
+    return _score_readable_bytes(
+        measured, "long-term security", bytes_name, sentence, is_quantum=True
+    )
 
 
 _DIMENSIONS: tuple[Callable[[RunMeasurements], SecurityScore], ...] = (
@@ -157,31 +159,36 @@ _DIMENSIONS: tuple[Callable[[RunMeasurements], SecurityScore], ...] = (
 
 
 def _score_readable_bytes(
-    measured: RunMeasurements, name: str, read: str, sentence: str, *, later: bool = False
+    measured: RunMeasurements,
+    name: str,
+    bytes_name: str,
+    sentence: str,
+    *,
+    is_quantum: bool = False,
 ) -> SecurityScore:
     """One minus the share of readable bytes.
 
     Args:
         name: The name of the dimension.
-        read: The name of the readable bytes in the formula.
+        bytes_name: The name of the readable bytes in the formula.
         sentence: A template with the fields ``clear``, ``size`` and ``why``.
-        later: Whether the eavesdropper has a quantum computer.
+        is_quantum: Whether the eavesdropper has a quantum computer.
     """
-    formula = f"1 - {read} / bytes sent"
+    formula = f"1 - {bytes_name} / bytes sent"
     traffic = measured.traffic
     if traffic is None or traffic.clear_share() is None:
         return _unmeasured(name, formula, "the run has no tables of its traffic")
     size, clear = sum(traffic.size_bytes.values()), sum(traffic.clear_bytes.values())
     why = ": no message is encrypted" if clear == size else ""
     if (wire := measured.wire) is not None and wire.sent:
-        size, clear = wire.sent, wire.readable_later if later else wire.readable
-        why = f" (tried on every message{' with the X25519 private keys' if later else ''})"
+        size, clear = wire.sent, wire.readable_later if is_quantum else wire.readable
+        why = f" (tried on every message{' with the X25519 private keys' if is_quantum else ''})"
     elif clear < size:
-        clear = size if later and not measured.post_quantum_transport else clear
+        clear = size if is_quantum and not measured.post_quantum_transport else clear
         why = " (this follows from `protection.transport`; the run did not measure it)"
     explanation = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
     return SecurityScore(
-        name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), explanation
+        name, 1 - clear / size, formula, (("bytes sent", size), (bytes_name, clear)), explanation
     )
 
 

@@ -70,7 +70,7 @@ def _trace_update(update: Row, tables: RunTables, chain: ChainFacts) -> Poisoned
 
 
 def _find_fate(update: Row, chain: ChainFacts, *, is_decided: bool) -> UpdateFate:
-    # In the slot of a review or a notice, the only defence that acts is the check of proofs.
+    # If a review or a governance request took the round's slot, only the proofs were checked.
     if update["slot"] in chain.postponed and not update["refused_count"]:
         return UpdateFate.POSTPONED
     if update.get("weight") == 0:

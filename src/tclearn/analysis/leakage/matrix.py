@@ -97,7 +97,11 @@ def observe(
     """
     tally = ReplayReportBuilder()
     group = main_group(run, tally)
-    inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
+    inputs = (
+        None
+        if group is None
+        else rebuild_group_inputs(run, group, tally, data, is_only_genesis=True)
+    )
     if group is None or inputs is None or not can_simulate(inputs, tally):
         return None, tally.report()
     if patients:

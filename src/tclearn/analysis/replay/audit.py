@@ -1,6 +1,6 @@
-"""Levels L4 and L5 of a run: rebuild its inputs, validate again, train again.
+"""The audit levels L4 and L5: rebuild a run's inputs, then repeat its validations and trainings.
 
-torch and simpy take seconds to load: the modules that need them are imported when they are called.
+torch and simpy take seconds to load, so the modules that need them are imported inside functions.
 """
 
 from collections.abc import Iterator, Mapping
@@ -36,7 +36,9 @@ if TYPE_CHECKING:
     from tclearn.simulation.runs.reading.inputs import RunInputs
 
 _NOT_SIMULATED = "The simulation was not rerun, because {}. Its timing was not compared."
-_NO_TRIAL = "The step limit, if any, was taken from the genesis block; --level L5 checks it."
+_STEP_LIMIT_UNCHECKED = (
+    "The step limit, if any, was taken from the genesis block; --level L5 checks it."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,8 +63,8 @@ def audit_by_replay(
 ) -> ReplayReport:
     """Validate every candidate of a run again and, at level L5, train every update again.
 
-    Nothing is written into the run. The checks of the lower levels are not repeated: an audit
-    at these levels is `ledger.audit.audit_run` and this.
+    Nothing is written into the run. The checks of the lower levels are not repeated, so a full
+    audit calls both `ledger.audit.audit_run` and this function.
 
     Args:
         run: The run directory.
@@ -87,16 +89,16 @@ def audit_by_replay(
 
     # Each genesis commits to its own inputs, so each chain is recomputed separately.
     for group in groups:
-        inputs = rebuild_group_inputs(run, group, builder, data, alone=len(groups) == 1)
+        inputs = rebuild_group_inputs(run, group, builder, data, is_only_genesis=len(groups) == 1)
         if inputs is None:
             continue
         if BlobStore(run / BLOBS_FOLDER).locked:
-            builder.leave(LOCKED)
+            builder.note_unchecked(LOCKED)
             continue
         try:
             _recompute(run, group.replicas, inputs, level, scope, builder, progress, engine)
         except (ScenarioError, SimulationError, FlError) as error:  # custom code, or altered inputs
-            builder.leave(f"the recomputation stopped: {error}")
+            builder.note_unchecked(f"the recomputation stopped: {error}")
     return builder.report()
 
 
@@ -129,7 +131,7 @@ def _recompute(
     final_model = check_test_scores(run, recomputation.ends.values(), inputs, builder)
     if level == "L4":
         if asks_for_step_limit(inputs.scenario):
-            builder.limit(_NO_TRIAL)
+            builder.add_caveat(_STEP_LIMIT_UNCHECKED)
         recomputation.conclude()
         return
 
@@ -144,16 +146,16 @@ def _recompute(
         elif recomputation.has_comparable_results:
             rerun_for_results(recomputation, progress, workers, final_model)
         else:
-            builder.limit(_NOT_SIMULATED.format(recomputation.obstacle))
+            builder.add_caveat(_NOT_SIMULATED.format(recomputation.obstacle))
 
     # A value that was not compared must not pass for an equal one.
     uncompared: Mapping[Uncompared, set[int]] = recomputation.uncompared
     if is_simulated:
         uncompared = {Uncompared.ATTACK: recomputation.uncompared[Uncompared.ATTACK]}
     for sentence in describe_uncompared(uncompared):
-        builder.limit(sentence)
+        builder.add_caveat(sentence)
     for sentence in declarations.describe_gaps(is_simulated=is_simulated):
-        builder.limit(sentence)
+        builder.add_caveat(sentence)
 
 
 def group_by_genesis(run: Path, builder: ReplayReportBuilder) -> list[ChainReplicas]:
@@ -162,12 +164,12 @@ def group_by_genesis(run: Path, builder: ReplayReportBuilder) -> list[ChainRepli
     for directory in replica_directories(run):
         match next(walk(directory), None):
             case None:
-                builder.leave(f"{directory.name}: contains no block")
+                builder.note_unchecked(f"{directory.name}: contains no block")
             case BrokenBlock(violation=Violation(code=Code.UNREADABLE)):
-                builder.leave(f"{directory.name}: not replayed: it cannot be read")
+                builder.note_unchecked(f"{directory.name}: not replayed: it cannot be read")
             case BrokenBlock(violation=violation):
                 reason = f"its genesis is invalid ({violation.code})"
-                builder.leave(f"{directory.name}: not replayed: {reason}")
+                builder.note_unchecked(f"{directory.name}: not replayed: {reason}")
             case ChainStep(block=block, after=state):
                 group = groups.setdefault(state.launch_id, ChainReplicas(state.chain_id, block))
                 group.replicas.append(directory)
@@ -182,7 +184,7 @@ def main_group(run: Path, builder: ReplayReportBuilder) -> ChainReplicas | None:
         groups.sort(key=lambda group: reference not in group.replicas)
     for group in groups[1:]:
         names = ", ".join(replica.name for replica in group.replicas)
-        builder.leave(f"{names}: not replayed: another genesis; see tclearn audit")
+        builder.note_unchecked(f"{names}: not replayed: another genesis; see tclearn audit")
     return groups[0] if groups else None
 
 
@@ -192,13 +194,13 @@ def rebuild_group_inputs(
     builder: ReplayReportBuilder,
     data: Path | None,
     *,
-    alone: bool,
+    is_only_genesis: bool,
 ) -> "RunInputs | None":
     """Rebuild the inputs that a genesis names, and report those that differ; None on failure."""
     from tclearn.simulation.runs.reading.inputs import rebuild
 
-    names = "the run" if alone else ", ".join(folder.name for folder in group.replicas)
-    replica = None if alone else identify_replica(group.replicas[0])
+    names = "the run" if is_only_genesis else ", ".join(folder.name for folder in group.replicas)
+    replica = None if is_only_genesis else identify_replica(group.replicas[0])
 
     def report(violations: Mapping[str, Violation]) -> None:
         for file, violation in violations.items():
@@ -209,12 +211,12 @@ def rebuild_group_inputs(
         inputs = rebuild(run, group.genesis, data)
     except IncomparableError as error:
         report(error.changed)
-        builder.leave(f"{names}: not revalidated or replayed: {error}")
+        builder.note_unchecked(f"{names}: not revalidated or replayed: {error}")
         return None
     report(inputs.changed)
     inputs = _tolerate_first_model(run, group.genesis, inputs, builder)
     for reason in inputs.unopened:
-        builder.leave(f"{names}: an input does not open its commitment: {reason}")
+        builder.note_unchecked(f"{names}: an input does not open its commitment: {reason}")
     return inputs
 
 
@@ -279,13 +281,13 @@ def add_replay_findings(
         differing_scores=replay.differing_scores,
         distances=replay.distances,
         tolerance_ppm=options.tolerance_ppm,
-        not_ruled_out=(*_lift_limits(report, replay), *replay.limits, *gaps),
+        not_ruled_out=(*_list_remaining_caveats(report, replay), *replay.limits, *gaps),
         gaps=(*report.gaps, *gaps),
         may_be_rounding=replay.may_be_rounding,
     )
 
 
-def _lift_limits(report: AuditReport, replay: ReplayReport) -> Iterator[str]:
+def _list_remaining_caveats(report: AuditReport, replay: ReplayReport) -> Iterator[str]:
     """Yield the lower levels' caveats that still apply after the recomputation."""
     # The replay has its own caveat about unverified results.
     lifted = {NOT_JUDGED, describe_stated(ALL_RESULTS)}

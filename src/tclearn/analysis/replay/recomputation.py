@@ -95,7 +95,7 @@ class Recomputation:
         if self.skipped:
             signers = sorted(self.skipped, key=natural_sort_key)
             counts = ", ".join(f"{self.skipped[signer]} of {signer}" for signer in signers)
-            self.tally.limit(
+            self.tally.add_caveat(
                 f"Some verdicts cannot be recomputed from the ledger, and were skipped: {counts}, "
                 "counted in all replicas."
             )
@@ -111,7 +111,7 @@ class Recomputation:
                 self.uncompared[Uncompared.LOST].discard(height)
             else:
                 sentence += " This machine may compute differently from the leader's."
-            self.tally.limit(sentence)
+            self.tally.add_caveat(sentence)
 
 
 def read_in_lockstep(

@@ -56,7 +56,7 @@ class Registers:
         """Report the files that differ, after all blocks were followed."""
         if self._hospitals and self._work.inputs.unopened:
             # A missing file has a substitute, and a comparison with that would say nothing.
-            self._work.tally.limit(
+            self._work.tally.add_caveat(
                 "The hospitals' registers and secrets were not compared, because an input differs."
             )
             return
@@ -67,7 +67,7 @@ class Registers:
             for expected in self._compare_secrets(node):
                 _report(self._work, node, SALTS_FILE, expected)
         if untried := [node for node in self._secrets if node not in self._opens_newest_root]:
-            self._work.tally.limit(
+            self._work.tally.add_caveat(
                 f"The newest secret in {SALTS_FILE} was not compared at {', '.join(untried)}: "
                 "the hospital's replica does not reach its round."
             )
@@ -102,7 +102,7 @@ def _read_list(work: Recomputation, node: NodeId) -> RecordList | None:
         return read_record_list(work.run / name)
     except StoreError as error:
         if not is_absent(work.run / name):  # a hospital without an update has none
-            work.tally.leave(f"{name} was not compared: {error}")
+            work.tally.note_unchecked(f"{name} was not compared: {error}")
         return None
 
 

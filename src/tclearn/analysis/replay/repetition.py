@@ -39,7 +39,7 @@ def can_simulate(inputs: RunInputs, tally: ReplayReportBuilder) -> bool:
     norm = inputs.coalition.plan.norm
     if norm is None or norm.rule.edition == EDITION:
         return True
-    tally.leave(
+    tally.note_unchecked(
         "the run was not replayed: its norm proofs are of an earlier edition, which this version "
         "verifies but does not write; tclearn audit --level L5 checks it"
     )

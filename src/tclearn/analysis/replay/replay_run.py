@@ -137,7 +137,11 @@ def replay(
     tally = ReplayReportBuilder()
     folders = find_replicas(run).folders
     group = main_group(run, tally)
-    inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
+    inputs = (
+        None
+        if group is None
+        else rebuild_group_inputs(run, group, tally, data, is_only_genesis=True)
+    )
     if group is None or inputs is None or not can_simulate(inputs, tally):
         return _not_replayed(run, folders, tally)
     result = _replay(run, folders, group.replicas, inputs, tally, progress, timeline)
@@ -205,7 +209,9 @@ def _replay(
         needed_ppm = math.inf if has_same_blocks else 0  # other blocks have their own need
         tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes, needed_ppm)
     if status not in frozenset(Ending):
-        tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
+        tally.note_unchecked(
+            f"the run reports that it is {status}: a truncated ledger would look the same"
+        )
     names = {find_folder(run / LEDGER_FOLDER, instance).name: end for instance, end in ends.items()}
     pairs = {
         name: ReplicaPair(*recorded.get(name, _NOTHING), *names.get(name, _NOTHING))
@@ -231,10 +237,10 @@ def _check_files(run: Path, tally: ReplayReportBuilder, *, with_summary: bool) -
         with_summary: Whether to check its heads and counts, because no simulation repeats them.
     """
     if BlobStore(run / BLOBS_FOLDER).locked:
-        tally.leave(f"the models are encrypted, and the run has no {KEY_FILE}")
+        tally.note_unchecked(f"the models are encrypted, and the run has no {KEY_FILE}")
     report = audit_run(run)
     for gap in describe_denied(report.denied):
-        tally.leave(gap)
+        tally.note_unchecked(gap)
     damaged = {damage.replica for damage in report.damaged}
     for finding in report.findings:
         # A hospital's own lie is a finding too, but no difference: the replay repeats it.
@@ -260,7 +266,7 @@ def _check_checkpoints(
         if signed_size([replica / CHECKPOINT_FILE]) < replayed_size:
             names.append(replica.name)
     if names:
-        tally.leave(f"the last checkpoint of {', '.join(names)} is missing or unreadable")
+        tally.note_unchecked(f"the last checkpoint of {', '.join(names)} is missing or unreadable")
 
 
 def _read_last_state(directory: Path) -> ChainState | None:

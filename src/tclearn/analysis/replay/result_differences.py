@@ -37,7 +37,7 @@ def report_rounded(
     size_ppm = measure_size_ppm(file, largest)
     what = _describe(file, largest)
     if tally.tolerates(size_ppm):
-        tally.limit(f"Equal only within the tolerance: {what}.")
+        tally.add_caveat(f"Equal only within the tolerance: {what}.")
         return
     if size_ppm <= ROUNDING_MAX_PPM:
         what += f", which a tolerance of {format_fraction(math.ceil(size_ppm))} would cover"

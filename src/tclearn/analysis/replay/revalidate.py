@@ -107,7 +107,9 @@ class _Replica:
         return self._follow_block(step)
 
     def _stop(self, height: int, reason: str) -> bool:
-        self._work.tally.leave(f"{self._name}: not revalidated from height {height} on: {reason}")
+        self._work.tally.note_unchecked(
+            f"{self._name}: not revalidated from height {height} on: {reason}"
+        )
         return False
 
     def _check_verdict(self, step: ChainStep, seal: VerdictSeal, signers: Signers) -> None:
@@ -193,7 +195,9 @@ class _Replica:
             work.skipped.update(seal.node for seal in step.block.seal.verdicts)
             path = work.blobs.path(candidate.model.file)
             if is_denied(path):
-                work.tally.leave("some models were not validated again: they cannot be read")
+                work.tally.note_unchecked(
+                    "some models were not validated again: they cannot be read"
+                )
                 return False
             expected = f"the model in {path.relative_to(work.run).as_posix()}"
             actual = str(error) if path.exists() else "nothing"
@@ -232,10 +236,12 @@ class _Replica:
         work, core, before = self._work, step.block.core, step.before
         rebuilt = None if before is None else self._cache.rebuilt(before, candidate)
         if before is None or rebuilt is None:
-            work.tally.leave("some models were not built again: a model or a sum cannot be read")
+            work.tally.note_unchecked(
+                "some models were not built again: a model or a sum cannot be read"
+            )
             return
         if not rebuilt.is_complete and before.genesis.format.lists_submitted:
-            work.tally.leave(UPDATES_MISSING)
+            work.tally.note_unchecked(UPDATES_MISSING)
         leader = core.proposer
         if leader is None:
             return

@@ -122,7 +122,7 @@ def compare_results(
     unrepeated = DependsOn.PROCESS
     if inputs.other_sources:
         unrepeated |= DependsOn.WORDING
-        tally.limit(PROSE_NOT_COMPARED)
+        tally.add_caveat(PROSE_NOT_COMPARED)
 
     # Once the trace has repeated too, another machine explains nothing but rounding.
     has_same_lines = trace is not None and trace.parting is None
@@ -143,7 +143,7 @@ def compare_results(
             mismatches = _compare_file(scratch.path / name, run / name)
             judge.report(name, _pass_over_absent(name, mismatches, inputs, tally))
         except OSError as error:
-            tally.leave(describe_unread(name, error))
+            tally.note_unchecked(describe_unread(name, error))
 
 
 def compare_stable_results(
@@ -159,7 +159,7 @@ def compare_stable_results(
     """
     stated = read_summary_or_unknown(run)
     if is_cut_short(stated):
-        tally.leave(NOT_FINISHED)
+        tally.note_unchecked(NOT_FINISHED)
         return
 
     summary = _write_results(repetition, inputs, stated, workers)
@@ -226,7 +226,7 @@ class _ResultJudge:
         try:
             mismatches = compare_json((), ours, read_summary_json(run))
         except ReportError as error:
-            self._tally.leave(f"{SUMMARY_FILE} was not compared: {error}")
+            self._tally.note_unchecked(f"{SUMMARY_FILE} was not compared: {error}")
             return
         results = [
             mismatch
@@ -261,7 +261,7 @@ class _ResultJudge:
             failure = "a baseline that failed on one machine only, as for lack of memory"
             report_mismatch(file, of_failure, [*causes, failure], tally)
         if in_last_digit is not None:
-            tally.limit(
+            tally.add_caveat(
                 f"{file} is equal only up to the seventh digit, as in {in_last_digit.place}."
             )
 
@@ -289,7 +289,9 @@ def _pass_over_absent(
         else:
             yield mismatch
     if absent:
-        tally.limit(f"Another version wrote {file}, without {abbreviate_names(absent, _KEYS_MAX)}.")
+        tally.add_caveat(
+            f"Another version wrote {file}, without {abbreviate_names(absent, _KEYS_MAX)}."
+        )
 
 
 def describe_unread(file: str, error: OSError) -> str:

@@ -71,7 +71,7 @@ def check_test_scores(
         stated = read_summary(run)
     except ReportError as error:
         if not is_absent(run / SUMMARY_FILE):  # a missing summary states nothing
-            tally.leave(f"the test scores were not compared: {error}")
+            tally.note_unchecked(f"the test scores were not compared: {error}")
         return None
     coalition = inputs.coalition
     if not (stated.test_score or stated.test_recalls or stated.performance):
@@ -90,7 +90,7 @@ def check_test_scores(
     except BlobError:
         return None  # a finding of level L3
     except WeightsError as error:
-        tally.leave(f"the test scores were not compared: {error}")
+        tally.note_unchecked(f"the test scores were not compared: {error}")
         return None
     model = _FinalModel(
         inputs=inputs,
@@ -117,9 +117,11 @@ def _find_stated_end(
     if end is None:
         # A false head among stated replicas is a finding of level L1.
         if stated.chain_head is None or stated.replicas is None:
-            tally.leave(f"the test score was not compared: {SUMMARY_FILE} names no replica's head")
+            tally.note_unchecked(
+                f"the test score was not compared: {SUMMARY_FILE} names no replica's head"
+            )
     elif any(state.accepted_count > end.accepted_count for state in ends):
-        tally.limit(
+        tally.add_caveat(
             f"The test score refers to height {end.height}. Other replicas have later models."
         )
     return end
@@ -242,10 +244,12 @@ class _FinalModel:
         try:
             table = read_regular(run / name, BLOB_SIZE_MAX)
         except OSError as error:
-            self.tally.leave(describe_unread(name, error))
+            self.tally.note_unchecked(describe_unread(name, error))
             return False
         if stated is None or self.on_test.rows is None:
-            self.tally.leave(f"{name} was not compared: {SUMMARY_FILE} has no scores by site")
+            self.tally.note_unchecked(
+                f"{name} was not compared: {SUMMARY_FILE} has no scores by site"
+            )
             return False
         self.report(name, self._compare_table(name, table, stated, self.on_test.rows))
         return True
@@ -272,7 +276,7 @@ class _FinalModel:
         for mismatch in mismatches:
             column = mismatch.column
             if may_have_turned and column in ("predicted", self._reported):
-                self.tally.limit(
+                self.tally.add_caveat(
                     f"The column {column} of {PREDICTIONS_FILE} differs, perhaps by a near tie, "
                     "and is not confirmed."
                 )
@@ -283,7 +287,9 @@ class _FinalModel:
         """Add a caveat for omitted scores, since leaving out a poor one could mislead."""
         if names:
             listed = abbreviate_names(sorted(map(printable, names)), _NAMES_MAX)
-            self.tally.limit(f"{SUMMARY_FILE} leaves out test scores of these {kind}: {listed}.")
+            self.tally.add_caveat(
+                f"{SUMMARY_FILE} leaves out test scores of these {kind}: {listed}."
+            )
 
     def _beyond_rounding(
         self, pair: Mismatch, metric: Metric, rows: NDArray[np.intp]
@@ -303,13 +309,13 @@ class _FinalModel:
             self.tied_paths.add(pair.path)
         if gap is Gap.ROUNDING:
             self.has_rounded_score = True
-            self.tally.limit("Some test scores are equal only up to rounding.")
+            self.tally.add_caveat("Some test scores are equal only up to rounding.")
         else:
             yield pair
 
     def _beyond_last_digits(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
         for mismatch in mismatches:
             if mismatch.is_within(_OUTPUT_ROUNDING):
-                self.tally.limit("The test predictions, or their cut-off, differ by rounding.")
+                self.tally.add_caveat("The test predictions, or their cut-off, differ by rounding.")
             else:
                 yield mismatch

@@ -46,10 +46,12 @@ def check_trace(
     """Compare the trace of a run with that of its replay; None if it is not at hand."""
     recorded = run / TRACE_FILE
     if is_denied(recorded):
-        tally.leave(f"{TRACE_FILE} was not compared: this account has no permission to read it")
+        tally.note_unchecked(
+            f"{TRACE_FILE} was not compared: this account has no permission to read it"
+        )
         return None
     if not recorded.is_file():
-        tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")
+        tally.note_unchecked(f"the run has no {TRACE_FILE}: only its blocks were compared")
         return None
     return compare_traces(recorded, replayed, whole=whole)
 

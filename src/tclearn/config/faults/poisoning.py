@@ -334,7 +334,7 @@ class AdaptiveAttack(Poison):
 
 
 class JustKept(Poison):
-    """Adaptive colluders who know the clipping and the ranking of `selection`."""
+    """Adaptive colluders who craft the most harmful update that `selection` still keeps."""
 
     requires = (*Poison.requires, ("attack", "fedavg"), ("attack", "predictions"))
 

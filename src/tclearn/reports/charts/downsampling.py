@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Final, TypeVar
 
 PLACES_MAX: Final = 60
-"""The most columns of a chart by height."""
+"""The maximum number of columns in a chart with one column per block; more blocks are grouped."""
 POINTS_MAX: Final = 120
 """The most points of one kind in a chart."""
 

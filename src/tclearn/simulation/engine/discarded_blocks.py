@@ -66,7 +66,7 @@ def check_repeated(discarded: Discarded, replica: str, block: Block) -> None:
         )
 
 
-def list_places(discarded: Discarded) -> set[tuple[str, int]]:
+def list_discarded_heights(discarded: Discarded) -> set[tuple[str, int]]:
     """The replica and the height of each discarded block."""
     places = (key.partition("/") for key in discarded)
     return {(replica, int(height)) for replica, _, height in places if height.isdecimal()}

@@ -7,8 +7,8 @@
 Two conventions let certificates, evidence and audits work without the protocol's code. This module
 enforces them on outgoing messages:
 
-1. A hospital sends one message of each phase in a round. To send an update, it increases `round`
-   or sends a `Growing`; two of those conflict only if the protocol's own `contradicts` says so.
+1. A hospital sends one message of each phase in a round. To revise it, it increases `round`, or
+   uses the type `Growing`, whose messages conflict only if the protocol's `contradicts` says so.
 2. A hospital decides a value only after it sent `commit` for it, or received that from a quorum
    in one round. Only a ledger needs this: elsewhere, another decision is noted as uncertified.
 
@@ -52,11 +52,12 @@ from .node_config import Me
 from .plugin_snapshot import PluginSnapshots
 
 _TIMER: Final = "own/"
-"""The prefix for a custom timer whose name the validating node or the host also uses."""
+"""The prefix added to a custom timer's name if it would clash with a built-in timer."""
 _RESERVED: Final = (PROPOSAL_TIMER, VERDICT_TIMER, "host/", _TIMER)
 
 _LOG_NAME: Final = re.compile("[ -~]{1,63}")
-"""The name of a user's `Persist`. Those of the verdicts are longer, so it replaces none of them."""
+"""The allowed names of a custom `Persist` entry. The built-in entries that store verdicts have
+names of 64 hexadecimal digits, so a custom entry cannot overwrite them."""
 _CHECKED_MAX: Final = 1024
 """The size of the cache of well-formed messages; many hospitals send equal ones."""
 
@@ -104,20 +105,20 @@ class ProtocolPlugin:
     ) -> None:
         """Instantiate `protocol` with `me` and `arguments`.
 
-        Hospitals whose snapshots are compared or exchanged must share `states`. With `ledger`,
-        a decision needs a certificate.
+        Hospitals whose snapshots are compared or exchanged must share `states`. Set `ledger` if
+        decisions go into a ledger: deciding without a certificate is then an error.
 
         Raises:
             PluginError: The constructor failed, or the object has no method `step`.
         """
-        self._file = protocol
+        self._plugin = protocol
         self._me = me
         self._ledger = ledger
         self._rule = build_contradiction_rule(protocol)
         self.protocol = protocol.calling(
             lambda: protocol.made(me, **arguments), "during construction", STEP_SECONDS_MAX
         )
-        """The user's object."""
+        """The instance of the custom protocol class."""
         if not callable(getattr(self.protocol, "step", None)):
             protocol.refuse("an object with a method 'step(event)'", "one without")
         self._states = states
@@ -125,8 +126,8 @@ class ProtocolPlugin:
         """The open slot; 0 before the first."""
         self.uncertified = False
         """Whether the protocol has decided a value without a certificate."""
-        self.has_waited = False
-        """Whether the user's object has ever set a timer; no snapshot holds this."""
+        self.has_set_timer = False
+        """Whether the custom protocol has ever set a timer. `restore` does not reset this flag."""
         self._sent: dict[tuple[str, int], _Versions] = {}
         """This hospital's messages of the open slot, also those from before a crash, by phase and
         round."""
@@ -134,7 +135,7 @@ class ProtocolPlugin:
         """The received messages of the open slot, by signer, phase and round."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
-        """Process one input, and return the outputs for the shell.
+        """Process one input, and return the outputs for the caller to carry out.
 
         Raises:
             PluginError: The protocol raised an exception, or breaks a convention.
@@ -164,7 +165,7 @@ class ProtocolPlugin:
                 pass
         where = f"at {self._me.name}, given {_describe(event)}"
         protocol = self.protocol
-        outputs = self._file.calling(
+        outputs = self._plugin.calling(
             lambda: list(_flatten(protocol.step(event))), where, STEP_SECONDS_MAX
         )
         return (
@@ -195,10 +196,10 @@ class ProtocolPlugin:
             self._sent[key] = (*self._sent.get(key, ()), statement)
 
     def _translate(self, output: Any, where: str) -> Iterator[Output]:
-        """Translate an output for the shell, if it keeps to the conventions."""
+        """Check a custom protocol's output against the conventions, and yield its built-in form."""
 
         def refuse(error_message: str) -> Never:
-            self._file.fail(f"{error_message}, {where}", getattr(output, "line", None))
+            self._plugin.fail(f"{error_message}, {where}", getattr(output, "line", None))
 
         match output:
             case Record(statement=Message() | Growing() as message):
@@ -223,7 +224,7 @@ class ProtocolPlugin:
             case SetTimer(slot=slot, timer=timer, delay_us=delay_us):
                 if type(delay_us) is not int or delay_us < 1:
                     refuse(f"expected a timer of whole microseconds from 1, found {delay_us!r}")
-                self.has_waited = True
+                self.has_set_timer = True
                 yield SetTimer(slot, _timer_name(timer), delay_us)
             case CancelTimer(slot=slot, timer=timer):
                 yield CancelTimer(slot, _timer_name(timer))
@@ -287,7 +288,7 @@ class ProtocolPlugin:
             PluginError: The state cannot be pickled, for example because of a local function.
         """
         state = self.protocol, self.slot, self._sent, self._heard, self.uncertified
-        snapshot: bytes = self._file.calling(
+        snapshot: bytes = self._plugin.calling(
             lambda: self._states.save(state), "when its state was saved", STEP_SECONDS_MAX
         )
         return snapshot

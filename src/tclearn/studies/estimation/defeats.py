@@ -22,7 +22,11 @@ _LEADERS_MAX: Final = 3
 
 
 def add_defeats(results: StudyFacts, compared: Comparisons) -> StudyFacts:
-    """Return the results with `beaten_by` and `outranked`, if they rank any methods."""
+    """Add to the results which methods are significantly worse, if they rank any methods.
+
+    `beaten_by` maps each method that loses on the measured patients to a method that beats it.
+    `outranked` lists the methods that lose even when allowing for a different sample of patients.
+    """
     rankings = list_rankings(results)
     if not rankings:
         return results
@@ -32,10 +36,14 @@ def add_defeats(results: StudyFacts, compared: Comparisons) -> StudyFacts:
         # The finding has a sentence for each condition, so they share the error (Bonferroni).
         error = (1 - (ranking.results.question.confidence or 0)) / len(rankings)
         of = ranking.methods[0].worst.estimate.of
-        for_others = _Contest(compared, of, is_here=False).decide(ranking.methods, error)
-        here = _Contest(compared, of, is_here=True).decide(ranking.methods, error)
-        outranked += for_others
-        beaten_by |= here | for_others
+        general_defeats = _Contest(compared, of, on_measured_patients=False).decide(
+            ranking.methods, error
+        )
+        measured_defeats = _Contest(compared, of, on_measured_patients=True).decide(
+            ranking.methods, error
+        )
+        outranked += general_defeats
+        beaten_by |= measured_defeats | general_defeats
     return results.model_copy(update={"outranked": outranked, "beaten_by": beaten_by})
 
 
@@ -46,7 +54,7 @@ class _Contest:
     compared: Comparisons
     of: str
     """The name of the measure."""
-    is_here: bool
+    on_measured_patients: bool
     """Whether to use the intervals for the measured patients, rather than those that allow for a
     different sample."""
 
@@ -60,8 +68,8 @@ class _Contest:
         # Any pair of methods might have been named, so all pairs share the error.
         pair_error = error / comb(len(methods), 2)
         defeats = self._challenge(methods, pair_error)
-        if self.is_here:
-            # An erratic method may have the best mean, and yet show less than a steady runner-up.
+        if self.on_measured_patients:
+            # An erratic method may have the best mean, yet beat fewer than a steady runner-up.
             for rank in range(1, min(_LEADERS_MAX, len(methods) - 1)):
                 if methods[rank].worst.id not in defeats:
                     defeats = self._challenge(methods[rank:], pair_error / len(methods)) | defeats
@@ -71,7 +79,7 @@ class _Contest:
         """Map each method that the first one beats to that winner, at this `error` per test."""
         first, *others = methods
         beaten = [other.worst.id for other in others if self._beats(first, other, error)]
-        # The error is shared unequally, which must not spare a method as bad as a beaten one.
+        # A method that never does better than a beaten one is beaten too, whatever its own test.
         return {
             other.worst.id: first.worst.id
             for other in others
@@ -80,7 +88,7 @@ class _Contest:
 
     def _beats(self, method: Method, other: Method, error: float) -> bool:
         if other.worst.estimate.value is None:
-            # All its runs failed, which counts like any result that every seed repeats.
+            # All runs of `other` failed. With enough seeds, that is taken to be certain.
             is_certain = other.worst.replications >= IDENTICAL_SEEDS_MIN
             return is_certain and not any(cell.count_missing(self.of) for cell in method.cells)
 
@@ -103,17 +111,17 @@ class _Contest:
         return self._choose_interval(self.compared.mean(self.of, cell.id))
 
     def _choose_interval(self, mean: Mean) -> Mean:
-        return mean.on_these_patients() if self.is_here else mean
+        return mean.on_these_patients() if self.on_measured_patients else mean
 
 
 def find_winner(method: Method, ranking: Ranking) -> Method | None:
-    """The method that is shown to beat another on these patients; None if none is."""
+    """The method that significantly beats `method` on the measured patients, or None."""
     results = ranking.results
     best = ranking.methods[0]
     if results.beaten_by is not None:
         winner_id = results.beaten_by.get(method.worst.id)
         return next((rival for rival in ranking.methods if rival.worst.id == winner_id), None)
-    # Earlier releases stored only the defeats for other patients, or no paired comparison at all.
+    # Stored results may have only `outranked`, or no paired comparison at all.
     if results.outranked is not None:
         return best if method.worst.id in results.outranked else None
     worst = restore_mean(method.worst.estimate)

@@ -65,7 +65,11 @@ class Coverage:
 
 @dataclass(slots=True)
 class _Niche:
-    """Corpus schedules with the same round, milestones, reversals, decisions and exposure."""
+    """Corpus schedules with the same round, milestones, reversals, decisions and exposure.
+
+    *Reversals* count how often a protocol stage switched its value between rounds. *Exposure*
+    measures how much the undecided hospitals know of a decided value. See `attacks.py`.
+    """
 
     weight: float
     schedules: list[Schedule] = field(default_factory=list)
@@ -78,14 +82,14 @@ class GuidedSearch:
     def __init__(self, testbed: Testbed, faulty: int, seed: int) -> None:
         self.coverage = Coverage()
         self.marks = NO_MARKS
-        """The observations about a custom protocol, over all runs."""
+        """The `marks` of all runs combined: what was observed about a custom protocol."""
         self._testbed = testbed
         self._faulty = min(faulty, len(testbed.hospitals) - 1)
         self._rng = Random(stream_seed(seed, "guided"))  # noqa: S311 (no secret)
         self._niches: dict[Hashable, _Niche] = {}
         self._corpus: dict[int, list[_Niche]] = {}
-        self._untested: deque[Schedule] = deque()
-        """Schedules without a decision, after which the network has yet to heal."""
+        self._awaiting_healing: deque[Schedule] = deque()
+        """Undecided schedules to rerun with a healed network, to check that they terminate."""
         self._states: set[State] = set()
         self._transitions: set[Hashable] = set()
         self._histories: set[Hashable] = set()
@@ -94,7 +98,7 @@ class GuidedSearch:
         """Play run after run, without end.
 
         Raises:
-            PluginError: A custom protocol failed; with the shortest schedule in which it does.
+            PluginError: A custom protocol failed. The error names the shortest failing schedule.
         """
         player = AttackPlayer(self._testbed)
         with closing(workers.map(player, self._draw_batches(), _count_ahead)) as results:
@@ -109,8 +113,8 @@ class GuidedSearch:
             yield [self._draw_attack() for _ in range(_BATCH)]
 
     def _draw_attack(self) -> Attack:
-        if self._untested:
-            return Attack(self._untested.popleft(), 0, 0)
+        if self._awaiting_healing:
+            return Attack(self._awaiting_healing.popleft(), 0, 0)
         return Attack(self._draw_start(), _EPISODES, self._rng.getrandbits(64))
 
     def _draw_start(self) -> Schedule:
@@ -147,7 +151,7 @@ class GuidedSearch:
         niche.schedules.append(schedule)
         # Further episodes often lead out of a stall, so some states are healed as they are.
         if self._testbed.live and not decisions and len(niche.schedules).bit_count() == 1:
-            self._untested.append(schedule)
+            self._awaiting_healing.append(schedule)
 
     def _count(self, run: AttackResult) -> None:
         coverage = self.coverage

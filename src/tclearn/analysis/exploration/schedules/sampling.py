@@ -34,7 +34,7 @@ def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
     testbed = Testbed(system)
     runs = _sample_runs(testbed)
     if promises is None:
-        promises = any(e.has_waited for run in runs for e in run.plugins.values())
+        promises = any(e.has_set_timer for run in runs for e in run.plugins.values())
     sent = [each for run in runs for replica in run.replicas.values() for each in replica.sent]
     collects = _find_collected_phases(sent)
     statements = [each for each in testbed.table if isinstance(each, OwnStatement)]

@@ -1,6 +1,6 @@
 """The twins search: faulty hospitals run twice under one key, while the network is partitioned.
 
-    case            one case, its textual id, and the cases that are smaller
+    case            one test case, its textual id, and its simpler variants for shrinking
     space           all cases, numbered
     instance        one running copy of a hospital, with each of its steps computed once
     judging         the values that each instance may decide

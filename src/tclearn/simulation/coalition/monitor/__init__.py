@@ -2,6 +2,5 @@
 
 Start with `chain_follower.py`, which gives all observers the same blocks, members and model.
 `accountant.py` collects diagnostics (*accounts*) of rounds, hospitals and faults, and `causes.py`
-says why a slot
-was lost. The tests in `tests/relations/` give each number a second source.
+says why a slot was lost. The tests in `tests/relations/` give each number a second source.
 """

@@ -216,7 +216,7 @@ class Accountant:
             loss, excused = self._excuse_dependent(decided, loss)
             late -= excused
         account = self._settled[after.head] = SlotAccount(loss, sort_names(late))
-        if followed.is_rival:
+        if followed.has_rival_block:
             return account  # the hospitals' accounts count each slot once
         self._hidden_counts[before.leader] += decided.events.hidden_count
         self._due_counts.update(decided.find_due() | late)

@@ -38,7 +38,7 @@ class FollowedBlock:
     """The end of the block's span or, if a resumed run has read the block again, its date."""
     honest_us: int
     """The time at which a non-Byzantine hospital, even a silent one, first had the block."""
-    is_rival: bool
+    has_rival_block: bool
     """Whether another branch already has a block at this height."""
 
     @property
@@ -111,7 +111,7 @@ class ChainFollower:
             span=Span(before.round_count + 1, self._times_us.get(before.head, 0), end_us),
             time_us=time_us,
             honest_us=self._honest_us.pop(after.head, time_us),
-            is_rival=after.height <= self._height,
+            has_rival_block=after.height <= self._height,
         )
         self._height = max(self._height, after.height)
         for listener in self.listeners:

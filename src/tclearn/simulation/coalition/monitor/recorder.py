@@ -39,7 +39,7 @@ from .vetoes import VetoCounter
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Branch:
-    """What the observers say of the blocks up to one head."""
+    """The result rows of one branch of the chain, from the first block to a replica's head."""
 
     rounds: tuple[RoundRow, ...]
     """One row for each height from 1 on."""
@@ -55,7 +55,7 @@ class Branch:
 
 
 class _Record(NamedTuple):
-    """What the observers say of one block."""
+    """The result rows of one block."""
 
     row: RoundRow
     defences: DefenceRow | None
@@ -75,12 +75,16 @@ class Recorder:
         *,
         weights_of: WeightsOf = lambda _: {},
     ) -> None:
-        """`loss_of` measures a candidate's loss on G, and `progress` gets the rows of a branch."""
+        """Create an empty recorder.
+
+        `loss_of` measures a candidate's loss on the shared validation set. `progress` is called
+        with the row of each new block, along one branch of the chain.
+        """
         self._loss_of = loss_of
         self._weights_of = weights_of
         self._progress = progress
         self._reported: list[Digest] = []
-        """The blocks of the branch that `progress` follows, which is the first to be recorded."""
+        """The blocks already reported to `progress`. After a fork, it stays on the first branch."""
         self.accountant = accountant
         self.vetoes = vetoes
         self.chain = ChainFollower(accountant)
@@ -100,7 +104,7 @@ class Recorder:
         """By author, the rounds in which a leader refused its ciphertexts."""
 
     def said(self, instance: str, statement: Statement, time_us: int) -> None:
-        """Keep a verdict, and pass every statement on to the accounts."""
+        """Pass an instance's statement to the accountant, and record it if it is a verdict."""
         self.accountant.said(instance, statement)
         match statement:
             case Verdict():
@@ -138,14 +142,14 @@ class Recorder:
         body = block.core.body
         weights = self._weights_of(body) if isinstance(body, ModelCandidate) else {}
         # An update that any branch has accepted must not pass for one that was stopped.
-        if not followed.is_rival or block.core.type is RecordType.ACCEPTED:
+        if not followed.has_rival_block or block.core.type is RecordType.ACCEPTED:
             self.updates.recorded(block, weights)
         global_loss = self._loss_of(body) if isinstance(body, ModelCandidate) else None
         row = _round_row(followed, global_loss, self.accountant.settle(followed))
         row = replace(row, weights=weights)
         lost = find_lost_round(followed, self._outages) if row.ends_round else None
         self._records[followed.after.head] = _Record(row, find_defences(followed), lost)
-        if not followed.is_rival:
+        if not followed.has_rival_block:
             self.vetoes.recorded(row, self.accountant.byzantine)
         if not self._reported or followed.before.head == self._reported[-1]:
             self._reported.append(followed.after.head)
@@ -170,7 +174,7 @@ class Recorder:
         )
 
     def take_unsaved(self) -> bytes:
-        """Encode what was observed since the last barrier, and is in no ledger."""
+        """Encode the observations since the last resume point that the ledger does not contain."""
         saved = {
             "times": self.chain.take_unsaved(),  # first, because it may announce blocks
             "updates": self.updates.take_unsaved(),
@@ -223,7 +227,7 @@ class Recorder:
         return {node: len(lies) for node, lies in sorted(self._lies.items())}
 
 
-def _subject_of(block: Block) -> str:
+def _describe_subject(block: Block) -> str:
     body = block.core.body
     if isinstance(body, EndCandidate) and block.core.type is RecordType.REJECTED:
         return "proposed to close the ledger"
@@ -253,7 +257,7 @@ def _round_row(followed: FollowedBlock, loss: float | None, account: SlotAccount
         dict(sorted(reasons.items())),
         len(block.seal.votes),
         followed.time_us,
-        _subject_of(block),
+        _describe_subject(block),
         len(followed.members.nodes),
         () if model is None else tuple(sorted(model.outranked)),
         followed.after.round_count,
@@ -269,7 +273,10 @@ def _round_row(followed: FollowedBlock, loss: float | None, account: SlotAccount
 
 
 def _find_needed_scores(block: Block) -> dict[str, tuple[int, int]]:
-    """Find the thresholds that verdicts missed. A liar's score may lie above its own threshold."""
+    """For each rejection reason, the lowest and highest threshold that a verdict's score missed.
+
+    A Byzantine voter may reject a score that meets its own threshold; such verdicts are ignored.
+    """
     needed = {}
     for reason, name in ((Reason.GLOBAL_SCORE, "global"), (Reason.LOCAL_SCORE, "local")):
         reported_scores = (

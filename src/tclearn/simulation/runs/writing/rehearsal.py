@@ -1,6 +1,6 @@
 """Tries a resumption on a copy of the run, so that a refusal leaves the run as it is.
 
-Resuming cuts the replicas back to the last barrier. Whether the blocks after it come out the same
+Resuming cuts the replicas back to the last barrier (resume point). Whether later blocks are equal
 shows only when they are computed again, so that is done before anything is cut.
 """
 
@@ -24,7 +24,7 @@ from ...coalition.bootstrap import Coalition, bootstrap
 from ...coalition.run import simulate
 from ...coalition.workers import Workers
 from ...engine.directory import BARRIER_STATE_FILE, TRACE_FILE, RunDirectory
-from ...engine.discarded_blocks import list_places
+from ...engine.discarded_blocks import list_discarded_heights
 from ...engine.resume_point import BARRIER_FOLDER, Barrier
 from ..reading.inputs import RunInputs
 
@@ -43,7 +43,7 @@ def rehearse(run: Path, inputs: RunInputs, workers: Workers) -> int | None:
 
     def stopped() -> int | None:
         if not copy.pending:
-            raise _RepeatedError
+            raise _RehearsalComplete
         return workers.stopped()
 
     shutil.rmtree(copy.path, ignore_errors=True)  # what a killed rehearsal has left
@@ -61,7 +61,7 @@ def rehearse(run: Path, inputs: RunInputs, workers: Workers) -> int | None:
             barrier=barrier,
             workers=workers,
         )
-    except _RepeatedError:
+    except _RehearsalComplete:
         return None
     except (LedgerError, OSError) as error:
         refusal = f"{run} cannot be resumed: "
@@ -72,7 +72,7 @@ def rehearse(run: Path, inputs: RunInputs, workers: Workers) -> int | None:
     return outcome.stopped_by
 
 
-class _RepeatedError(Exception):
+class _RehearsalComplete(Exception):  # noqa: N818 (not an error)
     """Ends a rehearsal that has nothing left to compare."""
 
 
@@ -85,7 +85,7 @@ class _Copy(RunDirectory):
 
     def go_back(self) -> Barrier:
         barrier = super().go_back()
-        places = list_places(self._discarded)
+        places = list_discarded_heights(self._discarded)
         self.pending = {(name, height) for name, height in places if height > barrier.height}
         return barrier
 
@@ -94,11 +94,14 @@ class _Copy(RunDirectory):
         self.pending.discard((replica_name(instance), block.core.height))
 
     def keep_barrier(self, barrier: Barrier) -> None:
-        raise _RepeatedError  # the run never passed this barrier
+        raise _RehearsalComplete  # the run never passed this barrier
 
 
 def _copy_coalition(inputs: RunInputs) -> Coalition:
-    """A simulation replaces random salts from round to round; the run must keep its own."""
+    """Return a coalition for the rehearsal, with its own copy of the random salts.
+
+    A simulation replaces these salts in every round, and the real run still needs the current ones.
+    """
     coalition = inputs.coalition
     if coalition.data is None or not coalition.data.secrets:
         return coalition

@@ -71,7 +71,11 @@ class CommittedData:
     @property
     def secrets(self) -> Mapping[NodeId, SaltSecrets]:
         """The current secrets of each hospital; empty unless salts are random."""
-        return {node: own.salts.kept for node, own in self.hospitals.items() if own.salts.kept}
+        return {
+            node: own.salts.stored_secrets
+            for node, own in self.hospitals.items()
+            if own.salts.stored_secrets
+        }
 
     def founding(self) -> DataCommitments:
         """The commitments of the genesis."""

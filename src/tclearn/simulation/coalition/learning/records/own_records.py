@@ -145,10 +145,13 @@ class OwnRecords:
 
     def renew_salts(self, state: ChainState) -> SaltSecrets | None:
         """Move random secrets on to the next round, and return them if they have changed."""
-        if self.salts.kept is None or state.round_count + 1 in self.salts.kept.roots:
+        if (
+            self.salts.stored_secrets is None
+            or state.round_count + 1 in self.salts.stored_secrets.roots
+        ):
             return None
         self.root(state)  # the first root of a round replaces the secret of the last
-        return self.salts.kept
+        return self.salts.stored_secrets
 
     def _position(self, state: ChainState) -> tuple[int, int]:
         """The number of the hospital's blocks on the ledger, and that of the next round."""

@@ -32,9 +32,11 @@ class SetSalts:
     label: str = "block"
     """A label that separates the blocks of two sets with the same source."""
 
-    def block_root(self, number: int, listed: Records) -> Digest:
+    def block_root(self, number: int, record_digests: Records) -> Digest:
         """The root of a block of the set."""
-        return salted_root(listed, _salts(self.source, f"{self.label} {number}", len(listed)))
+        return salted_root(
+            record_digests, _salts(self.source, f"{self.label} {number}", len(record_digests))
+        )
 
 
 def derive_set_salts(
@@ -42,7 +44,8 @@ def derive_set_salts(
 ) -> Mapping[RecordSet, SetSalts]:
     """Derive salts from the seed and all records of all sets; the seed alone reveals nothing.
 
-    Unless `keyed`, the salts of a set depend on no other set.
+    `keyed` says whether the ledger format keys its record digests. If it does not, the salts of a
+    set depend only on the seed and that set.
     """
     everything = sets_digest(sets)
     salts = {}
@@ -56,7 +59,7 @@ def derive_set_salts(
 def assign_set_salts(
     timeline: Timeline, secrets: Sequence[SaltSecrets]
 ) -> Mapping[RecordSet, SetSalts]:
-    """Take the salts of G, of each training set and of each L from the hospitals' secrets."""
+    """Take the salts of all training and validation sets from the hospitals' secrets."""
     shared = secrets[0].global_blocks  # all hospitals hold the same
     salts = {timeline.global_set: SetSalts(shared, shared)}
     for train, local, own_secrets in zip(timeline.train, timeline.local, secrets, strict=True):
@@ -68,15 +71,15 @@ def assign_set_salts(
 class SeedSalts:
     """One hospital's salts for the records of each round, which can always be derived again."""
 
-    kept = None
+    stored_secrets = None
     """There are no secrets to store."""
 
     def __init__(self, train: SetSalts) -> None:
         self._source = train.source
 
-    def round_root(self, number: int, listed: Records) -> Digest:
+    def round_root(self, number: int, record_digests: Records) -> Digest:
         """The root of the training records of a round."""
-        return salted_root(listed, self.round_salts(number, len(listed)))
+        return salted_root(record_digests, self.round_salts(number, len(record_digests)))
 
     def round_salts(self, number: int, count: int) -> bytes:
         """The salts that open the root of a round."""
@@ -90,23 +93,29 @@ class RandomSalts:
     """
 
     def __init__(self, secrets: SaltSecrets) -> None:
-        self.kept = secrets
+        self.stored_secrets = secrets
         """The hospital's current secrets."""
 
-    def round_root(self, number: int, listed: Records) -> Digest:
+    def round_root(self, number: int, record_digests: Records) -> Digest:
         """The root of the training records of a round."""
-        if number not in self.kept.roots:
+        if number not in self.stored_secrets.roots:
             # The hash replaces the secret, so the salts of earlier rounds cannot be computed again.
-            current = digest("tclearn/salt-ratchet/v1", self.kept.current)
-            root = salted_root(listed, _salts(current, f"round {number}", len(listed)))
-            self.kept = replace(self.kept, current=current, roots={**self.kept.roots, number: root})
-        return self.kept.roots[number]
+            current = digest("tclearn/salt-ratchet/v1", self.stored_secrets.current)
+            root = salted_root(
+                record_digests, _salts(current, f"round {number}", len(record_digests))
+            )
+            self.stored_secrets = replace(
+                self.stored_secrets,
+                current=current,
+                roots={**self.stored_secrets.roots, number: root},
+            )
+        return self.stored_secrets.roots[number]
 
     def round_salts(self, number: int, count: int) -> bytes | None:
         """The salts that open the root of a round; None if they are destroyed."""
-        if number != max(self.kept.roots, default=None):
+        if number != max(self.stored_secrets.roots, default=None):
             return None
-        return _salts(self.kept.current, f"round {number}", count)
+        return _salts(self.stored_secrets.current, f"round {number}", count)
 
 
 def draw_secrets(hospitals: Sequence[NodeId]) -> Mapping[NodeId, SaltSecrets]:
@@ -125,7 +134,7 @@ def _random_secret() -> Digest:
 
 
 def sets_digest(sets: Sequence[RecordSet]) -> Digest:
-    """The digest of all records of some sets and of their arrival, whoever withdraws."""
+    """The digest of all records of some sets and their arrival blocks, ignoring withdrawals."""
     rows: list[Value] = [
         [samples_digest(records.samples), sha256(records.blocks.astype("<i8").tobytes())]
         for records in sets
@@ -134,7 +143,7 @@ def sets_digest(sets: Sequence[RecordSet]) -> Digest:
 
 
 def keyed_records(records: RecordSet, secret: Digest) -> Records:
-    """The records of a set, with digests that confirm no guess without its owner's secret.
+    """The records of a set, with keyed digests: checking a guessed record needs the `secret`.
 
     Each covers the row number, so that equal records have different digests.
     """
