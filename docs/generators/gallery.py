@@ -262,10 +262,12 @@ def page() -> str:
     blocks = [INTRODUCTION]
     for question in QUESTIONS:
         blocks.append(f"## {question.title}")
-        blocks.append("\n".join(["| name | kind | subject |", "|---|---|---|", *_rows(question)]))
         for each in question.highlights:
             blocks += [f"### {each.title}", each.text, f"```sh\n{each.commands}\n```"]
             blocks.append(f"![{each.caption}](figures/{each.picture})")
+        if question.highlights:
+            blocks.append("**All experiments on this question**")
+        blocks.append("\n".join(["| name | kind | subject |", "|---|---|---|", *_rows(question)]))
     notebooks = (f"- [{name}](notebooks/{name}.ipynb): {text}" for name, text in NOTEBOOKS.items())
     blocks += ["## Notebooks", "These Jupyter notebooks are stored with their outputs."]
     return "\n\n".join([*blocks, "\n".join(notebooks)]) + "\n"

@@ -15,7 +15,9 @@ RESULTS = {
     "PreprocessingModel": "tclearn.fl.models.pipeline",
     "StudyResults": "tclearn.studies.results",
     "FaultTolerance": "tclearn.studies.threshold.result",
+    "Tolerance": "tclearn.studies.threshold.result",
     "AuditReport": "tclearn.ledger.audit",
+    "Finding": "tclearn.ledger.audit",
     "Replay": "tclearn.analysis.replay.replay_run",
     "SharedCopy": "tclearn.simulation.runs.reading.sharing",
     "PackedRun": "tclearn.simulation.runs.reading.packing",
@@ -37,7 +39,7 @@ IMPORTED = {
     "tclearn.reports.drawing": ("svg",),
 }
 """What the manual, the notebooks and the examples import from other modules."""
-HOOKS = ("parts", "forward")
+HOOKS = ("parts", "forward", "with_note")
 """Methods that tclearn or torch calls, and a user does not."""
 LINE_WIDTH_MAX = 88
 """A longer signature is written with one parameter on each line."""
@@ -55,7 +57,8 @@ In the signatures, `DataFrame` is pandas' class, and `Settings` is a mapping fro
 or a sequence of `KEY=VALUE` strings."""
 
 RESULTS_INTRODUCTION = """\
-The functions above return these objects. You do not need to import or construct them."""
+The functions above return these objects, directly or as attributes of others. \
+You do not need to import or construct them."""
 
 OTHERS_INTRODUCTION = """\
 These names are public because the manual, the notebooks or the examples import them."""

@@ -40,6 +40,8 @@ def add_navigation(_app: object, name: str, source: list[str]) -> None:
         heading = section.partition("\n")[0]
         pages = "\n".join(re.findall(r"\]\(([^)#]+)\.md\)", section))
         source[0] += f"\n```{{toctree}}\n:hidden:\n:caption: {heading}\n\n{pages}\n```\n"
+    # Every page needs a place in the sidebar, and the index does not list the project's README.
+    source[0] += "\n```{toctree}\n:hidden:\n\nREADME <../README>\n```\n"
 
 
 def setup(app: Any) -> None:
