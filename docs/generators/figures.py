@@ -100,7 +100,7 @@ def photograph(run: Path, file: Path) -> None:
 
 
 def draw_curve(threshold: Path, file: Path) -> None:
-    """Write the score against the share of attackers, from the folder of a threshold."""
+    """Write the score against the number of attackers, from the folder of a threshold."""
     stored = json.loads((threshold / THRESHOLD_FILE).read_bytes())
     chart = chart_scores(TypeAdapter(ToleranceFacts).validate_python(stored))
     if chart is None:
