@@ -23,7 +23,7 @@ class DataError(FlError):
 
 
 class SheetError(DataError):
-    """It is not clear which sheet of a workbook holds the table."""
+    """A workbook has several sheets that could hold the table."""
 
 
 class EncodingError(DataError):

@@ -42,8 +42,8 @@ FLOODING_BITS_MIN: Final = 30
 _FLOODING_BITS_GOOD: Final = 43
 """If one decryption has this many bits of flooding, 2^13 decryptions still have the minimum."""
 _KEY_TAIL: Final = 8
-"""The values of a key's secret and error at the roots of X^N + 1 are at most so many times their
-root mean square, for all but about one key in 2^79."""
+"""A tail bound: the values of a key's secret and error at the roots of X^N + 1 are at most this
+multiple of their root mean square, for all but about one key in 2^79."""
 
 
 @cache

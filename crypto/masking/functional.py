@@ -30,7 +30,7 @@ from .field import Ints, P, Words, uniform_words
 from .masks import Mask
 
 VALUE_COUNT: Final = 4
-"""How many numbers a checksum consists of."""
+"""The number of values in a checksum."""
 
 Values: TypeAlias = tuple[int, ...]
 """The `VALUE_COUNT` results of a functional, each a residue modulo p."""

@@ -38,7 +38,7 @@ class SeedOpening:
     """The seed of a pair for one slot, with its Merkle path."""
 
     seed: bytes = field(repr=False)
-    """32 bytes."""
+    """The revealed seed, 32 bytes."""
     path: tuple[Digest, ...]
     """The Merkle path from the seed's leaf to the commitment of the pair."""
 

@@ -40,9 +40,9 @@ class HalfSpace:
     params: Params
     """The parameters of the proofs about this half-space."""
     normal: Ints = field(repr=False)
-    """v, int64[d]."""
+    """The normal vector v of the half-space, int64[d]."""
     offset: int
-    """t, from 0 to 2^40."""
+    """The offset t of the half-space, from 0 to 2^40."""
     reach: int
     """An upper bound of |<v, g>| + t, for every g within the norm bounds."""
     digest: Digest

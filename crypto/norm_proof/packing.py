@@ -50,7 +50,7 @@ class Response:
 
 
 def _count_bytes(bit_count: int) -> int:
-    """Return the number of bytes that hold so many bits."""
+    """Return the number of bytes needed for a number of bits."""
     return (bit_count + 7) // 8
 
 

@@ -258,7 +258,7 @@ class Opened:
     """Step 3: the amortised opening."""
 
     challenges: Ints = field(repr=False)
-    """c_1..c_R, int64[R, 256]."""
+    """The challenges c_1..c_R, int64[R, 256]."""
     mask_digest: bytes
     """mh: the digest of the encrypted mask y, or `NO_MASK`."""
     t_b2: Ints = field(repr=False)

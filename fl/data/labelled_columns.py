@@ -32,7 +32,7 @@ _ENDINGS: Final = frozenset({"alive", "censored", "dead", "death", "died", "recu
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Coding:
-    """How one file writes a column."""
+    """The codes and labels that one file uses for a column."""
 
     file: str
     stated: ValueLabels

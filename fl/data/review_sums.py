@@ -89,7 +89,7 @@ def _tells_patients_apart(samples: Samples) -> bool:
 
 
 def is_well_formed(sums: BlockSums, width: int) -> bool:
-    """Whether another hospital's sums can be those of a block with so many features."""
+    """Whether another hospital's sums are plausible for a block with this number of features."""
     counts = sums.outlier_count, sums.duplicate_count
     return (
         0 < sums.row_count < 2**53

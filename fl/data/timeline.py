@@ -24,7 +24,7 @@ PatientIds = npt.NDArray[np.str_]
 
 @dataclass(frozen=True, slots=True)
 class Calendar:
-    """When blocks arrive. Block 0 is there in round 1."""
+    """The schedule by which blocks of records arrive. Block 0 is available in round 1."""
 
     rounds_per_year: int
     blocks_per_year: int

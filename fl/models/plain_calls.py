@@ -22,7 +22,7 @@ GradientMode = Literal["train", "flags", "eval"]
 """
 
 GRADIENT_MODES: Final[tuple[GradientMode, ...]] = ("train", "flags", "eval")
-"""From the most to the least like training."""
+"""The gradient modes, ordered from most to least similar to ordinary training."""
 
 Tensors = Mapping[str, torch.Tensor]
 

@@ -25,9 +25,9 @@ from ..errors import SpecError
 from .scorer import LIMIT, Scorer, clip_and_add_bias
 
 LINEAR: Final = CkksParameters(degree=4096, depth=1, scale_bits=30, integer_bits=8)
-"""For a weighted sum: results below 128."""
+"""The CKKS parameters for a weighted sum; results must stay below 128."""
 SQUARES: Final = CkksParameters(degree=8192, depth=2, scale_bits=35, integer_bits=20)
-"""For sums of squares: results below 524,288."""
+"""The CKKS parameters for sums of squares; results must stay below 524,288."""
 
 _HEADROOM: Final = 0.9
 """Share of the greatest number that a result may reach."""
@@ -56,7 +56,7 @@ class ScorerShape:
 
     @property
     def block_count(self) -> int:
-        """How often the record is repeated."""
+        """The number of copies of the patient's record in a ciphertext."""
         return 2 * self.unit_count or 1
 
     @property

@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 
 Array: TypeAlias = NDArray[np.float64]
 Loss: TypeAlias = Callable[[Array], tuple[float, Array]]
-"""From outputs [models, outputs, rows] to the summed loss of all models, and its gradient."""
+"""A function that maps outputs [models, outputs, rows] to the summed loss of all models, and its
+gradient."""
 
 _ITERATIONS_MAX: Final = 500
 """The iteration limit of L-BFGS, and of conjugate gradients within one Newton step."""
@@ -35,13 +36,13 @@ class Point:
     """An objective, evaluated at some coefficients."""
 
     coefficients: Array
-    """[models, outputs, columns]."""
+    """The coefficients of all models, [models, outputs, columns]."""
     value: float
     """The penalised loss."""
     gradient: Array
     """The gradient of `value` with respect to the coefficients."""
     outputs: Array
-    """[models, outputs, rows]."""
+    """The models' outputs with these coefficients, [models, outputs, rows]."""
     errors: Array
     """The gradient of the loss with respect to the outputs."""
 
@@ -51,7 +52,7 @@ class Objective:
     """The penalised loss of several linear models of the same columns."""
 
     columns: Array
-    """[columns, rows]."""
+    """The transposed design matrix, [columns, rows]."""
     loss: Loss
     """The loss without the penalty."""
     penalties: Array
@@ -87,7 +88,7 @@ class Solver:
     """An optimiser and its tolerances, which are relative to the objective's value."""
 
     minimise: Callable[[Objective, Array, float], Array]
-    """From an objective, a start and a tolerance to the best coefficients."""
+    """Returns the best coefficients, given an objective, initial coefficients and a tolerance."""
     search_tolerance: float
     """The tolerance while penalties are compared, where rough fits suffice."""
     final_tolerance: float

@@ -61,7 +61,8 @@ class StepLengthCheck:
     """Rejects a model that is unusually far from the previous one."""
 
     history: int
-    """The number of recent steps whose median length is taken; fewer if there are not so many."""
+    """The number of recent steps whose median length is taken; fewer while the history is
+    shorter."""
     times_median: float
     """The accepted multiple of the median."""
 

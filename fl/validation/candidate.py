@@ -33,7 +33,7 @@ class Candidate:
     file: bytes = field(repr=False)
     """The weights, a safetensors file."""
     claim: ModelClaim
-    """What the candidate's author claims about the file."""
+    """The author's claims about the model file, which validation checks."""
 
 
 def make_claim(file: bytes, global_score_ppm: int) -> ModelClaim:

@@ -23,7 +23,7 @@ from .signs import fair_signs
 BIT_COUNT: Final = 256
 """Bits of a mark."""
 BIT_COUNT_MIN: Final = 32
-"""With fewer bits, a random match is too likely."""
+"""The minimum length of a watermark. With fewer bits, a random match is too likely."""
 LAMBDA: Final = 0.1
 """Weight of the mark in the loss. Uchida et al. take 0.01; layers here have fewer weights."""
 MARKING: Final = TrainingSpec(epochs=60, batch_size=16, learning_rate=0.05)

@@ -44,7 +44,7 @@ class Judgement(StrEnum):
     """No rule is broken, but something is missing: a replica, its end block, or a checkpoint that
     covers its blocks."""
     VALID_PREFIX = "VALID_PREFIX"
-    """As `INCOMPLETE`, and a replica ends in a torn write, from a crash or a truncation."""
+    """Like `INCOMPLETE`, but a replica also ends in a torn write, from a crash or a truncation."""
     INVALID = "INVALID"
     """At least one finding."""
 
@@ -225,7 +225,8 @@ class RecordedFault:
 class Exclusion:
     """A hospital that a quorum has excluded for evidence whose file is missing or damaged.
 
-    The hospital's own quorum set trusts that quorum. Even so, the word of a quorum is no proof.
+    The hospital's own quorum set trusts that quorum. Even so, a quorum's decision does not prove
+    misconduct.
     """
 
     node: NodeId

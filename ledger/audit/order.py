@@ -20,7 +20,7 @@ class Rank(NamedTuple):
     signed_size: int = 0
     """The number of records in the newest checkpoint. Later records can lose verdicts unnoticed."""
     is_witnessed: bool = False
-    """Whether so many witnesses cosigned the newest checkpoint that its owner cannot have replaced
+    """Whether the newest checkpoint has enough cosignatures that its owner cannot have replaced
     it."""
 
 

@@ -171,7 +171,7 @@ def _find_main_launch(genesis_states: dict[Path, ChainState]) -> Digest:
 
 
 class _End(NamedTuple):
-    """Where a replica claims to end; nothing of it is verified."""
+    """The unverified position at which a replica claims to end."""
 
     record_count: float
     """The number of the replica's records; infinite if they cannot be counted."""

@@ -202,7 +202,7 @@ class FalseShares:
     epoch: EpochCandidate
     """The keys that the collection names."""
     author: NodeId
-    """The dealer."""
+    """The author who dealt the shares."""
     pledge: _Pledge
     number: int
     """The index of the seed."""

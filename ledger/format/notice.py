@@ -85,7 +85,7 @@ class MembershipNotice:
     """A change to a member: to its status, keys, quorum set or data."""
 
     action: Action
-    """The change."""
+    """The requested change of membership."""
     node: NodeId
     """The member that the change affects."""
     subject: Digest

@@ -81,7 +81,7 @@ class AnswerMessage(WireMessage):
     slot: int
     """The open slot: the one after the collection."""
     answer: Answer
-    """The claims."""
+    """The author's signed answer to the dispute."""
     signature: bytes
     """The author's signature over the answer."""
 

@@ -44,7 +44,7 @@ class CollectionUnmasking:
         self.dispute = Dispute(summed, keys)
         """The dispute that follows a failure."""
         self.summed = summed
-        """The collection."""
+        """The collection of masked updates whose sum is being unmasked."""
         self._keys = keys
         self._own: dict[NodeId, bytes] = {}
         self._pairs: dict[PairName, SeedOpening] = {}

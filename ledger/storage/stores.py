@@ -217,7 +217,7 @@ class MemoryLedger:
         self.heads[size] = note
 
     def close(self) -> None:
-        """Let others write."""
+        """Release the ledger, so that another writer can open it."""
         self._held = False
 
 

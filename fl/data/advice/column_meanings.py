@@ -31,7 +31,8 @@ _FOLDS: Final = re.compile(r"train(ing)?|test(ing)?|val(id(ation)?)?|dev|hold[ -
 _FOLD_WORDS: Final = frozenset({"fold", "kfold", "split", "train", "training", "holdout"})
 _FOLD_QUALIFIERS: Final = frozenset({"is", "in", "cv", "k", "id", "set", "data", "test", "or"})
 _CLINICAL_FOLD_WORDS: Final = frozenset({"train", "training", "in", "split"})
-"""On their own, these also name a trainee, an exercise or a split graft."""
+"""Words that suggest a train/test column, but alone may be clinical: a trainee, an exercise or a
+split graft."""
 _CONTACT_WORDS: Final = frozenset(
     {"phone", "telephone", "tel", "telefon", "telefono", "telefoon", "mobile", "fax", "email"}
     | {"ssn", "mrn", "nhs", "passport", "iban"}

@@ -24,7 +24,7 @@ _STANDARD_ERRORS: Final = 3
 
 
 class _Size(NamedTuple):
-    """How large the values of a site are, whatever their signs."""
+    """The median magnitude of a site's values, with its confidence interval."""
 
     median: float
     low: float
@@ -66,7 +66,7 @@ def remark_on_units(by_site: Mapping[str, Measurements]) -> Remark | None:
 def have_two_scales(by_site: Mapping[str, Measurements]) -> bool:
     """Whether the sites fall into two groups, whose usual values are far apart.
 
-    Sites with other patients, such as a children's hospital, mostly have others between them.
+    A site with unusual patients, such as a children's hospital, rarely leaves such a gap.
     """
     sizes = [np.sort(np.abs(own)) for own in by_site.values() if len(own) >= SITE_ROWS_MIN]
     sizes.sort(key=lambda own: own[len(own) // 2])

@@ -24,9 +24,10 @@ class LabelCounts:
     names: tuple[str, ...]
     """The label names, followed by `IGNORED_NAME` if some pixels are not annotated."""
     by_row: npt.NDArray[np.int64]
-    """int64[rows, names]."""
+    """The pixel count of each label in each row, int64[rows, names]."""
     by_site: npt.NDArray[np.int64]
-    """int64[sites, names]; one row if the data name no sites."""
+    """The pixel count of each label at each site, int64[sites, names]; one row if the data name no
+    sites."""
 
 
 def count_labels(dataset: Dataset) -> LabelCounts | None:

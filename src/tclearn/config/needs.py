@@ -41,7 +41,7 @@ Need: TypeAlias = Literal[
 
 @dataclass(frozen=True, slots=True)
 class Wording:
-    """How messages and the manual describe a need."""
+    """The wording with which messages and the manual describe a prerequisite (`Need`)."""
 
     phrase: str
     """The need as a noun phrase, which follows the word "needs" in a message."""

@@ -1,4 +1,4 @@
-"""From a scenario file to a checked ``Scenario`` and back."""
+"""Loads a scenario file as a checked ``Scenario``, and writes it back."""
 
 import re
 import warnings

@@ -434,9 +434,9 @@ class StudyFacts(_Shape):
     recorded them."""
     outranked: list[str] | None = None
     """The id of the worst cell of each method that the best one beats under the same condition,
-    by the intervals for other patients."""
+    even allowing for a different sample of patients."""
     beaten_by: dict[str, str] | None = None
-    """Maps each method that is beaten on these patients to one that beats it. A method is
+    """Maps each method that is beaten on the measured patients to one that beats it. A method is
     identified by the id of its worst cell. None if no such comparison was recorded."""
 
     @property

@@ -21,7 +21,8 @@ class TraceLine(NamedTuple):
 def find_repeats(rounds: Sequence[Sequence[TraceLine]], lanes: Iterable[str]) -> Iterator[range]:
     """Yield each run of rounds in which no action is new, apart from hospitals and numbers.
 
-    A receipt is no action. The last round is in no run, and neither is a round with a decision.
+    Receiving a message does not count as an action. The last round, and any round with a decision,
+    is never part of a run.
     """
     names = "|".join(map(re.escape, sorted(lanes, key=len, reverse=True)))
     variable = re.compile(rf"(?<!\w)(?:{names})(?:, (?:{names}))*(?!\w)|-?\d+")

@@ -174,7 +174,7 @@ class _Reader:
 
     def __init__(self, recorder: Recorder, altering: frozenset[str]) -> None:
         self.end_us = 0
-        """The time of the last line that is no message."""
+        """The time of the last line that is not a message."""
         self._recorder = recorder
         self._altering = altering
         """The hospitals whose sent statements may differ from those in the trace."""

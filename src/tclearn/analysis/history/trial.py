@@ -30,7 +30,7 @@ from .recorder import Recorder
 from .steps import History, StepKind
 
 STEPS_MAX: Final = 20_000
-"""After so many steps of a slot, only its decisions are recorded."""
+"""The maximum number of recorded steps in a slot; after that, only decisions are recorded."""
 _FORWARDING: Final = "A forwarded statement is shown as coming from its signer."
 _OUTAGES: Final = {"crash": (StepKind.CRASH, "crashes"), "recover": (StepKind.RECOVER, "restarts")}
 

@@ -36,7 +36,7 @@ _LISTED_MAX: Final = 10
 
 
 class Uncompared(StrEnum):
-    """What was not compared, as a sentence about some heights."""
+    """Templates for the caveats about comparisons that were skipped; `{}` names the heights."""
 
     ATTACK = "Updates with a declared attack were not compared with honest training, at {}."
     MEAN = (

@@ -59,7 +59,7 @@ def _great_circle_km(first: Attributes, second: Attributes) -> float:
 
 
 def _find_number(attributes: Attributes, name: re.Pattern[str]) -> float:
-    """The value of the attribute with such a name; NaN if there is none, or it is no number."""
+    """The value of the attribute with such a name; NaN if there is none, or it is not a number."""
     value = next((value for key, value in attributes.items() if name.fullmatch(str(key))), nan)
     try:
         return float(str(value).removesuffix("km"))

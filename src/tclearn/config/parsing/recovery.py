@@ -26,7 +26,8 @@ _PASSES_MAX: Final = 8
 """The most checks of one document."""
 
 _MISTAKES_MAX: Final = 20 * ERRORS_MAX
-"""With more mistakes than this in one check, a message has no room for hidden ones."""
+"""The number of mistakes in one check above which the error message has no room for further
+mistakes that these hide."""
 
 _LEARNING: Final = (
     "task data model training validation combination admission selection proof privacy protection "

@@ -13,9 +13,10 @@ from tclearn.ledger.audit import AuditReport, ReplicaReport
 from .copies import list_misfits
 
 _COLUMNS_MAX: Final = 24
-"""With more blocks, neighbours that look alike in every copy share a column."""
+"""The preferred maximum number of columns. With more blocks, neighbours that look alike in every
+copy share a column."""
 _ROWS_MAX: Final = 12
-"""With more copies, those that look alike share a row."""
+"""The preferred maximum number of rows. With more copies, those that look alike share a row."""
 
 PASSED: Final = good("✓")
 CHANGED: Final = bad("✕")

@@ -80,7 +80,7 @@ def find_excess(run: RunResult) -> Excess | None:
 def _find_stuck_befouled(
     run: RunResult, faults: Sequence[Fault], sets: QuorumSets
 ) -> frozenset[str]:
-    """In a stalled run, the befouled hospitals furthest behind of those with an honest quorum."""
+    """In a stalled run, find the slowest befouled hospitals that have an all-honest quorum."""
     accounts = run.facts.accounts
     if run.status != Ending.STALLED or accounts is None or not any(map(tampers, faults)):
         return frozenset()

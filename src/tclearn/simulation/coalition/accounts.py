@@ -183,7 +183,7 @@ class Disagreement:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Accounts:
-    """What the monitor has observed of a run."""
+    """The diagnostics that the monitor collected during a run."""
 
     losses: tuple[LossAccount, ...]
     """The lost slots by cause; the cause that cost most rounds is first."""

@@ -52,7 +52,7 @@ class RoundRow:
     round_count: int = 0
     """The number of rounds ended up to this block. Keys, collections and notices end none."""
     ends_round: bool = False
-    """Whether this block ends a round of learning. Slots after the last round are no rounds."""
+    """Whether this block ends a round of learning. Slots after the last round do not count."""
     loss: SlotLoss | None = None
     """Why the slot was lost; None if it was not."""
     late: tuple[str, ...] = ()
@@ -170,8 +170,8 @@ class Outcome:
     accused: Mapping[str, int]
     """By node, the number of its violations that honest hospitals can prove."""
     suspected: Mapping[str, tuple[str, ...]]
-    """The nodes that took part in every failed decryption, with their observers; this is no proof.
-    Nodes that cannot be told apart are named together."""
+    """The nodes that took part in every failed decryption, with their observers; this does not
+    prove misconduct. Nodes that cannot be told apart are named together."""
     false_ciphertexts: Mapping[str, tuple[int, ...]]
     """By author, the rounds in which a leader refused its ciphertexts."""
     quarantined_honest: tuple[str, ...]

@@ -34,7 +34,7 @@ class Processor:
         self.free_us = 0
 
     def recover(self) -> None:
-        """Run again."""
+        """Mark the host as running again after a crash."""
         self.down = False
 
     def at(self, delay_us: int, act: Callable[[*_Values], None], *values: *_Values) -> None:

@@ -238,7 +238,7 @@ class Summary:
     wire: Annotated[WireBytes | None, DependsOn.BLOCKS] = None
     """The traffic that an outsider can read, if the transport is encrypted."""
     cheats: Annotated[Cheats | None, DependsOn.BLOCKS] = None
-    """What the joint key withstands, if the run has one."""
+    """The kinds of cheating that threshold encryption withstands, if the run uses it."""
     false_ciphertexts: Annotated[Mapping[str, tuple[int, ...]] | None, DependsOn.BLOCKS] = None
     """By author, the rounds in which a leader refused its ciphertexts."""
     rows: Annotated[RowCounts | None, DependsOn.INPUTS] = None

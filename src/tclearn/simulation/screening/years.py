@@ -25,7 +25,7 @@ from .vault.store import Vault
 
 TRAINING: Final = TrainingSpec(epochs=20, batch_size=16, learning_rate=0.05)
 PERSONS: Final = 3
-"""How many vaults are kept in a trial."""
+"""The number of people whose vaults a trial keeps."""
 
 
 @dataclass(frozen=True, slots=True)

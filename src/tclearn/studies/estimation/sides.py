@@ -11,7 +11,7 @@ Side: TypeAlias = Literal["above", "below", "undecided"]
 equals its margin is tolerated."""
 
 IDENTICAL_SEEDS_MIN: Final = 10
-"""From this many seeds on, a value that every seed gave is taken to be exact."""
+"""The number of seeds that must all give the same value for it to count as exact."""
 
 
 def compare(

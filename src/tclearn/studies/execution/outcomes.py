@@ -1,4 +1,4 @@
-"""From the outcome of a run with training, cryptography and ledger to a row of measures."""
+"""Turns the outcome of a run with training, cryptography and ledger into a row of measures."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

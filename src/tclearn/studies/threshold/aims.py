@@ -19,7 +19,7 @@ _SUBGROUP_SHARE_MIN: Final = 0.05
 """The smallest share of patients in a subgroup trigger. A rarer category may get no feature of its
 own in another seed."""
 _RARE_RATIO: Final = 2 / 3
-"""Of two classes, one is rare if it has at most so many rows for each row of the other."""
+"""The ratio of row counts at or below which the smaller of two classes counts as rare."""
 _VALUES_MAX: Final = 2**24
 """About the most values of G that are read, because a G of images may not fit in memory."""
 

@@ -85,10 +85,11 @@ class Tolerance:
     case: str | None = None
     """For a halt by attackers, the id of the run for ``tclearn explore --termination --case``."""
     untested: int | None = None
-    """For the model, the fewest attackers of whom one never acted, and that did not break it."""
+    """The smallest number of attackers that did not break the model but was not really tested,
+    because one of them never acted."""
     tolerated_here: tuple[int, int] | None = None
-    """For the model, the range of `tolerated` that the intervals on these patients allow, among
-    the numbers up to `breaks`."""
+    """For the model, the range of `tolerated` that the confidence intervals on the measured
+    patients allow, among the numbers up to `breaks`."""
     member_count: int | None = None
     """The size of the membership that `members` names."""
     margin_too_wide: bool = False

@@ -44,7 +44,7 @@ class RememberingEngine:
 
     @property
     def backlog(self) -> int:
-        """How many needed tasks are worth being in flight."""
+        """The number of needed tasks to keep submitted at a time."""
         return self._engine.backlog
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:

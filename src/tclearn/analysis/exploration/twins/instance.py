@@ -188,10 +188,10 @@ class StoppedClock:
     now_us = 0
 
     def call(self, *what: Any, **named: Any) -> None:
-        """Schedule nothing."""
+        """Ignore the call: this stand-in clock runs no timers."""
 
     def cancel(self, owner: object) -> None:
-        """Cancel nothing."""
+        """Do nothing, because this stand-in clock has no pending calls."""
 
 
 class Outbox:

@@ -62,7 +62,7 @@ class _Group:
     twinned: bool
     """Whether each member has a twin."""
     kinds: int
-    """How many columns, or pairs of columns, a member may have."""
+    """The number of possible columns for a member, or of pairs of columns if it has a twin."""
     count: int
     """The number of ways to assign columns to all members."""
 

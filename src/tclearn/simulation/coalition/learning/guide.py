@@ -28,7 +28,7 @@ from tclearn.ledger.format.guide import STEP_SHARE_MIN, GuidedStep, GuideRule
 from tclearn.ledger.format.selection import count_tolerated
 
 _LENGTH_MAX: Final = 2**52
-"""In millionths; a longer guide is recorded with this length."""
+"""The maximum recorded norm of the guide, in millionths; larger norms are capped."""
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)

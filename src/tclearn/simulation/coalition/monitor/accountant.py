@@ -31,7 +31,7 @@ _SLOTS_KEPT: Final = 64
 
 
 class SlotAccount(NamedTuple):
-    """The account of one block."""
+    """The diagnostics of one block's slot."""
 
     loss: SlotLoss | None
     """Why the block's slot was lost; None if it was not."""
@@ -40,7 +40,7 @@ class SlotAccount(NamedTuple):
 
 
 class Accountant:
-    """Follows the events of a run; ask for `accounts` when it is over."""
+    """Collects diagnostics of rounds, hospitals and faults; `accounts` has them after the run."""
 
     def __init__(
         self,

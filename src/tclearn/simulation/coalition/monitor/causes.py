@@ -56,7 +56,7 @@ class SlotEvents:
 
 
 def ends_round(before: ChainState, after: ChainState) -> bool:
-    """Whether a block ends a round of learning. Slots after the last round are no rounds."""
+    """Whether a block ends a round of learning. Slots after the last round do not count."""
     return after.round_count > before.round_count and not is_training_over(before)
 
 

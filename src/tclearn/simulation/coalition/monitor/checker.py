@@ -118,7 +118,8 @@ class InvariantChecker:
         self.excluded: set[NodeId] = set()
         """The hospitals whose statements conflict only by the protocol's own rule."""
         self._grows = False
-        """Whether an honest instance has signed a `Growing` message, which is no evidence."""
+        """Whether an honest instance has signed a `Growing` message, which cannot serve as
+        evidence."""
         self.quarantined_honest: set[NodeId] = set()
         """Blameless hospitals that were quarantined, with cause or without."""
         self._recorded: dict[int, _Recorded] = {}

@@ -35,7 +35,8 @@ class Detours:
         changes_us = {at or 0 for crash in crashes for at in (crash.at_us, crash.recover_us)}
         starts_us = sorted({0, *changes_us})
         self._periods: list[_Period] = []
-        """In order and without gaps, from time 0. The last has no end."""
+        """The periods of constant routes, in order and without gaps, from time 0. The last has no
+        end."""
         for start_us, end_us in zip(starts_us, [*starts_us[1:], None], strict=True):
             down = {crash.hospital for crash in crashes if crash.period.covers(start_us)}
             running = graph.subgraph(set(graph) - down)
@@ -58,7 +59,7 @@ class Detours:
     def routes_during(
         self, sender: str, receiver: str, start_us: int, end_us: int | None
     ) -> Iterator[Route]:
-        """Yield the routes that connect a pair between two times; None is no end."""
+        """Yield the routes that connect a pair between two times; an end of None means for ever."""
         for period in self._periods:
             is_earlier = period.end_us is not None and period.end_us <= start_us
             is_later = end_us is not None and end_us <= period.start_us

@@ -30,12 +30,12 @@ SCORE_COLUMN_MARKS: Final[Mapping[str | None, DependsOn]] = {
     for score in (*_COALITION_COLUMNS, *_BASELINE_COLUMNS, *OWN_COLUMNS.values())
     for column in (score, f"{score}_fraction")
 }
-"""What the columns that hold scores depend on."""
+"""The `DependsOn` mark of each column that holds a score."""
 PREDICTION_COLUMNS: Final[Mapping[str, Kind]] = {
     "row": "whole",
     **dict.fromkeys(("site", "label", "predicted"), "text"),
 }
-"""The columns of the predictions that are no real numbers."""
+"""The columns of the predictions that do not hold real numbers."""
 
 _SHOWN_SITES_MAX: Final = 8
 _RARE_SHARE: Final = 1 / 3

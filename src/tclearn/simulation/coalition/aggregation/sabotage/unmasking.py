@@ -51,7 +51,7 @@ class SabotagedUnmasking(Unmasking):
         return ()
 
     def _keep(self, pieces: Iterable[UnmaskingEvidence]) -> None:
-        """Drop the evidence."""
+        """Discard the evidence, which an honest hospital would keep."""
 
     def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
         slot = self._slot

@@ -1,4 +1,4 @@
-"""From the updates of a round to a candidate model, as its leader builds it and voters check it.
+"""Combines a round's updates into a candidate model, which the leader builds and voters check.
 
 Start with `building.py`.
 """

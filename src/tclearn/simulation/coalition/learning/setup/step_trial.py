@@ -104,7 +104,7 @@ def _train_rounds(
     progress: TrialProgress,
     name: str,
 ) -> Iterator[tuple[float, float]]:
-    """Train on G as a hospital with so many rows would, and yield the lengths of each step."""
+    """Train on G as a hospital of this size would, and yield the lengths of each step."""
     # A user's schedule, such as a warm-up, depends on the number of the round.
     numbers = np.linspace(1, round_count, min(round_count, TRIAL_ROUNDS_MAX), dtype=np.uint64)
     rng = np.random.default_rng(0)

@@ -61,7 +61,7 @@ class UpdateOutcome(StrEnum):
     REJECTED = "rejected"
     """Part of a candidate that was rejected."""
     OUTRANKED = "outranked"
-    """Listed by a candidate, and dropped by selection or by a rule. That is no misconduct."""
+    """Listed by a candidate, and dropped by selection or by a rule. This is not misconduct."""
     LEFT_OUT = "left-out"
     """Refused, late or lost, or sent for a round that was postponed."""
 
@@ -111,7 +111,7 @@ class UpdateLog:
         self._refused: dict[_Name, set[str]] = {}
         """The instances that found an update's proof invalid."""
         self._outcomes: dict[_Name, UpdateOutcome] = {}
-        """What blocks say of updates; one that is missing here was left out."""
+        """The outcome of each update that a block lists; any other update was left out."""
         self._weights: dict[_Name, float | None] = {}
         """The weight of each update in its candidate; None if the rules have reported none."""
         self._unsaved: set[_Submission] = set()

@@ -54,7 +54,7 @@ class Validator:
     local_set: Samples
     """The hospital's local validation set L."""
     threshold: AcceptanceThreshold = FIRST_THRESHOLD
-    """What the next candidate must reach."""
+    """The acceptance threshold for the next candidate."""
     _on_l: dict[bytes, Estimate] = field(default_factory=dict, init=False, repr=False)
     """Scores on L by file, so that a candidate is not scored again when it is accepted."""
 
