@@ -5,6 +5,8 @@ Data 2023) has `train_images` and `train_labels`, and that of Keras `x_train` an
 two keep their sets: `val` is G, and `test` is seen by no hospital. Beside the labels there may be
 `sites` and `patients`; or each site has a file of its own. `targets`, such as masks, may replace
 the labels. Pixels keep their type, and large arrays are unpacked into temporary files.
+
+G is the shared validation set, and T the test set.
 """
 
 import math

@@ -40,7 +40,7 @@ class ModelInputs:
     disclosed: Mapping[str, int]
     """By column, how many rare categories the description names; empty if they are pooled."""
     task: Task
-    """What the outputs mean, with its constants from G."""
+    """What the outputs mean, with its constants from the shared validation set G."""
     has_image_files: bool = False
     """Whether the run read image files. If not, it is unknown how to convert a file to an input."""
     image_column: str | None = None

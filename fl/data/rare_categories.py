@@ -2,6 +2,8 @@
 
 A model has a named feature for each category, and an export lists these names. As in the
 suppression of small cells in health statistics, a name needs a minimum number of patients.
+
+G is the shared validation set.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -13,7 +15,8 @@ from ..readers.rules import CATEGORY_SIZE_MIN
 from .dataset import Dataset, Rows
 
 _LABELS_MAX: Final = 10
-"""Up to this many different phrases are labels, such as `Stage IIa`, and no free text."""
+"""The most distinct phrases that still count as labels, such as `Stage IIa`, rather than free
+text."""
 
 _RARE: Final = f"free text or categories of fewer than {CATEGORY_SIZE_MIN} patients"
 

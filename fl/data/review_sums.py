@@ -29,7 +29,8 @@ class BlockSums:
     gap_ppm: int = 0
     """The share of values that were missing."""
     outlier_count: int = 0
-    """Rows with a value that is outside the range in G by more than half its width."""
+    """Rows with a value that is outside the range in the shared validation set G by more than half
+    its width."""
     duplicate_count: int = 0
     """Rows that repeat an earlier one."""
     noise_ppm: int = 0

@@ -69,8 +69,9 @@ class AutoTolerance:
 
 AUTO_GLOBAL: Final = AutoTolerance(errors=2, floor_ppm=20_000)
 AUTO_LOCAL: Final = AutoTolerance(errors=3, floor_ppm=100_000)
-"""The tolerance on L. It is wider than that on G, because many hospitals test each candidate, and a
-good model may suit one of them less."""
+"""The tolerance on the local validation set L. It is wider than the tolerance on the shared
+validation set G, because many hospitals test each candidate, and a good model may suit one of them
+less."""
 
 
 def count_patients(samples: Samples) -> int:

@@ -9,6 +9,8 @@ on random numbers.
 - Outputs for an equal row are reused in the built-in loop on the CPU, if the part also has only
   layers such as convolutions, BatchNorm, ReLU and pooling, and gives a probe the same bits at
   every place in batches of both sizes.
+
+G is the shared validation set, L a hospital's local validation set, and T the test set.
 """
 
 import hashlib

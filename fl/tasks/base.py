@@ -1,4 +1,7 @@
-"""The interface of a task, with the defaults that follow from its loss alone."""
+"""The interface of a task, with the defaults that follow from its loss alone.
+
+G is the shared validation set.
+"""
 
 import math
 from abc import ABC, abstractmethod
@@ -45,7 +48,7 @@ class Task(ABC):
     scores: tuple[str, ...] = ("likelihood",)
     """The names of its scores; hospitals vote on the first by default."""
     reported: str = "likelihood"
-    """The score that results report on T."""
+    """The score that results report on the test set T."""
     stratum_names: tuple[str, ...] = ()
     """The name of each group of `strata`; by default they are numbered."""
     has_classes: bool = False

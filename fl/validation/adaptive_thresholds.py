@@ -4,6 +4,8 @@ A *loss* here is the drop in score from the current model to a candidate, not a 
 Rejecting a loss above all of the last m gives one false positive in m + 1, for any distribution of
 exchangeable losses (conformal prediction: Vovk, Gammerman and Shafer, "Algorithmic learning in a
 random world", 2005).
+
+L is a hospital's local validation set.
 """
 
 from collections.abc import Sequence
@@ -20,7 +22,7 @@ class MeasuredChange:
     """The change from the current model to a candidate, as one hospital measured it."""
 
     global_loss_ppm: int
-    """The loss of score on G, in millionths."""
+    """The loss of score on the shared validation set G, in millionths."""
     local_loss_ppm: int
     """The loss of score on the hospital's own L, in millionths."""
     length: int

@@ -23,7 +23,7 @@ class ModelClaim:
     tensor_digest: Digest
     """Digest of the names, types, shapes and values, whatever the layout of the file."""
     global_score_ppm: int
-    """Score on G, in millionths."""
+    """Score on the shared validation set G, in millionths."""
 
 
 @dataclass(frozen=True, slots=True)

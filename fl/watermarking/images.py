@@ -19,7 +19,7 @@ from ..errors import DataError
 from .signs import Floats, Match, match, signs
 
 Images = NDArray[np.uint8]
-"""A batch of greyscale images, uint8[n, height, width]."""
+"""A batch of images, uint8[n, height, width]."""
 
 PSNR_DB: Final = 40.5
 """The peak signal-to-noise ratio: white squared, over the mean squared change."""

@@ -85,7 +85,7 @@ class ModelCandidate:
 
     @property
     def outranked(self) -> frozenset[NodeId]:
-        """The authors who were left out for their rank, which is no misconduct."""
+        """The authors who were left out for their low rank; this is not misconduct."""
         return frozenset(entry.author for entry in self.left_out).intersection(self.costs)
 
     @property

@@ -81,7 +81,7 @@ class AnswerMessage(WireMessage):
     slot: int
     """The open slot: the one after the collection."""
     answer: Answer
-    """The author's signed answer to the dispute."""
+    """The author's claims in the dispute."""
     signature: bytes
     """The author's signature over the answer."""
 

@@ -2,6 +2,8 @@
 
 Column names suggest outcome, site and patient. Each guess is tried with the reader that a run uses;
 a column that the reader refuses is dropped, with the reason.
+
+G is the shared validation set.
 """
 
 import re

@@ -63,10 +63,11 @@ def _share_qform(one: Header, other: Header) -> bool:
 
 
 def check_padding(paths: Sequence[Path], sizes: Sequence[Size]) -> None:
-    """Check that no few volumes make all others mostly padding.
+    """Check that a few large volumes do not make all the others mostly padding.
 
     Raises:
-        DataError: Some do; it names the largest, and a size that holds the usual ones.
+        DataError: Some volumes are too large; the message names the largest, and a size that holds
+            the usual ones.
     """
     sides = np.array(sizes, np.float64)
     for share, factor_max in PADDING_FACTORS_MAX.items():

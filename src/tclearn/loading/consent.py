@@ -1,4 +1,7 @@
-"""Finds the patients that a scenario's `withdraw` selects. No message here quotes an id."""
+"""Finds the patients that a scenario's `withdraw` selects. No message here quotes an id.
+
+G is the shared validation set, and T the test set.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,7 @@
-"""Makes the user's sites the hospitals of a starter, and merges those that cannot be one."""
+"""Makes the user's sites the hospitals of a starter, and merges those that cannot be one.
+
+T is the test set.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

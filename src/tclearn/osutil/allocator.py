@@ -10,7 +10,7 @@ from tclearn import system
 
 _M_TRIM_THRESHOLD: Final = -1
 _M_MMAP_MAX: Final = -4
-"""A parameter number of mallopt(3), like the constants above."""
+"""Like `_M_TRIM_THRESHOLD`, a parameter number of mallopt(3)."""
 _KEPT_BYTES_MAX: Final = 2**30
 """The maximum amount of freed memory that stays at the end of the heap, in bytes."""
 

@@ -1,4 +1,7 @@
-"""Charts of a run's tables: learning, validation and costs."""
+"""Charts of a run's tables: learning, validation and costs.
+
+L is a hospital's local validation set.
+"""
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -39,7 +42,7 @@ _LOSSES = {
 
 
 def learning_charts(run: RunResult) -> Iterator[Part]:
-    """Yield the charts of the score and the loss on G in each round.
+    """Yield the charts of the score and the loss on the shared validation set G in each round.
 
     Raises:
         ReportError: The table of rounds is missing or damaged.

@@ -78,7 +78,7 @@ class ResultRounding:
 
     inputs: RunInputs
     final_model: bytes
-    """The file of the model that is scored on T."""
+    """The file of the model that is scored on the test set T."""
     workers: Workers = NO_WORKERS
     has_other_solver: bool = False
     """Whether other kernels or libraries have fitted the run's linear baselines."""

@@ -3,6 +3,8 @@
 A score that counts rows changes by rounding only if some row is nearly tied. Its rounding is
 therefore measured, by disturbing the model's outputs in their last digits. A value that only one
 side has is never explained. Source: docs/spec/recomputation.md, on another machine.
+
+L is a hospital's local validation set.
 """
 
 from collections.abc import Callable, Mapping
@@ -140,7 +142,7 @@ def grade_verdict(
 
     Args:
         validate: Recomputes the verdict, with its thresholds, but without some checks.
-        sets: The rounding on G and on the signer's L.
+        sets: The rounding on the shared validation set G and on the signer's L.
         states_thresholds: Whether verdicts of this format have their thresholds.
     """
     waived_checks = frozenset[Check]()

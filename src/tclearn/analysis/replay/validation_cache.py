@@ -1,4 +1,7 @@
-"""A cache of validations, shared by all replicas of a coalition."""
+"""A cache of validations, shared by all replicas of a coalition.
+
+G is the shared validation set, and L a hospital's local validation set.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace

@@ -69,7 +69,8 @@ class Export:
     frozen_caveat: str | None = None
     """What a newly constructed module needs besides the file, if anything."""
     cut_off: Mapping[str, Any] | None = None
-    """The cut-off between two classes, chosen on G; None if there is none or it is unknown."""
+    """The cut-off between two classes, chosen on the shared validation set G; None if there is none
+    or it is unknown."""
     warnings: tuple[str, ...] = ()
     """Warnings for the model's user, such as that it was rolled back."""
 

@@ -59,8 +59,9 @@ def find_cut_off(
 ) -> dict[str, Any] | None:
     """Return the cut-off of a model of two classes, as its card states it.
 
-    The run has stored that of its final model. That of other weights is chosen on G, and is None
-    if they cannot be run there: an export needs neither the data nor the permission to run code.
+    The run has stored the cut-off of its final model. For other weights, the cut-off is chosen on
+    the shared validation set G, and is None if they cannot be run there: an export needs neither
+    the data nor the permission to run code.
     """
     if inputs is None or len(classes := inputs.description["classes"]) != 2:
         return None

@@ -1,4 +1,7 @@
-"""The picture at the top of a run's report: the blocks in order, their scores and verdicts."""
+"""The picture at the top of a run's report: the blocks in order, their scores and verdicts.
+
+G is the shared validation set.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise

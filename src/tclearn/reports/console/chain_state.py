@@ -1,4 +1,7 @@
-"""The members and the data of a coalition at one point of its ledger."""
+"""The members and the data of a coalition at one point of its ledger.
+
+G is the shared validation set.
+"""
 
 from collections.abc import Sequence
 from dataclasses import asdict, replace

@@ -1,4 +1,7 @@
-"""The closing lines of a run: on its ledger, attack, model and privacy."""
+"""The closing lines of a run: on its ledger, attack, model and privacy.
+
+T is the test set.
+"""
 
 from collections.abc import Iterator
 from typing import Final

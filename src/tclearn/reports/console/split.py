@@ -1,4 +1,7 @@
-"""The split of a data set among hospitals, as text and JSON."""
+"""The split of a data set among hospitals, as text and JSON.
+
+G is the shared validation set, and T the test set.
+"""
 
 from dataclasses import asdict
 

@@ -36,7 +36,8 @@ CLASSES_MAX: Final = 12
 CHANNELS_MAX: Final = 4
 SIDE_PX_MAX: Final = 256
 FITTED_ROWS_MAX: Final = 64
-"""The most images on which the sheet's scaling is fitted; a run fits it on G."""
+"""The most images on which the sheet's scaling is fitted; a run fits it on the shared validation
+set G."""
 
 _WINDOW_PERCENTILES: Final = (0.5, 99.5)
 _OPACITY: Final = 0.45

@@ -1,4 +1,7 @@
-"""The labelled numbers at the top of a run's HTML report."""
+"""The labelled numbers at the top of a run's HTML report.
+
+T is the test set.
+"""
 
 from collections import Counter
 from collections.abc import Iterator

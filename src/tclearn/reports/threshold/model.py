@@ -210,7 +210,7 @@ def _describe_loss(group: GroupDrop) -> str:
 
 
 def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
-    """Yield what the drops do not cover: other patients, rare runs, and other attacks."""
+    """Yield what the drops do not cover: another patient sample, rare runs, and other attacks."""
     drops = scores.drops
     if scores.test_set is not None and any(drop.low_here is not None for drop in drops):
         intervals = join_names([describe_interval(drop.low, drop.high) for drop in drops])

@@ -14,7 +14,7 @@ _EMPTY: Final = "\N{EN DASH}"
 
 
 def tabulate_counts(votes: RealVotes) -> Table:
-    """A row for each share, with its counts, its interval and the score on T."""
+    """A row for each share, with its counts, its interval and the score on the test set T."""
     rows = [
         (
             name,

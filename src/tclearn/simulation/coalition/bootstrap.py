@@ -1,4 +1,7 @@
-"""Founds a coalition: its data, plan, keys, first model and genesis block."""
+"""Founds a coalition: its data, plan, keys, first model and genesis block.
+
+G is the shared validation set.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

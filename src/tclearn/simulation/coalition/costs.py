@@ -2,6 +2,8 @@
 
 Two machines therefore give the same trace. ``benchmarks/performance/cost_profile.py`` measures and
 writes a profile.
+
+G is the shared validation set, and L a hospital's local validation set.
 """
 
 from dataclasses import dataclass, fields, replace

@@ -39,8 +39,8 @@ class HeldOutScores:
     """By number of attackers, the share of patients who are classified correctly whatever these
     attackers submit in the last round. Only for linear classifiers with norm proofs."""
     without: Mapping[str, int]
-    """The baselines, which train on G alone (`global`), at each hospital alone
-    (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`, and
+    """The baselines, which train on the shared validation set G alone (`global`), at each hospital
+    alone (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`, and
     after an interruption."""
     tallies: Tallies = field(compare=False, repr=False)
     """The per-row values from which the last accepted model's `quality_score` is computed."""

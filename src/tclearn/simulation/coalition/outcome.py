@@ -1,4 +1,7 @@
-"""The result of a run: its rows, and the status of each invariant."""
+"""The result of a run: its rows, and the status of each invariant.
+
+L is a hospital's local validation set.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -203,7 +206,7 @@ class Outcome:
     accounts: Accounts
     """The causes of lost rounds, and the accounts of hospitals and faults."""
     on_test: HeldOutScores | None = None
-    """The scores of the last accepted model on T; None without T."""
+    """The scores of the last accepted model on the test set T; None without T."""
     privacy_loss: PrivacyLoss | None = None
     """An upper bound on the privacy loss; None if updates are not noised."""
     defences: tuple[DefenceRow, ...] = ()

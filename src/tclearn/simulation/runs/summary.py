@@ -238,7 +238,8 @@ class Summary:
     wire: Annotated[WireBytes | None, DependsOn.BLOCKS] = None
     """The traffic that an outsider can read, if the transport is encrypted."""
     cheats: Annotated[Cheats | None, DependsOn.BLOCKS] = None
-    """The kinds of cheating that threshold encryption withstands, if the run uses it."""
+    """The measured success of one malicious member against the threshold key, if the run has
+    one."""
     false_ciphertexts: Annotated[Mapping[str, tuple[int, ...]] | None, DependsOn.BLOCKS] = None
     """By author, the rounds in which a leader refused its ciphertexts."""
     rows: Annotated[RowCounts | None, DependsOn.INPUTS] = None

@@ -5,6 +5,8 @@
     patient <----- score ---------------------------------- cloud
 
 Times are processor times of this machine, which other work may share.
+
+G is the shared validation set, and T the test set.
 """
 
 import math
@@ -215,7 +217,7 @@ def _diagnoses(
 
 
 def sample_rows(patient_count: int, count: int, seed: int) -> Rows:
-    """Return the rows of so many patients, or of all if there are fewer."""
+    """Return the rows of this number of patients, or of all if there are fewer."""
     return np.sort(stream(seed, "screened").permutation(patient_count)[:count])
 
 

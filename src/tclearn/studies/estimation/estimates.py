@@ -1,4 +1,7 @@
-"""Estimates with intervals, and a summary of each measure, from a cell's replications."""
+"""Estimates with intervals, and a summary of each measure, from a cell's replications.
+
+G is the shared validation set.
+"""
 
 from collections import Counter
 

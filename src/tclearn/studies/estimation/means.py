@@ -10,6 +10,8 @@ s^2 / J plus the covariance of two seeds, and that depends on the origin of the 
                the method of Obuchowski and Rockette does for readers who rate the same cases.
                It vanishes if few patients are misjudged, so their number also bounds the error.
     generated  Each seed has new data, so there is no covariance.
+
+G is the shared validation set.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,7 @@
-"""Turns the outcome of a run with training, cryptography and ledger into a row of measures."""
+"""Turns the outcome of a run with training, cryptography and ledger into a row of measures.
+
+G is the shared validation set.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -63,7 +66,7 @@ def measure_run(
 
 
 def _align_test_scores(outcome: Outcome, test_scores: Mapping[int, int]) -> dict[str, int]:
-    """By round, the known score on T of the very model that `CURVE` scores on G.
+    """By round, the known score on the test set T of the very model that `CURVE` scores on G.
 
     T scores the model from which the next round begins, which is another one after a rollback. So
     the scores are matched by the height of their model.

@@ -68,9 +68,11 @@ class RunReadings:
     forged: Sequence[UpdateRow]
     """The updates with a forged norm proof."""
     scores: Sequence[tuple[int, int]]
-    """For each round, its height and the score on G of the model in force after it."""
+    """For each round, its height and the score on the shared validation set G of the model in force
+    after it."""
     test_scores: Collection[int]
-    """The scores on T after some of the rounds; empty unless a study asked for them."""
+    """The scores on the test set T after some of the rounds; empty unless a study asked for
+    them."""
     planned_rounds: int
     """The rounds of the scenario, of which a run that halts decides only some."""
 

@@ -33,7 +33,7 @@ class ObservedCell:
     auditor: ObserverRow
     """The data that the files reveal without a key."""
     test_score: int | None
-    """The score on T, in millionths."""
+    """The score on the test set T, in millionths."""
     round_us: int
     """Simulated time per round."""
     round_bytes: int

@@ -59,7 +59,7 @@ class ServerRun:
     """The result of the published protocol."""
 
     test_score: int = 0
-    """Accuracy on T, in millionths."""
+    """Accuracy on the test set T, in millionths."""
     poisoned: int = 0
     """The number of poisoned updates that were submitted."""
     detected: int = 0

@@ -2,6 +2,8 @@
 
 They hardly change that score, so the main search never picks them. Each is selected by the error
 rate on its own victims on the search seeds, and is then measured on other seeds.
+
+G is the shared validation set.
 """
 
 from collections.abc import Callable, Iterator, Sequence

@@ -51,7 +51,7 @@ class AimedHarm:
     seeds: int
     """The number of runs behind each rate. None of them was used to select the attack."""
     score_drop: float
-    """The drop in the mean score on T under the same attack."""
+    """The drop in the mean score on the test set T under the same attack."""
     faults: tuple[Mapping[str, Any], ...]
     """The attack, as the `faults` of a scenario."""
     at_cut_off: bool = False

@@ -84,12 +84,13 @@ PARTIAL: Final = ("one-layer", "few-weights")
 _WEIGHT_COUNTS: Final = (1, 5)
 """The numbers of weights that `few-weights` changes."""
 _TENSORS_AT_EACH_END: Final = 3
-"""`one-layer` is tried on so many of a model's first tensors, and of its last."""
+"""The number of tensors at each end of a model on which the `one-layer` attack is tried."""
 
 FULL_RUN_COST: Final = 10
 """About how many plain runs the messages and proofs of a full run add."""
 ADAPTIVE_COST: Final = 5
-"""Adaptive attackers search in every round, so their run takes about so many plain ones."""
+"""The approximate cost of a run with adaptive attackers, in ordinary runs. They search in every
+round."""
 
 
 @dataclass(frozen=True, slots=True)

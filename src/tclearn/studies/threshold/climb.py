@@ -46,7 +46,7 @@ the runs."""
 _EXTENDED_SEEDS: Final = 10
 """The seeds of a number beyond the ledger's limit, unless fewer show that it breaks the model."""
 _SINGLE_STEPS_MAX: Final = 3
-"""If the ledger tolerates at most so many attackers, no number is skipped."""
+"""If the ledger tolerates at most this many attackers, every number of attackers is tried."""
 _REPLAY_SEEDS: Final = 2
 """The seeds of a replay that stays within the margin; `--quick` has one."""
 _RUNS_PER_COUNT: Final = 150

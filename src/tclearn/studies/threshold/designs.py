@@ -1,4 +1,7 @@
-"""The study files and the scenarios that `tclearn threshold` derives from a scenario."""
+"""The study files and the scenarios that `tclearn threshold` derives from a scenario.
+
+T is the test set.
+"""
 
 import warnings
 from collections.abc import Iterator, Mapping, Sequence

@@ -69,7 +69,7 @@ _IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=3, kept=2, singles_
 _STEADY: Final = replace(_WIDE, list_seeds=1, elite_seeds=2, final_seeds=2, kept=2, cost=500)
 """The generations of `_WIDE` on fewer seeds, for scores that differ little between seeds."""
 _STEADY_PATIENTS_MIN: Final = 2500
-"""The size of T from which the standard error of an accuracy is at most one point."""
+"""The size of the test set T from which the standard error of an accuracy is at most one point."""
 
 
 def choose_effort(task: CellTask, test_patient_count: int) -> Effort:

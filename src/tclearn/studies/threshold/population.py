@@ -2,6 +2,8 @@
 
 A new plan runs on few seeds, and on more only if it is among the best (successive halving: Karnin,
 Koren and Somekh, Almost Optimal Exploration in Multi-Armed Bandits, 2013).
+
+G is the shared validation set.
 """
 
 import math
@@ -28,7 +30,7 @@ goal."""
 
 
 def low_score(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...]:
-    """The goal of a low score on T."""
+    """The goal of a low score on the test set T."""
     # A harmless plan with idle attackers shows nothing, so it comes after those that act.
     is_tested = not is_untested(list_drops(honest, rows), rows, margin)
     return is_tested, -mean_score(rows), _mean_loss(rows)

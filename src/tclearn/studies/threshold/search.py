@@ -78,7 +78,7 @@ class AttackChoice:
     """The worst plans that the search has found for one number of attackers."""
 
     attack: AttackPlan
-    """The plan with the lowest score on T."""
+    """The plan with the lowest score on the test set T."""
     framing: AttackPlan
     """The plan that most often had an honest hospital quarantined; `attack` if none beat that."""
     plan_count: int

@@ -188,10 +188,10 @@ class StoppedClock:
     now_us = 0
 
     def call(self, *what: Any, **named: Any) -> None:
-        """Ignore the call: this stand-in clock runs no timers."""
+        """Ignore the call: this clock has no events."""
 
     def cancel(self, owner: object) -> None:
-        """Do nothing, because this stand-in clock has no pending calls."""
+        """Do nothing, because this clock has no pending calls."""
 
 
 class Outbox:

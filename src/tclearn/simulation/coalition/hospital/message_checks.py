@@ -53,7 +53,8 @@ def accuse_false_authors(slot: Slot, draft: Draft) -> None:
 def _has_false_count(slot: Slot, entry: UpdateEntry) -> bool:
     """Whether an update claims more rows than its author has committed to.
 
-    To claim more than have consent is no evidence: patients may have withdrawn since it signed.
+    Claiming more patients than currently consent does not prove misconduct: patients may have
+    withdrawn since it signed.
     """
     committed_count = slot.state.genesis.row_counts.get(entry.author)
     return committed_count is not None and entry.sample_count > committed_count

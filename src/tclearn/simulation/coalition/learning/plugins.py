@@ -8,6 +8,8 @@
 The functions receive copies. Checks must be deterministic, or no audit could repeat them. Attacks
 receive a random generator. `poison_update` and `collude` may have a further parameter `public`, for
 the current model and G. `own_rules` adapts aggregation rules.
+
+G is the shared validation set, and L a hospital's local validation set.
 """
 
 import inspect

@@ -1,7 +1,7 @@
 """The round of learning to which each slot of a run belongs. Faults begin and end by rounds.
 
-Key exchanges, notices and evidence take slots and are no rounds, so the numbering is known only as
-the run goes on. Such a slot belongs to the round that follows it.
+Key exchanges, notices and evidence take slots but do not count as rounds, so the numbering is known
+only as the run goes on. Such a slot belongs to the round that follows it.
 """
 
 from array import array

@@ -28,7 +28,7 @@ from .rejected_rounds import rejects_most_rounds
 
 
 def measure_gain(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Gain | None:
-    """Return who gains; None for a policy, and without T or fair baselines."""
+    """Return who gains; None for a policy, and without the test set T or fair baselines."""
     on_test, plan = outcome.on_test, coalition.plan
     if on_test is None or on_test.rows is None or not on_test.baselines:
         return None

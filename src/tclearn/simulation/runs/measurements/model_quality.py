@@ -1,4 +1,7 @@
-"""Warns of a final model that is not worth having, which no invariant would show."""
+"""Warns of a final model that is not worth having, which no invariant would show.
+
+T is the test set.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

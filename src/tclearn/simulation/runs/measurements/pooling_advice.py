@@ -3,6 +3,8 @@
 A control trains as the hospitals do, but on all their training sets at once. If it closes the gap,
 dividing the rows or losing rounds is to blame; otherwise the training itself is. The benchmark
 `learning.starter.advice` measures what following the advice gains.
+
+T is the test set.
 """
 
 import math

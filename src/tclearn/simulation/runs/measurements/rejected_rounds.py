@@ -1,4 +1,7 @@
-"""Finds a run whose hospitals rejected most of their own honest rounds, and says why they did."""
+"""Finds a run whose hospitals rejected most of their own honest rounds, and says why they did.
+
+G is the shared validation set.
+"""
 
 from collections import Counter
 from collections.abc import Iterator

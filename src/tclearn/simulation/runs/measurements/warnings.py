@@ -25,6 +25,8 @@ The module of each warning has its limits as constants. A run warns in these cas
 - A baseline has failed.
 - A fault never acted.
 - Fewer than a third of the hospitals could spoil every decryption of a sum.
+
+G is the shared validation set.
 """
 
 from collections import Counter

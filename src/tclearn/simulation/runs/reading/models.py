@@ -199,7 +199,8 @@ def rebuild_net(
 ) -> tuple["ModelSpec", "torch.Tensor"]:
     """Return the architecture for these inputs, and features on which it can be tried.
 
-    A user's module gets rows of G if the data are found. It raises like `rebuild_spec`.
+    A user's module gets rows of the shared validation set G if the data are found. It raises like
+    `rebuild_spec`.
     """
     from tclearn.fl.models.trial_rows import make_up_features
 

@@ -1,6 +1,8 @@
 """Reads the files of `tclearn run` as data frames, and checks their form.
 
 The tables are the run's own claims. `tclearn audit --level L5` computes them again.
+
+L is a hospital's local validation set.
 """
 
 import json
@@ -199,7 +201,7 @@ class RunResult(Displayable):
         A gap is a score that a hospital did not measure.
 
         Args:
-            on: ``global`` for G, ``local`` for each hospital's own L.
+            on: ``global`` for the shared validation set G, ``local`` for each hospital's own L.
         """
         from .chain_facts import read_chain_facts
 

@@ -1,4 +1,7 @@
-"""The part of a run's summary that says who gains by joining the coalition."""
+"""The part of a run's summary that says who gains by joining the coalition.
+
+G is the shared validation set.
+"""
 
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass

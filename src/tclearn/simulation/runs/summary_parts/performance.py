@@ -77,7 +77,8 @@ class Performance:
     scores: tuple[SiteScore, ...]
     """All of T first, then each site; the run's reported score leads each group."""
     cut_off: Annotated[float | None, DependsOn.FINAL_MODEL] = None
-    """The probability of the positive class that separates two classes best on G."""
+    """The probability of the positive class that separates two classes best on the shared
+    validation set G."""
     mean_risk: Annotated[float | None, DependsOn.FINAL_MODEL] = None
     """The mean predicted probability of the positive class on T."""
     observed_rate: float | None = None

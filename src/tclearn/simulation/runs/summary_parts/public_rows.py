@@ -1,4 +1,7 @@
-"""The part of a run's summary on the patients whose rows every hospital holds."""
+"""The part of a run's summary on the patients whose rows every hospital holds.
+
+G is the shared validation set.
+"""
 
 from dataclasses import dataclass
 from typing import Final

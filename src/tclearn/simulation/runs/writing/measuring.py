@@ -2,6 +2,8 @@
 
 An audit repeats the simulation, calls `write_results` and compares what it writes. Every result
 must therefore follow from the run's inputs alone, and never from the clock or the folder's name.
+
+G is the shared validation set.
 """
 
 from dataclasses import replace

@@ -10,7 +10,8 @@ from tclearn.ledger.format.selection import count_tolerated
 from tclearn.ledger.selection import count_authors_min, has_enough_authors
 
 _SEARCH_STEPS_MAX: Final = 10_000
-"""After so many steps, the smallest quorum that was found stands for the smallest of all."""
+"""The step limit of the search. After it, the smallest quorum that was found stands for the
+smallest of all."""
 
 
 def check_smallest_quorum(genesis: Block) -> str | None:

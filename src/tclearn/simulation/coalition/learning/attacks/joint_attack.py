@@ -2,6 +2,8 @@
 
 Colluders see the honest updates here, outside of any message. This is the worst case of the
 literature.
+
+G is the shared validation set.
 """
 
 from collections.abc import Mapping, Sequence, Set

@@ -32,7 +32,7 @@ def is_valid_trigger(plan: TrainingPlan, trigger: Trigger) -> bool:
 
 
 def responds_to_triggers(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> bool:
-    """Whether any of the triggers has more effect on G than its limit."""
+    """Whether any of the triggers has more effect on the shared validation set G than its limit."""
     return any(
         trigger_effect(plan.model, weights, plan.global_set, target_of(trigger)) > trigger.limit
         for trigger in triggers
