@@ -32,7 +32,7 @@ class AuthorityNode:
         """Make a node; `trust` holds the quorum sets of `authority_quorum_sets` for the authority.
 
         Raises:
-            ProtocolError: When the authority is not one of the nodes.
+            ProtocolError: The authority is not one of the nodes.
         """
         if authority not in trust.bits:
             raise ProtocolError(f"expected an authority among the nodes, found {authority}")
@@ -43,7 +43,7 @@ class AuthorityNode:
         """Process one input, and return the outputs for the shell in order.
 
         Raises:
-            ProtocolError: When the shell opens a slot out of turn or speaks before any is open.
+            ProtocolError: The shell opens a slot out of turn or speaks before any is open.
         """
         if isinstance(event, Justified) and not self._is_authority:
             return ()  # only the authority votes

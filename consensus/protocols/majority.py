@@ -71,7 +71,7 @@ class MajorityNode:
         """Process one input, and return the outputs for the shell in order.
 
         Raises:
-            ProtocolError: When the shell opens a slot out of turn or speaks before any is open.
+            ProtocolError: The shell opens a slot out of turn or speaks before any is open.
         """
         if isinstance(event, Begin):
             if self._open is not None and event.slot <= self._open.slot:

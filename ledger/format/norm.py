@@ -192,7 +192,7 @@ def check_committed(rule: NormRule, entry: UpdateEntry, file: ProofFile) -> None
 def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None) -> None:
     """Check that a proof is about the direction with this SHA-256, or about none.
 
-    A proof about another direction is no evidence: floating-point gradients can differ.
+    A proof about another direction is not evidence: floating-point gradients can differ.
 
     Raises:
         Violation: ``BAD_DIRECTION``.

@@ -96,8 +96,8 @@ class ScpNode:
         """Process one input, and return the outputs for the shell in order.
 
         Raises:
-            ProtocolError: When the shell opens a slot out of turn, speaks before any is open, or
-                recalls a statement after this node has said something in the slot.
+            ProtocolError: The shell opens a slot out of turn, speaks before any is open, or recalls
+                a statement after this node has said something in the slot.
         """
         slot = self._open
         if type(event) is Receive and slot is not None:  # nearly all inputs, so they go first

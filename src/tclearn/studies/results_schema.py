@@ -524,7 +524,7 @@ def parse_study_facts(results: Mapping[str, Any], where: object) -> StudyFacts:
     """Check the results of a study, read from the file `where`.
 
     Raises:
-        ReportError: When something is missing, or of another type.
+        ReportError: Something is missing, or of another type.
     """
     try:
         return StudyFacts.model_validate(dict(results))

@@ -327,7 +327,7 @@ def _read_tables(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
     """Read from a run's tables; None if the run did not write them.
 
     Raises:
-        ReportError: When a table is missing or damaged that should be there.
+        ReportError: A table is missing or damaged that should be there.
     """
     if run.status not in frozenset(Ending) and not run.has_tables:
         return None

@@ -1,7 +1,7 @@
 """Measures how far a stored model is from the one that retraining gives on this machine.
 
 Other kernels round in another order, and the digests of updates then say nothing. A distance still
-does: it is small after rounding, and large after other training. It is no evidence.
+does: it is small after rounding, and large after other training. It is not evidence.
 """
 
 import math

@@ -66,7 +66,7 @@ def replay_in_scratch(
             all that the run did, and forgets what the run forgot when it was resumed.
 
     Raises:
-        StoreError: When the replay cannot be written.
+        StoreError: The replay cannot be written.
     """
     scenario, coalition = inputs.scenario, inputs.coalition
     resumptions = () if stated is None else stated.resumed_at or ()

@@ -86,8 +86,8 @@ class ValidationCache:
         """Validate on the G and L of the round after a chain from now on; return its validators.
 
         Raises:
-            BlobError: When a file cannot be read.
-            WeightsError: When it holds no model of ours.
+            BlobError: A file cannot be read.
+            WeightsError: The file does not contain a model of this run.
         """
         if self._followed is None or self._followed[0] != state.head:
             plan = replace(self._plan, global_set=data.global_set.at(state))
@@ -110,7 +110,7 @@ class ValidationCache:
         """The candidate's score on G in millionths; None where the file holds no model of ours.
 
         Raises:
-            BlobError: When the file cannot be read.
+            BlobError: The file cannot be read.
         """
         name = candidate.model.file
         if name not in self._scores:
@@ -157,7 +157,7 @@ class ValidationCache:
         """A hospital's verdict on a candidate.
 
         Raises:
-            BlobError: When the file cannot be read.
+            BlobError: The file cannot be read.
         """
         key = (node, candidate_digest(candidate), validator.threshold)
         if key not in self._validations:
@@ -212,8 +212,8 @@ class ValidationCache:
         """The validators after this candidate was accepted.
 
         Raises:
-            BlobError: When the file cannot be read.
-            WeightsError: When it holds no model of ours.
+            BlobError: The file cannot be read.
+            WeightsError: The file does not contain a model of this run.
         """
         following = {}
         for node, validator in validators.items():
@@ -228,7 +228,7 @@ class ValidationCache:
         """The validators after this candidate was put to the vote, whatever became of it.
 
         Raises:
-            BlobError: When the file cannot be read.
+            BlobError: The file cannot be read.
         """
         if not self._plan.thresholds.history:
             return validators
@@ -239,8 +239,8 @@ class ValidationCache:
         """The validators after the coalition went back to an earlier model.
 
         Raises:
-            BlobError: When the file cannot be read.
-            WeightsError: When it holds no model of ours.
+            BlobError: The file cannot be read.
+            WeightsError: The file does not contain a model of this run.
         """
         restored = state.models[-1]
         file = self._blobs.get(restored.model.file)

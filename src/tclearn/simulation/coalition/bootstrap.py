@@ -175,9 +175,9 @@ def bootstrap(
         on_trial: Receives the progress of the calibration run that sets the step limit.
 
     Raises:
-        DataError: When the data cannot be read or scaled.
-        ProviderError: When no library for the signatures is there.
-        ScenarioError: When the cost profile cannot be read, or the data do not suffice.
+        DataError: The data cannot be read or scaled.
+        ProviderError: No library for the signatures is there.
+        ScenarioError: The cost profile cannot be read, or the data do not suffice.
     """
     check_code(scenario)
     pin()

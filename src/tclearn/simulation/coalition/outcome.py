@@ -37,7 +37,8 @@ class RoundRow:
     global_score: int | None
     """The candidate's score on the shared validation set G, in millionths."""
     global_loss: float | None
-    """The candidate's mean cross-entropy on G (natural logarithm); None if it is no valid model."""
+    """The candidate's mean cross-entropy on G (natural logarithm); None if it is not a valid
+    model."""
     accept_count: int
     """The number of accepting verdicts in the block's seal."""
     reject_reasons: Mapping[str, int]

@@ -73,7 +73,7 @@ def read_axes(
     """Return the axes of a study, in the order of the file.
 
     Args:
-        sweep: The section `sweep`, with absolute paths of files.
+        sweep: The `sweep` section, with absolute paths of files.
         written: That section as its author wrote it, from which the cells get their labels.
     """
     named = sweep if written is None else written

@@ -368,7 +368,7 @@ class Study(Section):
     """The number and behaviour of faulty hospitals; none by default."""
 
     verdicts: VerdictsSection | None = None
-    """Acceptance probabilities for the fidelity `protocol`. By default clean models are always
+    """Acceptance probabilities for the `protocol` fidelity. By default clean models are always
     accepted and poisoned ones never."""
 
     calibration: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None

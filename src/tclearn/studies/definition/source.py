@@ -158,7 +158,7 @@ def _build_scenario(
     *,
     replaces_data: bool,
 ) -> None:
-    """Turn the section `scenario` into the base, changed by that section and then by overrides."""
+    """Turn the `scenario` section into the base, changed by that section and then by overrides."""
     document.tree["scenario"] = deepcopy(dict(study.scenario))
     base = None
     if study.base is not None:

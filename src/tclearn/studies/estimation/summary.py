@@ -174,7 +174,7 @@ def summarise_rows(
 
 
 def _describe_full_runs(counts: Counter[str]) -> list[str]:
-    """Say for each setting how many replications needed more than the fidelity `learning`."""
+    """Say for each setting how many replications needed more than the `learning` fidelity."""
     return [
         f"{plural(count, 'replication')} ran at 'full' instead of 'learning' fidelity, "
         f"because time may run out with this {setting}"

@@ -229,7 +229,7 @@ def design_model_study(
 
 
 def _design_attackers(attack: AttackPlan) -> dict[str, Any]:
-    """The section `faulty` that fixes the number of a plan's attackers, and their names."""
+    """The `faulty` section that fixes the number of a plan's attackers, and their names."""
     # Without a placement, a threshold study takes the largest poisoners of each seed.
     names = {} if attack.by_size else {"placement": list(attack.hospitals)}
     return {"fault": attack.fault, **names, "count": [len(attack.hospitals)]}

@@ -85,8 +85,8 @@ def read_sum(
     """The encrypted updates that `write_sum` wrote, and the holders that were asked.
 
     Raises:
-        BlobError: When a file is not there.
-        EncodingError: When the content is damaged.
+        BlobError: A file is not there.
+        EncodingError: The content is damaged.
         Violation: When the content does not have the expected fields.
     """
     stored = _STORED_SUM.read(decode(content))

@@ -21,7 +21,7 @@ def check_update(slot: Slot, message: UpdateMessage) -> None:
     """Check that a draft could list an update; `Aggregation.check` checks its content.
 
     Raises:
-        SignatureError: Its author did not sign it.
+        SignatureError: The author did not sign it.
         Violation: The chain would not take it, or it was not invited.
     """
     state = slot.state

@@ -2,7 +2,7 @@
 
 A higher number promises a decision because its longer timeout lets a quorum of honest hospitals
 hear each other. Where every quorum needs a liar, it promises nothing: the liars can answer each
-ballot as they answered the last. This is no proof, since messages may arrive in another order.
+ballot as they answered the last. This is not proof, since messages may arrive in another order.
 
 Each view of PBFT counts as progress. The order of its view changes decides what a primary proposes,
 so a late view often succeeds. Its timeouts double, and reach the time limit after few views.

@@ -1,7 +1,7 @@
 """Who decided and recorded what, and whether the intact hospitals agree.
 
 A hospital that depends on a liar is *befouled*: it may decide a value for which it never gets a
-certificate, and then copy the block of the others. That violates agreement, but is no fork.
+certificate, and then copy the block of the others. That violates agreement, but is not a fork.
 Source: Mazières, The Stellar Consensus Protocol (2015), section 4.
 """
 

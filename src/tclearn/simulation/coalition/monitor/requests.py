@@ -26,7 +26,7 @@ class OpenRequest:
     hospital: NodeId
     """The hospital that makes the request."""
     is_possible: bool = True
-    """False if the hospital is no member, and so could not ask."""
+    """False if the hospital is not a member, and so could not ask."""
 
     def __str__(self) -> str:
         remark = "" if self.is_possible else ", which is no member"

@@ -40,8 +40,8 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
     """The signed proposal that `write_proposal` wrote, and its draft.
 
     Raises:
-        BlobError: When a file of the draft is not there.
-        EncodingError: When the content is damaged.
+        BlobError: A file of the draft is not there.
+        EncodingError: The content is damaged.
         Violation: When the content decodes, but is not a proposal.
     """
     record = _STORED_PROPOSAL.read(decode(content))

@@ -86,7 +86,7 @@ class Signer:
         """Sign this node's notice for a slot; None if it has signed another one there.
 
         Raises:
-            StoreError: When it cannot be kept; it is not signed then.
+            StoreError: It cannot be kept; it is not signed then.
         """
         (needed,) = required_attestations(notice, self._launch_id, slot, NO_PARENT)
         # In one slot, a node signs one notice of its own, and one review of each member's data.
@@ -111,9 +111,9 @@ class Signer:
         """Sign and store a statement; repeating it gives the same signature.
 
         Raises:
-            SimulationError: When it contradicts what this node said before in the slot: a correct
-                node never asks for that, so the protocol or the shell is at fault.
-            StoreError: When it cannot be kept; it is not signed then.
+            SimulationError: It contradicts what this node said before in the slot: a correct node
+                never asks for that, so the protocol or the shell is at fault.
+            StoreError: It cannot be kept; it is not signed then.
         """
         label, fields = self._fields(statement)
         signed = preimage(label, fields)
@@ -159,8 +159,8 @@ class Signer:
         """Sign a contribution to a round.
 
         Raises:
-            SimulationError: When this node signed another one in this round.
-            StoreError: When it cannot be kept; it is not signed then.
+            SimulationError: This node signed another one in this round.
+            StoreError: It cannot be kept; it is not signed then.
         """
         needed = update_attestation(self._signing_id(slot), slot, parent, base, entry)
         try:
@@ -172,8 +172,8 @@ class Signer:
         """Sign this node's claims about its masks in a dispute.
 
         Raises:
-            SimulationError: When it said something else of them before.
-            StoreError: When it cannot be kept; it is not signed then.
+            SimulationError: It said something else of them before.
+            StoreError: It cannot be kept; it is not signed then.
         """
         try:
             return self._release(
@@ -203,8 +203,8 @@ class Signer:
         """Sign a request for decryption shares; one per attempt.
 
         Raises:
-            SimulationError: When it asked for something else before.
-            StoreError: When it cannot be kept; it is not signed then.
+            SimulationError: It asked for something else before.
+            StoreError: It cannot be kept; it is not signed then.
         """
         fields = request_fields(self._launch_id, request, name)
         try:
@@ -216,7 +216,7 @@ class Signer:
         """Sign this node's decryption share; None if this attempt had other holders.
 
         Raises:
-            StoreError: When it cannot be kept; it is not signed then.
+            StoreError: It cannot be kept; it is not signed then.
         """
         fields = part_fields(self._launch_id, self._node, request, name, sha256(partial))
         try:

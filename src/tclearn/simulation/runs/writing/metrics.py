@@ -92,7 +92,7 @@ def write_tables(outcome: Outcome, folder: Path) -> None:
     """Write every table.
 
     Raises:
-        StoreError: When a file cannot be written.
+        StoreError: A file cannot be written.
     """
     try:
         folder.mkdir(exist_ok=True)
