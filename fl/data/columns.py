@@ -192,7 +192,7 @@ def list_features(table: Table, spec: TableSpec) -> tuple[str, ...]:
     """Return the names of the features.
 
     Raises:
-        DataError: There is none.
+        DataError: No column is a feature.
     """
     non_features = {
         spec.label,

@@ -121,7 +121,7 @@ class Table:
             what: What it is to be, for the message.
 
         Raises:
-            DataError: There is none of this name.
+            DataError: No column has this name.
         """
         if name in self.names:
             return

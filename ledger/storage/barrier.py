@@ -38,7 +38,7 @@ def read_barrier(run: Path) -> tuple[Barrier, Mapping[str, int]]:
     """The last barrier of a run, and the bytes that each segment had then.
 
     Raises:
-        StoreError: There is none, or the file is damaged.
+        StoreError: The run has no barrier, or the file is damaged.
     """
     try:
         record = json.loads(read_regular(run / BARRIER_FILE, _SIZE_MAX))

@@ -35,7 +35,7 @@ def measure_distance(
     least length that its validators assume.
 
     Raises:
-        WeightsError: A file holds no model of ours.
+        WeightsError: A file holds no model of this run.
     """
     parts = zip(*(_split_model(spec, file) for file in (base, retrained, stored)), strict=True)
     share_min = STEP_SHARE_MIN if is_guided else 0.0

@@ -55,7 +55,7 @@ def diff_replicas(first: Path, second: Path) -> ReplicaDivergence:
     """Find where two replicas diverge, or else the first seal that was changed in one of them.
 
     Raises:
-        StoreError: One cannot be read.
+        StoreError: A replica cannot be read.
     """
     fork = find_fork_point(first, second)
     change = find_seal_change(first, second, fork.common_height)
@@ -71,7 +71,7 @@ def find_fork_point(first: Path, second: Path) -> ReplicaDivergence:
     """Find the first block in which two replicas differ.
 
     Raises:
-        StoreError: One cannot be read.
+        StoreError: A replica cannot be read.
     """
     name = " and ".join(dict.fromkeys(map(identify_replica, (first, second))))
     common = -1

@@ -56,7 +56,7 @@ def rebuild(
     Raises:
         BlobError: A model or the total cannot be read.
         ProofError: The total has another size.
-        WeightsError: The base holds no model of ours.
+        WeightsError: The base holds no model of this run.
     """
     if plan.step_limit is not None:
         # Verdicts on the step cannot be checked without its base, so that must be readable.

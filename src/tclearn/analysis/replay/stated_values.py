@@ -66,7 +66,7 @@ def format_value(value: object) -> str:
 
 
 def compare_json(path: ValuePath, ours: object, theirs: object) -> Iterator[Mismatch]:
-    """Yield the differences of two JSON values; the nesting of ours limits the recursion."""
+    """Yield the differences of two JSON values; the recomputed one's depth limits the recursion."""
     if isinstance(ours, list | tuple) and isinstance(theirs, list) and len(ours) == len(theirs):
         for number, pair in enumerate(zip(ours, theirs, strict=True)):
             yield from compare_json((*path, number), *pair)

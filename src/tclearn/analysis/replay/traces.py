@@ -62,7 +62,7 @@ def compare_traces(recorded: Path, replayed: Path, *, whole: bool) -> TraceCompa
     A last line that a kill has cut off does not count.
 
     Raises:
-        StoreError: One cannot be read.
+        StoreError: A trace cannot be read.
     """
     digest = hashlib.sha256()
     count, divergence, comparing = 0, None, True

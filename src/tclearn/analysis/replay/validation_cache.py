@@ -48,7 +48,7 @@ class ValidationCache:
         self._files: dict[Digest, bytes] = {}
         """The decrypted and verified model files that were read at this height."""
         self._scores: dict[Digest, int | None] = {}
-        """By model file, its score on the current G; None if it holds no model of ours."""
+        """By model file, its score on the current G; None if it holds no model of this run."""
         self._validations: dict[_VerdictKey, Validation] = {}
         """The verdicts before the checks of `guarded`, which depend on the chain."""
         self._accepted: dict[_VerdictKey, Validator] = {}
@@ -107,7 +107,7 @@ class ValidationCache:
         return self._followed[1]
 
     def global_score(self, candidate: ModelCandidate) -> int | None:
-        """The candidate's score on G in millionths; None where the file holds no model of ours.
+        """The candidate's score on G in millionths; None where the file holds no model of this run.
 
         Raises:
             BlobError: The file cannot be read.

@@ -60,7 +60,7 @@ def plan_split_by(
     """Plan the attack of given liars; if they cannot fork the others, they still try.
 
     Raises:
-        SimulationError: It takes too long to find out whether they can.
+        SimulationError: The search for a fork takes too long.
     """
     splitting = find_splitting_by(frozenset(liars), quorum_sets, deletion=deletion)
     if splitting is not None:

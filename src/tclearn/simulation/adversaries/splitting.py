@@ -209,7 +209,7 @@ def find_splitting_by(
     """Find two sides that the given Byzantine hospitals can split; None if there are none.
 
     Raises:
-        SimulationError: It takes too long to find out.
+        SimulationError: The search takes too long.
     """
     fbas = Fbas(quorum_sets)
     liar_mask = fbas.mask(liars)

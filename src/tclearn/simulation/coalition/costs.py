@@ -166,7 +166,7 @@ def load_profile(name_or_path: str, algorithm: Algorithm = Algorithm.ML_DSA_65) 
     The result has the times of one signature `algorithm`.
 
     Raises:
-        ScenarioError: There is none, or it is not a cost profile.
+        ScenarioError: The profile does not exist, or the file is not a cost profile.
     """
     is_file_path = name_or_path.endswith(".yaml")
     path = Path(name_or_path) if is_file_path else PROFILES / f"{name_or_path}.yaml"

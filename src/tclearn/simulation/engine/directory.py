@@ -211,7 +211,7 @@ class RunDirectory(ResultDirectory):
         """Save the state needed to resume from here; no file may be open.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The state cannot be written.
         """
         with self.writing():
             flush_tree(self.path / HOSPITALS_FOLDER)

@@ -85,9 +85,9 @@ def read_sum(
     """The encrypted updates that `write_sum` wrote, and the holders that were asked.
 
     Raises:
-        BlobError: A file is not there.
+        BlobError: A file is missing.
         EncodingError: The content is damaged.
-        Violation: When the content does not have the expected fields.
+        Violation: The content does not have the expected fields.
     """
     stored = _STORED_SUM.read(decode(content))
     if not stored.attempts:

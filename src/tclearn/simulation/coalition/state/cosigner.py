@@ -52,7 +52,7 @@ class Cosigner:
         """Open the hospital's state as a witness.
 
         Raises:
-            StoreError: It cannot be kept in ``store``, the hospital's ledger.
+            StoreError: The state cannot be kept in ``store``, the hospital's ledger.
         """
         self.signature_count = 0
         """Checkpoint signatures made."""
@@ -85,7 +85,7 @@ class Cosigner:
         """Write the new cosignatures to disk, and release the files.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: A file cannot be written.
         """
         try:
             self.keep_head()
@@ -102,7 +102,7 @@ class Cosigner:
         Only `witnesses` will be asked to cosign it; by default all hospitals.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The checkpoint cannot be written.
         """
         self.keep_head()  # the last cosignatures of the head before
         origin = log_origin(self._chain_id, self._node)
@@ -119,7 +119,7 @@ class Cosigner:
         This is not done for each cosignature: a killed process loses some, and can ask again.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The checkpoint cannot be written.
         """
         head = self._head
         if head is None or self._written_count == len(self._cosignatures):
@@ -149,8 +149,8 @@ class Cosigner:
         """Process an answer; return whether to ask the witness again, from another size.
 
         Raises:
-            CheckpointError: It is no cosignature of our head by that witness.
-            StoreError: It cannot be written.
+            CheckpointError: The answer is not that witness's cosignature of this log's head.
+            StoreError: The checkpoint cannot be written.
         """
         head = self._head
         witness = answer.witness
@@ -183,7 +183,7 @@ class Cosigner:
         Raises:
             CheckpointError: The owner did not sign it.
             MerkleError: The log was rewritten: the head is not consistent with the last one.
-            ConflictError: It is older than, or contradicts, the last one.
+            ConflictError: The checkpoint is older than, or contradicts, the last one.
             StoreError: The new state cannot be kept; nothing is signed then.
         """
         head = message.checkpoint

@@ -40,9 +40,9 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
     """The signed proposal that `write_proposal` wrote, and its draft.
 
     Raises:
-        BlobError: A file of the draft is not there.
+        BlobError: A file of the draft is missing.
         EncodingError: The content is damaged.
-        Violation: When the content decodes, but is not a proposal.
+        Violation: The content decodes, but is not a proposal.
     """
     record = _STORED_PROPOSAL.read(decode(content))
     block, _ = decode_block(record.block)

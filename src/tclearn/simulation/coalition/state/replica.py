@@ -30,9 +30,9 @@ class LiveReplica:
         """Start a replica with its genesis and the first model's file, or continue one.
 
         Raises:
-            StoreError: It cannot be written or read.
-            Violation: When what is there is not a chain that begins with ``genesis``.
-            BlobError: A model that it names is not there.
+            StoreError: The replica cannot be written or read.
+            Violation: What is there is not a chain that begins with ``genesis``.
+            BlobError: A model that it names is missing.
         """
         self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
         """The chain after the last block."""
@@ -74,7 +74,7 @@ class LiveReplica:
         """Continue after `close`, in the state that reading all blocks again would give.
 
         Raises:
-            StoreError: It cannot be written.
+            StoreError: The replica cannot be written.
         """
         self.blobs = blobs
         self.store.reopen()
@@ -88,8 +88,8 @@ class LiveReplica:
         """Write the next block to disk, with the files that it names.
 
         Raises:
-            Violation: When the block does not fit the chain.
-            StoreError: It cannot be written.
+            Violation: The block does not fit the chain.
+            StoreError: The block cannot be written.
         """
         state = chain.extend(self.state, block, core_hash(block.core))
         for file in files:
@@ -101,7 +101,7 @@ class LiveReplica:
         """The files of the collection that waits for its model; None where there is none.
 
         Raises:
-            BlobError: One is not there.
+            BlobError: A file is missing.
         """
         if self.state.collection is None:
             return None
@@ -121,8 +121,8 @@ class LiveReplica:
         """Yield the payloads of the next blocks after a height, each with the files that it names.
 
         Raises:
-            StoreError: They cannot be read.
-            BlobError: A file is not there.
+            StoreError: The blocks cannot be read.
+            BlobError: A file is missing.
         """
         for payload in islice(self.store.payloads(), height + 1, height + 1 + count):
             block, _ = decode_block(payload)
@@ -132,7 +132,7 @@ class LiveReplica:
         """Yield all blocks, read again from the disk.
 
         Raises:
-            StoreError: They cannot be read.
+            StoreError: The blocks cannot be read.
         """
         return (decode_block(payload)[0] for payload in self.store.payloads())
 
@@ -158,7 +158,7 @@ class LiveReplica:
         """The file of a model that the chain names.
 
         Raises:
-            BlobError: It is not there.
+            BlobError: The file is missing.
         """
         return self.blobs.get(model.file)
 

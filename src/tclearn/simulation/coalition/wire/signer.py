@@ -86,7 +86,7 @@ class Signer:
         """Sign this node's notice for a slot; None if it has signed another one there.
 
         Raises:
-            StoreError: It cannot be kept; it is not signed then.
+            StoreError: The signing state cannot be stored, so nothing is signed.
         """
         (needed,) = required_attestations(notice, self._launch_id, slot, NO_PARENT)
         # In one slot, a node signs one notice of its own, and one review of each member's data.
@@ -111,9 +111,9 @@ class Signer:
         """Sign and store a statement; repeating it gives the same signature.
 
         Raises:
-            SimulationError: It contradicts what this node said before in the slot: a correct node
-                never asks for that, so the protocol or the shell is at fault.
-            StoreError: It cannot be kept; it is not signed then.
+            SimulationError: The statement contradicts what this node signed before in the slot: a
+                correct node never asks for that, so the protocol or the shell is at fault.
+            StoreError: The signing state cannot be stored, so nothing is signed.
         """
         label, fields = self._fields(statement)
         signed = preimage(label, fields)
@@ -160,7 +160,7 @@ class Signer:
 
         Raises:
             SimulationError: This node signed another one in this round.
-            StoreError: It cannot be kept; it is not signed then.
+            StoreError: The signing state cannot be stored, so nothing is signed.
         """
         needed = update_attestation(self._signing_id(slot), slot, parent, base, entry)
         try:
@@ -172,8 +172,8 @@ class Signer:
         """Sign this node's claims about its masks in a dispute.
 
         Raises:
-            SimulationError: It said something else of them before.
-            StoreError: It cannot be kept; it is not signed then.
+            SimulationError: This node has signed different claims before.
+            StoreError: The signing state cannot be stored, so nothing is signed.
         """
         try:
             return self._release(
@@ -203,8 +203,8 @@ class Signer:
         """Sign a request for decryption shares; one per attempt.
 
         Raises:
-            SimulationError: It asked for something else before.
-            StoreError: It cannot be kept; it is not signed then.
+            SimulationError: This node has signed a different request before.
+            StoreError: The signing state cannot be stored, so nothing is signed.
         """
         fields = request_fields(self._launch_id, request, name)
         try:
@@ -216,7 +216,7 @@ class Signer:
         """Sign this node's decryption share; None if this attempt had other holders.
 
         Raises:
-            StoreError: It cannot be kept; it is not signed then.
+            StoreError: The signing state cannot be stored, so nothing is signed.
         """
         fields = part_fields(self._launch_id, self._node, request, name, sha256(partial))
         try:

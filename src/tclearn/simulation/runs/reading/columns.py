@@ -22,7 +22,7 @@ _TRUTH: Final = {"True": True, "False": False}
 def read_columns(
     path: Path, columns: Mapping[str, Kind], others: Kind | None = None
 ) -> dict[str, list[Any]]:
-    """Read a table; every column of ours must be there and hold what it should.
+    """Read a table; every expected column must be present, with values of its kind.
 
     With `others`, the file decides which columns there are, and those not named have that kind.
     """

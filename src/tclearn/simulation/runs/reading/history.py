@@ -50,7 +50,7 @@ def find_replica(run: Path, replica: str) -> Path:
     """The directory of the replica that a user names.
 
     Raises:
-        StoreError: There is none of that name.
+        StoreError: No replica has that name.
     """
     directories = match_twins(identify_target(run)).folders
     by_folder = {folder.name: name for name, folder in directories.items()}
@@ -103,7 +103,7 @@ def entry_at(directory: Path, height: int) -> Entry:
     """The block at a height of a replica.
 
     Raises:
-        StoreError: There is none.
+        StoreError: The replica has no block at that height.
     """
     for number, entry in enumerate(entries(directory)):
         if number == height:

@@ -150,7 +150,7 @@ class RunResult(Displayable):
         """One row per block height, as recorded by the first hospital that reached it.
 
         Raises:
-            ReportError: The table is missing or damaged; so do all others.
+            ReportError: The table is missing or damaged. The other tables raise this too.
         """
         return self._table("rounds")
 
@@ -243,7 +243,7 @@ class RunResult(Displayable):
         """Yield the events of the trace; if the run was killed, stop at the incomplete line.
 
         Raises:
-            ReportError: There is no trace, or a line is not one of ours.
+            ReportError: There is no trace, or a line is not a tclearn trace event.
         """
         path = self.path / TRACE_FILE
         try:
