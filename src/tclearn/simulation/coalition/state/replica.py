@@ -31,7 +31,7 @@ class LiveReplica:
 
         Raises:
             StoreError: The replica cannot be written or read.
-            Violation: What is there is not a chain that begins with ``genesis``.
+            Violation: The stored blocks are not a chain that begins with ``genesis``.
             BlobError: A model that it names is missing.
         """
         self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
