@@ -137,7 +137,7 @@ def _describe(
             _add_other(columns[derived.index], sorted(markers))
             # A program that does not know `is_other` would take the code for a measurement.
             feature["equals"] = columns[derived.index]["other"]
-        elif derived.says_missing:
+        elif derived.is_missing_indicator:
             feature["is_missing"] = True
         elif derived.instead is not None:
             feature["impute"] = derived.instead

@@ -65,7 +65,7 @@ class _Column:
     others."""
     instead: float | None = None
     """The value that replaces a missing number."""
-    says_missing: bool = False
+    is_missing_indicator: bool = False
     """Whether the feature is a missing-value indicator."""
 
     def of(self, values: Measurements) -> Measurements:
@@ -75,7 +75,7 @@ class _Column:
             return np.asarray(column == self.category, np.float64)
         if self.other_than is not None:
             return np.asarray(~np.isnan(column) & ~np.isin(column, self.other_than), np.float64)
-        if self.says_missing:
+        if self.is_missing_indicator:
             return np.isnan(column).astype(np.float64)
         if self.instead is None:
             return column
@@ -282,7 +282,7 @@ def _fit_numeric(
         replacement = sum(float(np.nansum(values[rows])) for rows in fit_rows) / count
     filled = _Column(name, index, instead=replacement)
     if how.indicators and any(missing[rows].any() for rows in fit_rows):
-        return [filled, _Column(f"{name} missing", index, says_missing=True)]
+        return [filled, _Column(f"{name} missing", index, is_missing_indicator=True)]
     return [filled]
 
 

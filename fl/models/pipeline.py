@@ -19,7 +19,7 @@ from ..data.images.new_images import list_images, read_new_image, restore_mask
 from ..data.images.pixels import Channels
 from ..data.images.profile import ImageProfile
 from ..data.images.sources import read_paths
-from ..data.images.unlike_images import describe_mask_values, describe_unlike
+from ..data.images.unlike_images import describe_differences, describe_mask_values
 from ..data.model_inputs import ModelInputs, extract_inputs
 from ..data.normalisation import CONSTANT_BELOW
 from ..data.sources import read_new_table
@@ -224,7 +224,7 @@ class PreprocessingModel(nn.Module):
 
     def _warn_of_unlike(self, images: Sequence[Channels]) -> None:
         shape = self.preprocessing["image_shape"]
-        remarks = describe_unlike(
+        remarks = describe_differences(
             images,
             self._image_profile,
             shape,

@@ -139,7 +139,7 @@ class Dispute:
         """Whether the seed of two authors is known."""
         return pair in self._seeds
 
-    def said_by(self, authors: Iterable[NodeId]) -> Mapping[NodeId, Answer]:
+    def answers_from(self, authors: Iterable[NodeId]) -> Mapping[NodeId, Answer]:
         """The answers received from some authors."""
         return {
             author: self._answers[author].answer for author in authors if author in self._answers

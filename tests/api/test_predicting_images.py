@@ -12,7 +12,7 @@ from PIL import Image
 import tclearn
 from tclearn.fl.data.images.new_images import read_new_image, restore_mask
 from tclearn.fl.data.images.profile import ImageProfile
-from tclearn.fl.data.images.unlike_images import describe_mask_values, describe_unlike
+from tclearn.fl.data.images.unlike_images import describe_differences, describe_mask_values
 from tests.support.image_files import read, refused, save_picture, save_volume, scan
 from tests.support.program import called, one_object
 
@@ -149,7 +149,9 @@ def test_volumes_with_other_voxels_or_more_of_them_get_one_warning(tmp_path):
             assert part in size
 
     # The model of an earlier release knows only its own size.
-    (size,) = describe_unlike([(finer,)], ImageProfile(), (1, 4, 4, 4), 1, predicts_masks=False)
+    (size,) = describe_differences(
+        [(finer,)], ImageProfile(), (1, 4, 4, 4), 1, predicts_masks=False
+    )
     assert "12 x 6 x 4" in size
 
 

@@ -473,7 +473,7 @@ def test_liars_who_answer_differently_get_one_draw_and_otherwise_only_their_own_
     drawing.find_culprits()
     revealed = set(drawing.dispute.due)
     others = coalition.hidden.keys() - liars
-    backing = drawing.dispute.said_by(coalition.hidden)
+    backing = drawing.dispute.answers_from(coalition.hidden)
     for victim in sorted(others):
         lie = replace_claim(backing[CHEAT], "others", victim, bytes(16))
         answers = {node: coalition.signed(said) for node, said in {**backing, CHEAT: lie}.items()}

@@ -135,7 +135,7 @@ class Played:
         directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
         with suppress(_Killed):
             simulate(scenario, found_again(), directory, kill, lambda: None)
-        barrier = directory.go_back()
+        barrier = directory.rewind()
         resumed = simulate(
             scenario, found_again(), directory, lambda _: None, lambda: None, None, barrier
         )

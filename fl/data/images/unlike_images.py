@@ -19,7 +19,7 @@ _Remark = tuple[str, str]
 """The kind of a difference, and its description."""
 
 
-def describe_unlike(
+def describe_differences(
     images: Sequence[Channels],
     profile: ImageProfile,
     shape: Sequence[int],

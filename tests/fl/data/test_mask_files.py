@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 from tclearn.fl.data.images.label_shares import count_labels
-from tclearn.fl.data.images.unlike_images import describe_unlike
+from tclearn.fl.data.images.unlike_images import describe_differences
 from tests.support.image_files import (
     class_folders,
     describe,
@@ -220,7 +220,7 @@ def test_colour_of_16_bits_is_unlike_pictures_of_8(tmp_path):
     path = tmp_path / "ill/x.png"
     path.write_bytes(deep_colour_png(np.full((12, 10, 3), 4000)))
     for profile, count in ((shallow, 1), (read(tmp_path).image_profile, 0)):
-        remarks = describe_unlike([(path,)], profile, (3, 12, 10), 255, predicts_masks=False)
+        remarks = describe_differences([(path,)], profile, (3, 12, 10), 255, predicts_masks=False)
         assert len([*remarks]) == count
 
 

@@ -80,7 +80,7 @@ def test_a_run_that_was_killed_ends_as_if_it_had_not_been(tmp_path: Path) -> Non
     strays = [path / name for path in folders for name in (".DS_Store", "00000000 (1).seg")]
     for path in strays:
         path.write_text("mine")
-    barrier = cut.go_back()
+    barrier = cut.rewind()
     assert barrier.height == 4
     outcome = played(cut, barrier=barrier)
     assert outcome.chain_head == expected.chain_head
@@ -139,7 +139,7 @@ def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
     with pytest.raises(Killed):
         played(directory, until=1)
     with pytest.raises(StoreError, match="cannot be resumed"):
-        directory.go_back()  # it never came to a barrier
+        directory.rewind()  # it never came to a barrier
     with pytest.raises(StoreError, match="cannot be resumed: not comparable"):
         resume(directory.path)  # made by other sources
 

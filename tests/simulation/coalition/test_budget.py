@@ -81,7 +81,7 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
     try:
         outcome = simulate(scenario, coalition, directory, kill, lambda: None)
     except KilledError:
-        barrier = directory.go_back()
+        barrier = directory.rewind()
         outcome = simulate(
             scenario, coalition, directory, lambda _: None, lambda: None, None, barrier
         )

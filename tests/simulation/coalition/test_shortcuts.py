@@ -41,17 +41,17 @@ def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
     coalition = bootstrap(parse(QUICK, "quick.yaml"))
     plan, file, claim = coalition.plan, coalition.first_model.file, coalition.first_model.claim
     plain = measure(plan.model, file, claim, plan.thresholds, plan.global_set)
-    proposed = plan.on_g(file)
+    proposed = plan.score_file(file)
     first = plan.measure(file, claim)
     assert first is proposed
     assert isinstance(first, ScoredCandidate)
     assert first.global_ppm == plain.global_ppm
-    assert plan.measure(file, claim) is first is plan.on_g(file)
+    assert plan.measure(file, claim) is first is plan.score_file(file)
     inflated = replace(claim, global_score_ppm=claim.global_score_ppm + 1)
     assert plan.measure(file, inflated).reason is Reason.GLOBAL_CLAIM
     assert plan.measure(file[:-1] + b"\x01", claim).reason is Reason.FILE_DIGEST
     flipped = replace(plan.global_set, labels=1 - plan.global_set.labels)
-    assert replace(plan, global_set=flipped).on_g(file).global_ppm != first.global_ppm
+    assert replace(plan, global_set=flipped).score_file(file).global_ppm != first.global_ppm
 
 
 def test_remembered_scores_are_those_of_their_own_model():
@@ -68,7 +68,7 @@ def test_remembered_scores_are_those_of_their_own_model():
         weights, file = models[number], to_bytes(models[number])
         on_g, on_l = (evaluate(plan.model, weights, x, score) for x in (plan.global_set, local))
         for other in (file, start):
-            validator.validate(other, make_claim(other, plan.on_g(other).global_ppm))
+            validator.validate(other, make_claim(other, plan.score_file(other).global_ppm))
         validator = validator.with_model(file, 7)
         bar = validator.threshold
         assert (bar.best_global_ppm, bar.last_global_ppm, bar.last_local_ppm) == (7, on_g, on_l)

@@ -134,7 +134,7 @@ def test_statements_are_kept_for_a_bounded_number_of_slots() -> None:
     watch, _ = checker()
     for slot in range(1, 1500):
         watch.said("h01", Vote(slot, A), 0)
-    assert len(watch.said_by) == 1000
+    assert len(watch.statements_by_slot) == 1000
 
 
 def amnesia() -> Trial:

@@ -91,7 +91,7 @@ def replay_in_scratch(
         try:
             repetition = play(directory, None)
         except _KilledError:
-            repetition = play(directory, directory.go_back())
+            repetition = play(directory, directory.rewind())
         yield repetition
 
 

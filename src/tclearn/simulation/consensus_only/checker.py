@@ -72,7 +72,7 @@ class Checker:
         """
         self.honest = honest
         """Instances that follow the protocol."""
-        self.said_by: dict[int, dict[str, list[Statement]]] = {}
+        self.statements_by_slot: dict[int, dict[str, list[Statement]]] = {}
         """All signed statements, by slot and instance."""
         self.forks: list[Fork] = []
         """The first fork of each slot that has one."""
@@ -104,7 +104,7 @@ class Checker:
         """The slots of `forks`."""
         self._compared: dict[int, dict[_StatementPair, str | None]] = {}
         """By slot and pair, why two statements contradict each other; None if they do not. It has
-        the same slots as `said_by`."""
+        the same slots as `statements_by_slot`."""
         self._violations: dict[Property, InvariantFinding] = {}
         """The first violation of each property."""
 
@@ -182,7 +182,7 @@ class Checker:
         """Note the latest view in which an honest instance has committed the decided value."""
         views = [
             _view_of(statement)
-            for instance, statements in self.said_by.get(slot, {}).items()
+            for instance, statements in self.statements_by_slot.get(slot, {}).items()
             if self.follows(instance, slot)
             for statement in statements
             if decided_value(statement) == value
@@ -219,18 +219,18 @@ class Checker:
         return InvariantFinding(Status.UNDECIDED, f"{late} in time")
 
     def _statements(self, instance: str, slot: int) -> list[Statement]:
-        of_slot = self.said_by.get(slot)
+        of_slot = self.statements_by_slot.get(slot)
         if of_slot is None:
-            of_slot = self.said_by[slot] = {}
+            of_slot = self.statements_by_slot[slot] = {}
             self._compared[slot] = {}
-            if len(self.said_by) > SLOTS_KEPT_MAX:
-                first = min(self.said_by)
-                del self.said_by[first], self._compared[first]
+            if len(self.statements_by_slot) > SLOTS_KEPT_MAX:
+                first = min(self.statements_by_slot)
+                del self.statements_by_slot[first], self._compared[first]
         return of_slot.setdefault(instance, [])
 
     def _contradiction(self, earlier: Statement, statement: Statement) -> str | None:
         """`contradiction`, cached by identity: all instances send nearly the same statements."""
-        # `said_by` keeps both alive as long as this cache, so no other object has their ids.
+        # `statements_by_slot` keeps both alive as long as this cache, so their ids stay unique.
         compared = self._compared.get(statement.slot)
         if compared is None:
             return contradiction(earlier, statement)

@@ -259,13 +259,13 @@ class RunDirectory(ResultDirectory):
         self._forget_loop_states()
 
     def last_barrier(self) -> Barrier:
-        """The resume point that `go_back` would restore; raises `StoreError` if there is none."""
+        """The resume point that `rewind` would restore; raises `StoreError` if there is none."""
         try:
             return read_barrier(self.path)[0]
         except StoreError as error:
             raise StoreError(f"{self.path} cannot be resumed: {error}") from None
 
-    def go_back(self) -> Barrier:
+    def rewind(self) -> Barrier:
         """Restore the ledgers to their state at the last barrier.
 
         Raises:
@@ -276,7 +276,7 @@ class RunDirectory(ResultDirectory):
         return barrier
 
     def check_repeated(self, instance: str, block: Block) -> None:
-        """Refuse a block that contradicts one which `go_back` has discarded.
+        """Refuse a block that contradicts one which `rewind` has discarded.
 
         Raises:
             StoreError: The block contradicts a discarded one.
@@ -284,7 +284,7 @@ class RunDirectory(ResultDirectory):
         check_repeated(self._discarded, replica_name(instance), block)
 
     def count_booked_before(self, instance: str) -> int | None:
-        """The updates that were charged to an instance's privacy budget before `go_back`."""
+        """The updates that were charged to an instance's privacy budget before `rewind`."""
         return self._booked.get(replica_name(instance), 0)
 
     def forget(self, instance: str) -> None:

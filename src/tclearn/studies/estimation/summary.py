@@ -166,7 +166,9 @@ def summarise_rows(
         outcome
         if outcome.met or outcome.skipped or runs_max is None
         else outcome.model_copy(update={"undecided": True})
-        for outcome in judge_claims(metrics.refuse_unlike(plan.claims), facts, comparisons.paired)
+        for outcome in judge_claims(
+            metrics.reject_mixed_metrics(plan.claims), facts, comparisons.paired
+        )
     ]
     expectations += (*report_breaches(breaches), *tallies.expectations())
     as_expected = all(outcome.met for outcome in expectations if not outcome.skipped)

@@ -29,7 +29,7 @@ class CellMetrics:
         self._cells[cell.id] = cell
         self._test_metrics[cell.id] = rows[0].get(METRIC) if rows else None
 
-    def list_unlike(self, *scores: tuple[str, str]) -> list[str]:
+    def list_differing_metrics(self, *scores: tuple[str, str]) -> list[str]:
         """Return the distinct metrics of some (measure, cell id) pairs; empty unless several."""
         metrics = {
             find_metric(of, self._cells[cell_id], self._test_metrics[cell_id])
@@ -43,7 +43,7 @@ class CellMetrics:
         """Yield one note if the answers to one question have different metrics."""
         for of in sorted({cell.question.of for cell in self._cells.values()}):
             cells = [cell for cell in self._cells.values() if cell.question.of == of]
-            metrics = self.list_unlike(*((of, cell.id) for cell in cells))
+            metrics = self.list_differing_metrics(*((of, cell.id) for cell in cells))
             votes_differ = len({cell.task.scenario.validation.score for cell in cells}) > 1
             if metrics and (votes_differ or any(cell.question.against for cell in cells)):
                 cause = "validation.score" if votes_differ else "the metric"
@@ -53,13 +53,13 @@ class CellMetrics:
                 )
                 return
 
-    def refuse_unlike(self, claims: Sequence[Claim]) -> list[Claim]:
+    def reject_mixed_metrics(self, claims: Sequence[Claim]) -> list[Claim]:
         """Mark each comparison of different metrics as a mistake, so that it is never met."""
         return [replace(claim, checks=tuple(map(self._mark, claim.checks))) for claim in claims]
 
     def _mark(self, check: CellCheck) -> CellCheck:
         readings = check.reading, check.reference or check.reading
-        metrics = self.list_unlike(*((reading.of, reading.cell) for reading in readings))
+        metrics = self.list_differing_metrics(*((reading.of, reading.cell) for reading in readings))
         if not metrics:
             return check
         return replace(check, mistake=f"{' and '.join(metrics)} are different metrics")

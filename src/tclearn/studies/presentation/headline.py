@@ -76,14 +76,14 @@ def _hides_differences(ranking: Ranking) -> bool:
     attacks = find_attack_axes(ranking.results)
     others = [cell for method in ranking.methods for cell in method.cells[1:]]
     return any(
-        _are_apart(cell, rival)
+        _have_disjoint_intervals(cell, rival)
         for cell in others
         for rival in ranking.results.cells
         if all(cell.axes[axis] == rival.axes[axis] for axis in attacks)
     )
 
 
-def _are_apart(cell: CellResult, other: CellResult) -> bool:
+def _have_disjoint_intervals(cell: CellResult, other: CellResult) -> bool:
     """Whether two estimates have intervals that do not meet."""
     limits = (cell.estimate.high, other.estimate.low), (other.estimate.high, cell.estimate.low)
     return any(high is not None and low is not None and high < low for high, low in limits)
@@ -336,7 +336,9 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
         )
     has_intervals = None not in (cells[0].estimate.high, cells[-1].estimate.low)
     # The order may be noise, unless paired runs tell more than these two intervals.
-    if has_intervals and not (results.question.against or _are_apart(cells[0], cells[-1])):
+    if has_intervals and not (
+        results.question.against or _have_disjoint_intervals(cells[0], cells[-1])
+    ):
         return f"{subject} ranges from {low} to {high}; these intervals overlap.{rest}"
     finite = "among finite estimates, " if _has_infinite_estimate(results) else ""
     return (

@@ -142,7 +142,7 @@ class Aggregation(ABC):
         validator = incarnation.validator
         if number != slot.number and incarnation.trainer.attacks(number):
             # In a pipeline, an attacker aims at the threshold that its base is about to set.
-            score = slot.plan.on_g(file).global_ppm
+            score = slot.plan.score_file(file).global_ppm
             validator = validator.with_candidate(file).with_accepted(file, score)
         threshold = validator.threshold
         update = incarnation.trainer.begin(
@@ -216,7 +216,7 @@ class Aggregation(ABC):
             raise
         return file
 
-    def _shown_of(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
+    def _acknowledged(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
         """The contributions that this leader admits to: all, unless it has the `hide` fault."""
         slot = self._slot
         turn = Turn(slot.scenario, slot.state, slot.number)

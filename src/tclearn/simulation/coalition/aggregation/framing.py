@@ -21,7 +21,7 @@ class ByzantineAggregation(ClearAggregation):
         framed = [part for part in parts if part.entry.author == victim]
         if framed:
             return self._frame(framed)
-        return super().aggregate(self._shown_of(parts))
+        return super().aggregate(self._acknowledged(parts))
 
     def _frame(self, framed: Sequence[Contribution]) -> Effects:
         """Propose the victim's update alone, with every weight of the resulting model negated."""

@@ -118,7 +118,7 @@ class MaskedAggregation(Aggregation):
             return ()  # a sum of so few would say too much about each update
 
         # The sum stays masked until the ledger has fixed whose updates are in it.
-        parts = self._shown_of(self._omit_suspects(parts))
+        parts = self._acknowledged(self._omit_suspects(parts))
         entries = tuple(part.entry for part in parts)
         payloads = [part.payload for part in parts]
         direction = direction_digest(slot.rules.direction)

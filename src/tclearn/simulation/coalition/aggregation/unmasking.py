@@ -235,7 +235,7 @@ class Unmasking:
         answer = dispute.answer()
         keys = self._slot.incarnation.masks
         if self._allies and self._hidden is not None and keys is not None:
-            earlier = dispute.said_by(self._earlier_allies)
+            earlier = dispute.answers_from(self._earlier_allies)
             rule = self._opening.summed.norm
             answer = forge_answer(answer, earlier, self._allies, self._hidden, keys, rule)
         signature = self._slot.signer.sign_answer(self._slot.number, answer)

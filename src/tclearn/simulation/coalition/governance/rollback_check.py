@@ -46,5 +46,5 @@ class RollbackCheck:
             return None
         if self._incarnation.data.is_committed:  # the recorded score was measured on another G
             file = self._incarnation.replica.file_of(model.model)
-            return self._incarnation.data.plan.on_g(file).global_ppm
+            return self._incarnation.data.plan.score_file(file).global_ppm
         return model.best_score

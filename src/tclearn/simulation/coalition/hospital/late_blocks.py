@@ -130,7 +130,7 @@ class LateBlocks(LateVoting[SentBlock]):
         context = build_seal_context(slot.state, slot.node)
         for fetched in self._verified.values():
             # A seal has only the highest vote of each node, whose ballots may not fit the others'.
-            for more_votes in (slot.signed.values(), slot.said_by(slot.node), ()):
+            for more_votes in (slot.signed.values(), slot.statements_of(slot.node), ()):
                 votes = (*fetched.votes, *more_votes)
                 joined = add_vote(fetched.block, fetched.value, votes, context).seal.votes
                 block = replace(fetched.block, seal=replace(fetched.block.seal, votes=joined))

@@ -49,7 +49,7 @@ def rehearse(run: Path, inputs: RunInputs, workers: Workers) -> int | None:
     shutil.rmtree(copy.path, ignore_errors=True)  # what a killed rehearsal has left
     try:
         _copy_run(run, copy.path)
-        barrier = copy.go_back()
+        barrier = copy.rewind()
         if not copy.trace.is_file() or copy.trace.stat().st_size < barrier.trace_bytes:
             raise StoreError(f"{TRACE_FILE} is incomplete")
         outcome = simulate(
@@ -83,8 +83,8 @@ class _Copy(RunDirectory):
         super().__init__(path)
         self.pending: set[tuple[str, int]] = set()
 
-    def go_back(self) -> Barrier:
-        barrier = super().go_back()
+    def rewind(self) -> Barrier:
+        barrier = super().rewind()
         places = list_discarded_heights(self._discarded)
         self.pending = {(name, height) for name, height in places if height > barrier.height}
         return barrier

@@ -243,7 +243,7 @@ def resume_from(
         if signal is not None:
             stopped = replace(earlier, status=Ending.INTERRUPTED.value, reason=None)
             return RunResult(out, stopped.as_json(), stopped, stopped_by=signal)
-        barrier = directory.go_back()
+        barrier = directory.rewind()
         remove_tables(directory.metrics)
         resumed_at = (*(earlier.resumed_at or ()), barrier.height)
         resumed_in = earlier.resumed_in or ()

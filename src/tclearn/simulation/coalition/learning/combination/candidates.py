@@ -17,7 +17,7 @@ from ..plan import TrainingPlan
 
 def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:
     """Return a model with the score that it has on the shared validation set G."""
-    return Candidate(file, make_claim(file, plan.on_g(file).global_ppm))
+    return Candidate(file, make_claim(file, plan.score_file(file).global_ppm))
 
 
 def negate_weights(plan: TrainingPlan, candidate: Candidate) -> Candidate:

@@ -32,7 +32,7 @@ def is_reference(plan: TrainingPlan, file: bytes) -> bool:
     if _lowers_score_on_purpose(plan):
         return False
     constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
-    return constant_ppm is not None and plan.on_g(file).global_ppm > constant_ppm
+    return constant_ppm is not None and plan.score_file(file).global_ppm > constant_ppm
 
 
 def find_floor(plan: TrainingPlan, file: bytes) -> int:
@@ -47,7 +47,7 @@ def find_floor(plan: TrainingPlan, file: bytes) -> int:
     if file not in plan.last_floor:
         constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
         plan.last_floor.clear()
-        plan.last_floor[file] = min(plan.on_g(file).global_ppm, constant_ppm or 0)
+        plan.last_floor[file] = min(plan.score_file(file).global_ppm, constant_ppm or 0)
     return plan.last_floor[file]
 
 

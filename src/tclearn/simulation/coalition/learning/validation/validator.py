@@ -55,7 +55,7 @@ class Validator:
     """The hospital's local validation set L."""
     threshold: AcceptanceThreshold = FIRST_THRESHOLD
     """The acceptance threshold for the next candidate."""
-    _on_l: dict[bytes, Estimate] = field(default_factory=dict, init=False, repr=False)
+    _local_scores: dict[bytes, Estimate] = field(default_factory=dict, init=False, repr=False)
     """Scores on L by file, so that a candidate is not scored again when it is accepted."""
 
     # Verdicts
@@ -85,8 +85,8 @@ class Validator:
         validation = validate_measured(
             plan.model, measured, self.threshold, plan.thresholds, on_l.result, checks=plan.checks
         )
-        if validation.local is not None and len(self._on_l) < _ESTIMATES_MAX:
-            self._on_l[file] = validation.local
+        if validation.local is not None and len(self._local_scores) < _ESTIMATES_MAX:
+            self._local_scores[file] = validation.local
         if validation.accept and not self._passes_own_checks(measured):
             return replace(validation, reason=Reason.OWN_CHECK)
         return validation
@@ -102,7 +102,7 @@ class Validator:
         """The score of a model on this hospital's own L, or on G if L has none; in millionths."""
         on_l = self._score_on_l(file)
         if on_l is None:
-            return self.plan.on_g(file).global_ppm
+            return self.plan.score_file(file).global_ppm
         return on_l.ppm
 
     def _passes_own_checks(self, measured: ScoredCandidate) -> bool:
@@ -114,7 +114,7 @@ class Validator:
 
     def _score_on_l(self, file: bytes) -> Estimate | None:
         """The score of a model on L; None if this L has no score."""
-        weights = self.plan.on_g(file).weights
+        weights = self.plan.score_file(file).weights
         return score_on_local(self.plan.model, weights, self.plan.thresholds, self.local_set)
 
     # Following the chain
@@ -135,8 +135,8 @@ class Validator:
                 changes=self.threshold.changes,
             )
             return Validator(self.plan, self.local_set, threshold)
-        on_g = self.plan.on_g(file)
-        on_l = self._on_l.get(file) or self._score_on_l(file) or Estimate(0)
+        on_g = self.plan.score_file(file)
+        on_l = self._local_scores.get(file) or self._score_on_l(file) or Estimate(0)
         counts_patients = self.plan.semantics.counts_patients_in_tolerance
         threshold = AcceptanceThreshold(
             best_global_ppm=on_g.global_ppm if best_score is None else best_score,
@@ -150,7 +150,7 @@ class Validator:
             is_pretrained=best_score is None,
         )
         following = Validator(self.plan, self.local_set, threshold)
-        following._on_l[file] = on_l
+        following._local_scores[file] = on_l
         return following
 
     def with_accepted(self, file: bytes, global_score: int) -> "Validator":
@@ -169,7 +169,7 @@ class Validator:
             plan.model, plan.thresholds, self.threshold, file, plan.global_set, self.local_set
         )
         following = Validator(plan, self.local_set, threshold)
-        following._on_l.update(self._on_l)
+        following._local_scores.update(self._local_scores)
         return following
 
     def with_history(self, candidates: Iterable[tuple[bytes, bytes]]) -> "Validator":
