@@ -3,6 +3,7 @@
 # Data: pneumoniamnist.npz of MedMNIST v2, from https://medmnist.com (Yang et al., Scientific Data 2023; chest X-rays of
 # Kermany et al., Cell 2018; CC BY 4.0). Save it next to this file, or give it with --data FILE.
 # resnet.py downloads its weights (47 MB), and needs `pip install huggingface_hub`.
+# A run takes minutes, and several gigabytes of memory. It trains for only one round, so its model is not yet usable.
 scenario: resnet
 description: Four hospitals fine-tune a pretrained ResNet-18 on chest X-rays, under norm proofs and masks.
 seed: 1

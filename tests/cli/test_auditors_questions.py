@@ -25,7 +25,7 @@ from tests.support.recorded import SMALL
 pytestmark = pytest.mark.slow
 
 LIAR = "faults=[{kind: poison, hospital: 4, attack: sign-flip, factor: 20, accepts: true}]"
-GUIDE = Path(__file__).parents[2] / "docs" / "auditing.md"
+REFERENCE = Path(__file__).parents[2] / "docs" / "reference" / "audit.md"
 
 
 def make_run(folder, *settings):
@@ -176,8 +176,8 @@ def list_modules(package):
     return modules
 
 
-def test_the_libraries_that_the_guide_names_suffice_for_level_3(shared, tmp_path):
-    (packages,) = re.findall(r"pip install (cryptography .*)", GUIDE.read_text("utf-8"))
+def test_the_libraries_that_the_manual_names_suffice_for_level_3(shared, tmp_path):
+    (packages,) = re.findall(r"pip install (cryptography .*)", REFERENCE.read_text("utf-8"))
     allowed = {"tclearn"}.union(*map(list_modules, packages.split()))
     assert "torch" not in allowed
     program = f"""

@@ -1,4 +1,4 @@
-"""The questions of the page on studies: its bold answers against their formulas and real runs."""
+"""The bold answers of the first study and the worked examples, against formulas and real runs."""
 
 import re
 from math import comb
@@ -12,7 +12,8 @@ from tests.support.places import ROOT
 
 pytestmark = pytest.mark.slow
 
-SECTIONS = re.split(r"^##+ ", (ROOT / "docs" / "studies.md").read_text("utf-8"), flags=re.MULTILINE)
+PAGES = [(ROOT / "docs" / name).read_text("utf-8") for name in ("studies.md", "worked-examples.md")]
+SECTIONS = re.split(r"^##+ ", "".join(PAGES), flags=re.MULTILINE)
 
 
 @pytest.fixture
