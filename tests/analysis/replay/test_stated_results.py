@@ -271,6 +271,8 @@ EDITS = {
     "removed warning": (lambda _: {"warnings": None}, 0),
     "reworded outage": (lambda _: {"outages": ["other words"]}, 0),
     "removed outage": (lambda _: {"outages": []}, 0),
+    "no list of outages": (lambda _: {"outages": None}, 0),
+    "added reason for stopping": (lambda _: {"reason": "other words"}, 0),
     "reworded reason": (lambda old: edit_termination(old, reason="other words"), 0),
     "other verdict": (lambda old: edit_termination(old, verdict="undecided"), 3),
 }

@@ -244,7 +244,7 @@ def _explain_stop(
 ) -> str:
     """The reason why a run stopped early without a signal; empty if it did not."""
     since = f"slot {rounds[-1].height}" if rounds else "the beginning"
-    lies = _explain_lies(scenario, monitor)
+    lies = _explain_lies(monitor)
     match ending:
         case Ending.TIME_LIMIT:
             limit = format_duration(scenario.time_limit_us)
@@ -261,10 +261,8 @@ def _explain_stop(
             return ""
 
 
-def _explain_lies(scenario: Scenario, monitor: RunMonitor) -> str:
+def _explain_lies(monitor: RunMonitor) -> str:
     """Say how Byzantine nodes keep the awaited hospitals from finishing; empty if they don't."""
-    if not scenario.data.behaviour.explains_halts_by_liars:
-        return ""
     if not monitor.awaited.waiting or not monitor.cycles.needs_liars:
         return ""
     if misled := sort_names(monitor.unrecorded & monitor.awaited.waiting):

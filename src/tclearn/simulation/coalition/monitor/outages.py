@@ -63,11 +63,10 @@ def describe_outages(
         rounds = f"from round {fault.from_round} until {until}"
         if isinstance(fault, Partition):
             yield f"{_describe_partition(fault)} {rounds}"
-        elif timeline.semantics.lists_blocked_links:
+        else:
             senders, receivers = _format_group(fault.senders), _format_group(fault.receivers)
             yield f"a firewall kept {receivers} from hearing {senders} {rounds}"
-    if timeline.semantics.lists_blocked_links:
-        yield from _describe_dead_links(declared)
+    yield from _describe_dead_links(declared)
 
 
 def _describe_dead_links(scenario: Scenario) -> Iterator[str]:
