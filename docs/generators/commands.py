@@ -52,10 +52,16 @@ def _describe(command: Any, context: Any) -> Iterator[str]:
             name, meaning = record
             if parameter.param_type_name == "argument":
                 name = (parameter.metavar or parameter.name.upper()).strip("[].")
-            rows.append(f"- `{name}`: {_escape(meaning)}")
+            rows.append(f"- `{name}`: {_escape(_spell_out_range(meaning))}")
     if rows:
         yield "\n".join(rows)
     yield from _format_paragraphs(command.epilog)
+
+
+def _spell_out_range(meaning: str) -> str:
+    """Replace Click's notation for the allowed values of a number, such as `x>=1`, by words."""
+    meaning = re.sub(r"(\d+)<=x<=(\d+)", r"from \1 to \2", meaning)
+    return re.sub(r"\bx>=(\d+)", r"at least \1", meaning)
 
 
 def _format_paragraphs(text: str | None) -> Iterator[str]:
