@@ -4,6 +4,9 @@ One ciphertext holds all weights, block by block, and the record is repeated to 
 multiplication gives all products, and rotations of doubling length add them. The cloud gets keys
 for these rotations only. The other slots of the result would reveal the model to the patient, so
 they are masked with random numbers.
+
+The scheme is CKKS, with parameters for 128-bit classical security according to ePrint 2024/463.
+Features are clipped at ten standard deviations, so that nothing overflows.
 """
 
 from dataclasses import dataclass

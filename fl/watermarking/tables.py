@@ -3,6 +3,9 @@
 Detection subtracts the original, which the sender keeps. Rows are matched by their values, in any
 order and number. Cells keep their precision: if a change is smaller than the last digit, a share of
 the cells moves by one digit.
+
+By default, measurements are shifted by 0.05 standard deviations. Columns with fewer than 20
+distinct numbers stay unchanged, and so do codes such as 999.
 """
 
 from collections.abc import Sequence

@@ -3,7 +3,7 @@
     hospitals/<hospital>/records.json
 
 The folder is private: it has the ids of patients. Each commitment replaces the file, and with it
-the salts of the one before. Source: docs/governance.md.
+the salts of the one before. Source: docs/reference/governance.md.
 """
 
 import json

@@ -3,7 +3,7 @@
     hospitals/<hospital>/salts.json
 
 Each round replaces the file, and with it the secret of the round before. Source:
-docs/governance.md.
+docs/reference/governance.md.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""The commands in the tables of docs/demonstrations.md print what the tables say."""
+"""The commands in the tables of docs/reference/articles.md print what the tables say."""
 
 import re
 import shlex
@@ -12,7 +12,7 @@ from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
-PAGE = (ROOT / "docs" / "demonstrations.md").read_text("utf-8")
+PAGE = (ROOT / "docs" / "reference" / "articles.md").read_text("utf-8")
 ROWS = re.findall(r"^\| (.+) \| `tclearn (.+?)` \| (.+) \|$", PAGE, re.MULTILINE)
 DECIMAL = r"(\d+\.\d+)"
 

@@ -1,7 +1,7 @@
 """Level L5 for each hospital's own files: its register of withdrawals, its salts and secrets.
 
 Anybody who has the folder can change them, so a difference is about a file and names no signer. No
-finding quotes their content, which is private. Source: docs/governance.md.
+finding quotes their content, which is private. Source: docs/reference/governance.md.
 """
 
 from collections.abc import Iterator

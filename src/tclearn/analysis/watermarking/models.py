@@ -1,4 +1,9 @@
-"""Exports the model of a run, embeds watermarks, and detects them."""
+"""Exports the model of a run, embeds watermarks, and detects them.
+
+Only exported `logistic` and `mlp` models can be marked, and only for current members. Tracing names
+a recipient if p is below 0.001, after correcting for the number of copies. An owner's mark is
+trained on the owner's patients, except those who have withdrawn.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

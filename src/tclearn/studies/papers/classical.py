@@ -1,4 +1,8 @@
-"""The classical architecture: sources send their records to one learner, which trains on all."""
+"""The classical architecture: sources send their records to one learner, which trains on all.
+
+The X.509 certificates pass ``openssl verify -x509_strict``. Verifying the post-quantum ones needs
+OpenSSL 3.5.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,9 @@
-"""Encrypted screening with the model of a run, or with one trained on a cohort's volunteers."""
+"""Encrypted screening with the model of a run, or with one trained on a cohort's volunteers.
+
+A run's model classifies patients with the cut-off that the run stored. A model without a stored
+cut-off, such as one trained on a cohort, uses the probability 0.5. The table of OASIS-2 is
+available from https://sites.wustl.edu/oasisbrains/.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import asdict

@@ -1,4 +1,8 @@
-"""The files of a vault: a line with kind and format, the encoded fields, and their SHA-256."""
+"""The files of a vault: a line with kind and format, the encoded fields, and their SHA-256.
+
+The line is ``tclearn vault KIND 1``. The fields have the ledger's encoding, and the hash covers
+both the line and the fields.
+"""
 
 import hashlib
 import math

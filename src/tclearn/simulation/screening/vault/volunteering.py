@@ -1,4 +1,9 @@
-"""An owner releases agreed columns for training: pseudonymised, which is not anonymous."""
+"""An owner releases agreed columns for training: pseudonymised, which is not anonymous.
+
+The owner gets a different pseudonym in each study. Ages are recognised by their column names, and
+rounded to decades, up to 90. If the rows join an existing table, the result says how many people
+share the rarest combination of values in the identifying columns.
+"""
 
 import re
 from collections import Counter, defaultdict

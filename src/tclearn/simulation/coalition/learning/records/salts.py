@@ -1,6 +1,6 @@
 """The salts of commitments to records: derived from the seed, or random and destroyed each round.
 
-Source: docs/governance.md.
+Source: docs/reference/governance.md.
 """
 
 import hashlib
