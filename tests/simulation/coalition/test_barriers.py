@@ -140,8 +140,11 @@ def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
         played(directory, until=1)
     with pytest.raises(StoreError, match="cannot be resumed"):
         directory.rewind()  # it never came to a barrier
+    with pytest.raises(StoreError, match="before its first resume point"):
+        resume(directory.path)
+    (directory.path / "barrier.json").touch()
     with pytest.raises(StoreError, match="cannot be resumed: not comparable"):
-        resume(directory.path)  # made by other sources
+        resume(directory.path)  # made by another build
 
 
 def test_a_long_run_does_not_keep_the_votes_and_blocks_of_settled_slots(monkeypatch):
