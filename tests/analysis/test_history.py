@@ -72,6 +72,7 @@ def test_a_trace_gives_the_statements_and_timeouts_that_the_nodes_saw(protocol):
         ]
 
     assert list_steps(traced) == list_steps(observed)
+    assert {step.label for step in traced.steps if step.detail == "deadline"} == {"no candidate"}
     assert sum(each.kind is StepKind.TIMEOUT for each in traced.steps) >= 3
 
 

@@ -8,7 +8,7 @@ from typing import Final
 from tclearn.config.faults import hospital_of
 from tclearn.config.notes.catching_up import may_leave_behind
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, convinces
-from tclearn.consensus.statements import Prepare, Proposal, Statement, Verdict
+from tclearn.consensus.statements import REASON_DEADLINE, Prepare, Proposal, Statement, Verdict
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
@@ -117,7 +117,8 @@ class Recorder:
         label, detail = f"{phase} {value}".rstrip(), detail_statement(statement, self.name)
         if isinstance(statement, Verdict):
             kind = _VERDICTS[statement.accept]
-            words = f"{phase} the candidate" + (f" ({detail})" if detail else "")
+            words = phase if detail == REASON_DEADLINE else f"{phase} the candidate"
+            words += f" ({detail})" if detail else ""
         else:
             kind = StepKind.PROPOSE if isinstance(statement, Proposal) else StepKind.SEND
             words = describe_statement(statement, self.name)

@@ -5,6 +5,7 @@ from string import ascii_uppercase
 
 from tclearn.consensus.statements import (
     COUNTER_MAX,
+    REASON_DEADLINE,
     Ballot,
     Confirm,
     Externalized,
@@ -48,6 +49,8 @@ def label_statement(statement: Statement, name: Namer) -> tuple[str, str]:
     match statement:
         case Proposal():
             return "propose", ""
+        case Verdict(reason=reason) if reason == REASON_DEADLINE:
+            return "no candidate", ""
         case Verdict(accept=accept):
             return "accept" if accept else "reject", ""
         case Nominate(votes=votes, accepted=accepted):
