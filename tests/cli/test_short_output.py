@@ -67,7 +67,8 @@ def test_the_demo_does_not_present_its_lead_over_pooled_training_as_a_result(dem
     run = load_run(demo[0] / "r")
     scores = run.facts.test_score
     assert scores["coalition"] > scores["pooled"]
-    assert read_answers(demo[1])["model"].endswith("; no clear lead over pooling")
+    qualified = f"; pooled: {scores['pooled'] / 10_000:.1f} % (within CI)"
+    assert read_answers(demo[1])["model"].endswith(qualified)
     for pooled in (500_000, 1_000_000):  # below the interval, and ahead
         facts = replace(run.facts, test_score={**scores, "pooled": pooled})
         answers = read_answers(plain(run_output(RunResult(run.path, {}, facts), "").parts))

@@ -97,11 +97,11 @@ def describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
     # The line on the gain compares with a hospital's own models.
     keys = ["pooled"] if facts.gain else list(BASELINE_NAMES)
     baselines = [
-        "no clear lead over pooling"
+        f"pooled: {text} (within CI)"
         if key == "pooled" and _has_unclear_lead(facts, scores["coalition"], scores[key])
-        else f"{BASELINE_NAMES[key]}: {format_test_score(scores[key], metric)}"
+        else f"{BASELINE_NAMES[key]}: {text}"
         for key in keys
-        if key in scores
+        if key in scores and (text := format_test_score(scores[key], metric))
     ]
     yield "; ".join((score, *baselines))
 
@@ -110,7 +110,7 @@ def _has_unclear_lead(facts: Summary, score: int, pooled: int) -> bool:
     """Whether a score looks better than that of pooled training, which is within its interval."""
     scores = facts.performance.scores if facts.performance else ()
     interval = scores[0].interval if scores else None
-    return score - pooled >= _NOTABLE_LEAD_PPM and (interval is None or interval[0] <= pooled)
+    return interval is not None and interval[0] <= pooled <= score - _NOTABLE_LEAD_PPM
 
 
 def describe_privacy(scenario: Scenario, facts: Summary) -> Iterator[str]:
