@@ -85,7 +85,7 @@ def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
         return
     gain = describe_points(defence.after - defence.before, defence.low, defence.high)
     yield Line(
-        name="with the best defence",
+        name="with the suggested defence",
         x=(count,),
         y=(defence.after,),
         role=series(2),

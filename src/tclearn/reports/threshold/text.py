@@ -250,7 +250,7 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> Iterator
             f"Of {tried} tried, {name} is recommended. "
             f"With it, the model scores {score} "
             f"under {word_attack(trial.attack)}, the worst of a few attacks. "
-            f"Without it, it scores {percent_of_one(trial.before)} under the worst attack found, "
+            f"Undefended, it scores {percent_of_one(trial.before)} under the worst attack found, "
             f"so the gain is {gain}."
         )
         caveat = "The full search was not run against this defence."
@@ -258,7 +258,7 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> Iterator
     elif trial.after <= trial.before:
         yield f"Of {tried} tried, none helped."
     else:
-        yield f"Of {tried} tried, none helped clearly. The best, {name}, gains {gain}."
+        yield f"Of {tried} tried, none helped clearly. With {name}, the gain is {gain}."
 
 
 def _as_options(settings: Sequence[str]) -> Span:
