@@ -381,6 +381,12 @@ class ThresholdResult(_Shape):
         return len(self.candidates) > 1
 
     @property
+    def tolerated_failures(self) -> list[ProbeResult]:
+        """The probes that count as tolerated although some of their runs failed."""
+        held = (e for e in self.probes if self.held is not None and e["faulty"] <= self.held)
+        return [each for each in held if "drop" not in each and each["held"] < each["replications"]]
+
+    @property
     def held_probe(self) -> ProbeResult | None:
         """The probe at the last tolerated number of faulty hospitals."""
         return next((probe for probe in self.probes if probe["faulty"] == self.held), None)

@@ -11,7 +11,7 @@ from tclearn.reports.study.measures import find_scale
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.fewest import fewest_table
-from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.presentation.pivot import Entry, pivot
 from tclearn.studies.presentation.short_output import short_parts
 from tclearn.studies.presentation.tables import result_parts
@@ -139,6 +139,17 @@ def test_equal_shares_of_different_coalitions_are_not_ranked():
     assert finding.startswith("A wrong decision takes 33 % of the hospitals;")
 
 
+@pytest.mark.parametrize(("held", "outcome"), [(99, "A halt was rare enough"), (100, "No halt")])
+def test_a_tolerated_failure_is_not_denied(held, outcome):
+    results = read_published("two-thirds")
+    first = next(each for each in results.thresholds if each.of == "termination")
+    probes = [{"faulty": 1, "held": held, "replications": 100}]
+    unbroken = first.model_copy(update={"interval": (1, None), "probes": probes})
+    results = results.model_copy(update={"thresholds": [unbroken]})
+    assert describe_finding(results).startswith(outcome)
+    assert next(list_key_results(results))[0] == f"{outcome} with"
+
+
 def test_an_undecided_threshold_is_not_the_best():
     finding = describe_finding(change_first_threshold(interval=[0, None], decided=False))
     assert "a fork takes 34 % to 67 % of the hospitals (undecided in 1 case)" in finding
@@ -187,7 +198,7 @@ def test_a_note_on_a_setting_is_printed_once(tmp_path):
 
 def test_a_single_threshold_is_a_sentence_without_a_table():
     assert words(summarise_case("adversaries")).startswith(
-        "A fork takes 2 of 4 hospitals; theory predicts the same. fork in 1 run"
+        "A fork takes 2 of 4 hospitals; theory predicts the same. fork in 1 of"
     )
 
 

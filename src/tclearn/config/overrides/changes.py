@@ -220,8 +220,8 @@ class Setter:
         for key, kind in find_implied_kind(section, (*path, step), self._grammar).items():
             if self._document.overrides.keys().isdisjoint([path, (*path, key)]):
                 before, section[key] = dict(section), kind
-                note = f"{self._place} changes {dotted((*path, key))} to {kind}"
-                warn(note, DroppedSettingWarning, stacklevel=2)
+                name = dotted((*path, key)).removeprefix("scenario.")  # as in a study's --set
+                warn(f"{self._place} changes {name} to {kind}", DroppedSettingWarning, stacklevel=2)
                 self._fit_other_keys(before, section, path, key)
 
     def _fit_other_keys(

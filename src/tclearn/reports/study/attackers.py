@@ -14,13 +14,13 @@ from tclearn.studies.presentation.figure_words import (
 from tclearn.studies.results_schema import CellResult, StudyFacts
 
 from ..charts.chart import Chart, ChartAxis, Line, LineChart, PanelChart, Symbol
-from ..charts.one_third import THIRD_MARK
 from ..charts.palette import series
 from ..page.parts import Part
 from .axes import (
     FAULTY,
     HOSPITALS,
     LINES_MAX,
+    THIRD_MARK,
     Axes,
     Where,
     axes_of,

@@ -20,6 +20,8 @@ Axes: TypeAlias = Sequence[tuple[str, Sequence[Value]]]
 """The name and the values of each axis, in the order of the study."""
 Where: TypeAlias = Mapping[str, Value]
 """One value for each of some axes."""
+THIRD_MARK: Final = ("one third", 1 / 3)
+"""The label and the position of the mark on an axis of shares."""
 _Entry = TypeVar("_Entry", CellResult, ThresholdResult)
 
 FAULTY: Final = "faulty"

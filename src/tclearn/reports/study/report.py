@@ -97,7 +97,7 @@ def study_page(study: StudyResults) -> Page:
 
     if results.thresholds:
         words = (
-            f"The greatest number of faulty {results.unit}s that caused no failure, "
+            f"The greatest number of faulty {results.unit}s that was tolerated, "
             "as measured and as predicted by theory."
         )
         properties = dict.fromkeys(threshold.of for threshold in results.thresholds)

@@ -7,9 +7,8 @@ from typing import Final
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.results_schema import CellResult, StudyFacts
 
-from ..charts.chart import LineChart, Symbol
-from ..charts.one_third import chart_by_liars
-from .axes import FAULTY, HOSPITALS, LINES_MAX, is_number, position, value_words
+from ..charts.chart import ChartAxis, LineChart, Symbol
+from .axes import FAULTY, HOSPITALS, LINES_MAX, THIRD_MARK, is_number, position, value_words
 from .charts import draw_measured
 from .measures import find_scale
 
@@ -45,8 +44,9 @@ def _draw(key: str, results: StudyFacts, symbols: Mapping[str, Symbol]) -> LineC
         line = draw_measured(name, shares, cells, scale, number)
         # Intervals are in the tooltips, because the bars of so many lines would cover each other.
         lines.append(replace(line, low=(), high=(), symbol=symbols.get(name, "circle")))
-    chart = chart_by_liars(key, scale.title, _ABOUT, scale.axis.title, lines)
-    return replace(chart, y=scale.axis, footnote=scale.footnote)
+    x = ChartAxis("share of attackers", percent=True)
+    chart = LineChart(key, scale.title, _ABOUT, x, scale.axis, tuple(lines))
+    return replace(chart, reference=THIRD_MARK, footnote=scale.footnote)
 
 
 def _counts_votes(cell: CellResult) -> bool:

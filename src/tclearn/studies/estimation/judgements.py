@@ -49,8 +49,8 @@ def judge_cases(expects: str, cases: Sequence[tuple[Status, str]]) -> Judgement:
     count = len(cases)
     for worst, verb in verbs.items():
         if findings := [finding for status, finding in cases if status == worst]:
-            found = f"{verb} in {len(findings)} of {count}: {join_findings(findings)}"
-            return Judgement(expects, worst, found)
+            share = f"{verb} in {len(findings)} of {count}: " if count > 1 else ""
+            return Judgement(expects, worst, share + join_findings(findings))
     found = cases[0][1] if count == 1 else f"true in {count} of {count} cases"
     return Judgement(expects, "met", found)
 

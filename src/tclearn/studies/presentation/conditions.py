@@ -166,13 +166,7 @@ def _state_ledger(results: StudyFacts) -> str:
 
 def _state_level(results: StudyFacts) -> str:
     """Name the most frequent failure that a threshold has tolerated."""
-    tolerated = [
-        (threshold, probe)
-        for threshold in results.thresholds
-        for probe in threshold.probes
-        if threshold.held is not None and probe["faulty"] <= threshold.held
-        if "drop" not in probe and probe["held"] < probe["replications"]
-    ]
+    tolerated = [(each, probe) for each in results.thresholds for probe in each.tolerated_failures]
     if not tolerated:
         return ""
 
@@ -240,7 +234,7 @@ def _state_assumed_verdicts(results: StudyFacts) -> str:
     # Only the cells with attackers have poison, so the last one speaks for its family.
     judged = [cells[-1] for cells in results.families if cells[-1].estimate.of in _JUDGED]
     cases = [(cell.setting, _name_assumption(cell)) for cell in judged]
-    clauses = name_cases(cases, results.unit)
+    clauses = name_cases(cases, results.unit, "when testing")
     if len(clauses) > 2:
         clauses = ["accept models with the probabilities in 'verdicts'"]
     if not clauses:

@@ -120,7 +120,8 @@ def _label_method(ranking: Ranking, method: Method) -> KeyResult:
 def _label_threshold(failure: str, worst: ThresholdResult, case_count: int) -> KeyResult:
     label, count = f"A {failure} takes", worst.broken
     if count is None:
-        label, count = f"No {failure} with", worst.held
+        label = f"A {failure} was rare enough" if worst.tolerated_failures else f"No {failure}"
+        label, count = f"{label} with", worst.held
     elif worst.has_untried_numbers:
         label += " at most"
     size = f" of {worst.hospitals}" if worst.hospitals else ""

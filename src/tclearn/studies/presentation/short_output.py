@@ -115,7 +115,7 @@ def _show_baselines(results: StudyFacts) -> Iterator[Text]:
             scores.append(f"{name} {format_interval(min(means), max(means), SCORE)}")
     if scores:
         meaning = "" if has_guide(results) else " G is the shared validation set."
-        yield from wrap_prose(f"Baselines: {', '.join(scores)}.{meaning}")
+        yield from wrap_prose(f"Baselines, by training data: {', '.join(scores)}.{meaning}")
 
 
 def _list_doubts(results: StudyFacts) -> Iterator[Text]:
@@ -142,10 +142,11 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         cells = [e for e in results.cells if of in e.violations and e.violations[of]["first"]]
         if not cells:
             continue
-        runs = plural(sum(cell.violations[of]["count"] for cell in cells), "run")
+        count = sum(cell.violations[of]["count"] for cell in cells)
+        runs = plural(sum(cell.replications for cell in results.cells), "run")
         replication = cells[0].violations[of]["first"][0]
         command = show_command(directory, cells[0].id, replication)
-        yield bad(name_harm(of, cells)), f" in {runs}; to see one: {command}"
+        yield bad(name_harm(of, cells)), f" in {count} of {runs}; to see one: {command}"
 
 
 def _state_limits(results: StudyFacts) -> Iterator[Text]:
@@ -163,7 +164,7 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
         has_new_caveat = each.despite and not has_named_failures
         # After an early pass, the line on provisional results gives the reason once.
         if has_new_caveat or not (each.met or (each.undecided and results.provisional)):
-            yield show_expectation(each)
+            yield from show_expectation(each)
 
     counts = []
     met_count = sum(each.met for each in checked)

@@ -25,7 +25,7 @@ from .overview import fits_terminal, has_overview, mean_table, split_columns
 from .pivot import ROWS_MAX, Entry, pivot
 from .tables import cell_table, worst_table
 
-_MARKS: Final = {">": "there was no failure with that many", "!": "theory differs"}
+_MARKS: Final = {">": "this many were still tolerated", "!": "theory differs"}
 
 
 def choose_table(results: StudyFacts) -> Table:

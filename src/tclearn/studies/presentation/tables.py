@@ -110,7 +110,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
     yield from show_notes(results)
-    yield from map(show_expectation, results.expectations)
+    for outcome in results.expectations:
+        yield from show_expectation(outcome)
     if results.expectations:
         yield state_verdict(results)
 
@@ -140,15 +141,19 @@ def show_notes(results: StudyFacts, told: Collection[str] = ()) -> Iterator[Text
     return ((unsure("note   "), f"  {note}") for note in results.notes if note not in told)
 
 
-def show_expectation(outcome: ExpectationResult) -> Text:
-    """The line with an expectation's status, its claim, and what was found."""
+def show_expectation(outcome: ExpectationResult) -> Iterator[Text]:
+    """Yield an expectation's status and claim, and what was found: below, if it is unmet."""
     if outcome.skipped:
         mark = dim("skipped")
     elif outcome.undecided:
         mark = unsure("open   ")
     else:
         mark = good("met    ") if outcome.met else bad("not met")
-    return mark, f"  {outcome.expects}: {outcome.found}"
+    if outcome.met or outcome.skipped:
+        yield mark, f"  {outcome.expects}: {outcome.found}"
+    else:
+        yield mark, f"  {outcome.expects}"
+        yield from (f"{'':11}{finding}" for finding in outcome.found.split("; "))
 
 
 def state_verdict(results: StudyFacts) -> Span:

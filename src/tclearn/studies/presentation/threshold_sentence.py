@@ -19,6 +19,7 @@ class _Case(NamedTuple):
     held: int | None
     broken: int | None
     decided: bool = True
+    tolerates_failures: bool = False
 
 
 def state_needs(results: StudyFacts) -> str:
@@ -37,9 +38,8 @@ def state_needs(results: StudyFacts) -> str:
 
 def _list_cases(results: StudyFacts) -> Iterator[_Case]:
     for threshold in results.thresholds:
-        failure = name_threshold(results, threshold)
-        held, broken = threshold.interval
-        yield _Case(failure, threshold.hospitals, held, broken, threshold.decided)
+        bounds = *threshold.interval, threshold.decided, bool(threshold.tolerated_failures)
+        yield _Case(name_threshold(results, threshold), threshold.hospitals, *bounds)
     for cells in results.families if has_failure_curves(results) else ():
         passed = list(takewhile(lambda cell: not cell.count_failures(cell.estimate.of), cells))
         held = passed[-1].faulty_count if passed else None
@@ -55,8 +55,9 @@ def _state_need(cases: Sequence[_Case], unit: str) -> str:
     decided = [case for case in cases if case.decided]
     failed = [case for case in decided if case.broken is not None]
     unfailed = [case for case in decided if case.broken is None and case.held]
+    is_rare = any(case.tolerates_failures for case in unfailed)
     exceptions = {
-        "none occurred": len(unfailed) if failed else 0,
+        "rare enough" if is_rare else "none occurred": len(unfailed) if failed else 0,
         "undecided": len(cases) - len(decided),
         "not tried": len(decided) - len(failed) - len(unfailed),
     }
@@ -69,7 +70,8 @@ def _state_need(cases: Sequence[_Case], unit: str) -> str:
         words = f"a {failure} takes {'at most ' if has_gap else ''}{amount}"
     elif unfailed:
         fewest = min((case.held or 0, case.hospitals or 0) for case in unfailed)
-        words = f"no {failure} occurred with up to {_write_amount([fewest], unit)} faulty"
+        outcome = f"a {failure} was rare enough" if is_rare else f"no {failure} occurred"
+        words = f"{outcome} with up to {_write_amount([fewest], unit)} faulty"
     elif exceptions["undecided"]:
         return f"it is undecided how many {unit}s a {failure} takes"
     else:

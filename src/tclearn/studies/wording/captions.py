@@ -27,8 +27,8 @@ _STATUSES: Final[Mapping[str | None, str]] = {
 """The verb phrase for each status of a property."""
 FAILURE_MEANINGS: Final[Mapping[str | None, str]] = {
     "agreement": "In a fork, two non-Byzantine hospitals decide differently.",
-    "termination": "In a halt, a correct hospital cannot decide a block. A hospital that is left "
-    "without a quorum while the others finish does not count.",
+    "termination": "In a halt, a correct hospital cannot decide a block. It is not a halt if "
+    "the others finish and merely leave that hospital without a quorum.",
     "judgement": "A wrong decision goes against the verdicts of all correct hospitals.",
 }
 """The definition of each property's failure."""
@@ -115,21 +115,15 @@ def name_threshold(results: StudyFacts, threshold: ThresholdResult) -> str:
     return name_harm(threshold.of, cells)
 
 
-def name_invariant(of: str) -> str:
-    """Return a short name for the property of a threshold: a status's heading, or a score's key."""
-    measure = find_measure(of)
-    return measure.heading if measure.kind == "status" else of
-
-
 def name_status(of: str | None, status: str | None) -> str:
     """The runs with a status, in words that follow "runs"; None stands for several."""
     if status == "violated" and of is None:
         return "that fail"
-    if status == "violated" and of == "judgement":
-        return "with a wrong decision"
+    if of == "judgement" and status in ("held", "violated"):
+        return "that decide correctly" if status == "held" else "with a wrong decision"
     if status == "violated" and (failure := name_failure(of)):
         return f"that {failure}"
-    invariant = name_invariant(of) if of else "the invariant"
+    invariant = find_measure(of).heading if of else "the invariant"
     return f"in which {invariant} {_STATUSES.get(status, 'has the asked status')}"
 
 
@@ -258,7 +252,7 @@ def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospi
     return f"{len(tied)} of the {len(points)} settings"
 
 
-def name_cases(cases: Sequence[tuple[Point, str]], unit: str) -> list[str]:
+def name_cases(cases: Sequence[tuple[Point, str]], unit: str, link: str = "for") -> list[str]:
     """Name each distinct text once, with the grid points that have it: `silence for 4 hospitals`.
 
     Empty texts are left out.
@@ -274,7 +268,7 @@ def name_cases(cases: Sequence[tuple[Point, str]], unit: str) -> list[str]:
     by_text.pop("", None)
     points = [point for point, _ in cases]
     places = {text: name_ties(tied, points, unit) for text, tied in by_text.items()}
-    return [f"{text} for {place}" if place else text for text, place in places.items()]
+    return [f"{text} {link} {place}" if place else text for text, place in places.items()]
 
 
 def _name_values(axis: str, values: Sequence[object], unit: str, among: Collection[str]) -> str:
