@@ -83,7 +83,7 @@ class Replay:
     unchecked: tuple[str, ...]
     """The parts that could not be compared, with reasons."""
     comparable: bool = True
-    """Whether the replay had to be equal: it had the sources, libraries and inputs of the run."""
+    """Whether the replay had to match: it had the run's build of tclearn, libraries and inputs."""
     limits: tuple[str, ...] = ()
     """Caveats about results that were not verified; they do not change the exit status."""
     rounding_command: str | None = None
