@@ -37,7 +37,7 @@ def test_theory_does_not_follow_a_wrong_quorum_size(rounded_up, tmp_path):
 
 def test_theory_imports_nothing_from_consensus():
     folder = ROOT / "src/tclearn/studies"
-    for path in (folder / "estimation/theory.py", *folder.glob("bounds/*.py")):
+    for path in (folder / "definition/theory.py", *folder.glob("bounds/*.py")):
         assert "tclearn.consensus" not in path.read_text("utf-8")
 
 

@@ -38,8 +38,10 @@ def state_needs(results: StudyFacts) -> str:
 
 def _list_cases(results: StudyFacts) -> Iterator[_Case]:
     for threshold in results.thresholds:
-        bounds = *threshold.interval, threshold.decided, bool(threshold.tolerated_failures)
-        yield _Case(name_threshold(results, threshold), threshold.hospitals, *bounds)
+        failure = name_threshold(results, threshold)
+        held, broken = threshold.interval
+        has_failed = bool(threshold.tolerated_failures)
+        yield _Case(failure, threshold.hospitals, held, broken, threshold.decided, has_failed)
     for cells in results.families if has_failure_curves(results) else ():
         passed = list(takewhile(lambda cell: not cell.count_failures(cell.estimate.of), cells))
         held = passed[-1].faulty_count if passed else None
