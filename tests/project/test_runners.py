@@ -188,11 +188,14 @@ def test_a_soak_takes_new_seeds_and_ends_with_the_command_that_repeats_its_failu
     assert (make(*repeat).returncode, take_log()) == (0, ["8"])
 
 
+CI_STEPS = [".venv/.test-quick", "test", "demo", ".venv/.dev", "check", "test-slow"]
+
+
 @needs_bash
 @needs_program("make")
-@pytest.mark.parametrize("failing", ["none", "test", "demo", ".venv/.dev", "check", "test-slow"])
+@pytest.mark.parametrize("failing", ["none", *CI_STEPS])
 def test_ci_fails_if_any_step_fails(failing):
-    write("Makefile", f"test demo .venv/.dev check test-slow:\n\ttest $@ != {failing}\n")
+    write("Makefile", f"{' '.join(CI_STEPS)}:\n\ttest $@ != {failing}\n")
     write(".ci/run", (ROOT / ".ci/run").read_text("utf-8"))
     # With these two names and a chosen Python, the script installs nothing.
     script = "chromium() { :; }; npx() { :; }; export -f chromium npx; PYTHON=python bash .ci/run"
