@@ -1,4 +1,9 @@
-"""The key figures for choosing a design: fault tolerance, privacy, score, time and traffic."""
+"""The key figures for choosing a design: fault tolerance, privacy, score, time and traffic.
+
+`tclearn compare` shows them as one column for each run. *Founders* are the hospitals that are
+members from the genesis block on. A *tag* is an attribute of hospitals, such as their region, which
+divides them into groups that may fail together.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -63,6 +68,7 @@ def list_design_facts(
 
 
 def _count_members(smallest: Minimum) -> Value:
+    """Return the size of a smallest failing set, or a word if it is unknown or none exists."""
     if not smallest.proved:
         return "undecided"
     return "impossible" if smallest.members is None else len(smallest.members)
@@ -77,6 +83,7 @@ def _read_start(run: RunResult) -> ChainState | None:
 def _count_absences(
     run: RunResult, start: ChainState | None, groups: Mapping[NodeId, str], halting: Value
 ) -> Value:
+    """Return the fewest groups whose absence stops training; `halting` many halt the ledger."""
     if start is None:
         return None
     if not isinstance(halting, int):

@@ -68,7 +68,7 @@ class LedgerCounts:
     explained_count: int
     """Verdicts against a candidate that give a reason."""
     opinion_count: int
-    """Experts' opinions and reviews of data."""
+    """Blocks that record an expert's opinion or a review of a hospital's data."""
     local_scores: Mapping[str, int]
     """The last accepted model's score on each hospital's local validation set, in millionths."""
     considered_count: int = 0
@@ -87,9 +87,11 @@ class TrafficTotals:
     def clear_share(self, *stages: str) -> float | None:
         """Return the readable share of the bytes in `stages` (default: all); None if none."""
         selected_stages = stages or tuple(self.size_bytes)
-        size = sum(self.size_bytes.get(each, 0) for each in selected_stages)
+        size = sum(self.size_bytes.get(stage, 0) for stage in selected_stages)
         return (
-            sum(self.clear_bytes.get(each, 0) for each in selected_stages) / size if size else None
+            sum(self.clear_bytes.get(stage, 0) for stage in selected_stages) / size
+            if size
+            else None
         )
 
 
@@ -129,9 +131,12 @@ class RunMeasurements:
 
     @property
     def sound_share(self) -> float | None:
-        """The share of blocks without a finding, over all replicas."""
+        """The share of blocks in which the audit found no defect, over all replicas."""
         total = self.audit.counters.records
-        broken = {(each.node, each.height, each.file, each.offset) for each in self.audit.findings}
+        broken = {
+            (finding.node, finding.height, finding.file, finding.offset)
+            for finding in self.audit.findings
+        }
         return max(0.0, 1 - len(broken) / total) if total else None
 
 
@@ -233,26 +238,28 @@ class _LedgerCounter:
         self._counts["blocks"] += 1
         self._count_signatures(block, state)
         body, seal = block.core.body, block.seal
-        refused = [each for each in seal.verdicts if not each.accept and body is not None]
+        refused = [verdict for verdict in seal.verdicts if not verdict.accept and body is not None]
         self._counts["refusals"] += len(refused)
-        self._counts["explained"] += sum(bool(each.reason) for each in refused)
+        self._counts["explained"] += sum(bool(verdict.reason) for verdict in refused)
         self._counts["opinions"] += isinstance(body, OpinionNotice | QualityNotice)
-        attesting = frozenset(str(each.node) for each in seal.attestations)
+        attesting = frozenset(str(attestation.node) for attestation in seal.attestations)
         if isinstance(body, CollectionCandidate):
             self._attesting = attesting  # masked updates, whose sum gives the next model
         if not isinstance(body, ModelCandidate):
             return
         if body.collection is not None:
             attesting = self._attesting
-        authors = {each.author for each in body.updates}
+        authors = {update.author for update in body.updates}
         self._considered |= authors | body.outranked
         self._counts["updates"] += len(body.updates)
-        self._counts["proven"] += sum(each.proof is not None for each in body.updates)
+        self._counts["proven"] += sum(update.proof is not None for update in body.updates)
         self._counts["attested"] += len(authors & attesting)
         if block.core.type is RecordType.ACCEPTED:
             self._counts["accepted"] += 1
             self._contributors |= authors
-            scores = ((each.node, dict(each.scores).get("local")) for each in seal.verdicts)
+            scores = (
+                (verdict.node, dict(verdict.scores).get("local")) for verdict in seal.verdicts
+            )
             self._local_scores = {node: score for node, score in scores if score is not None}
 
     def _count_signatures(self, block: Block, state: ChainState) -> None:
@@ -262,22 +269,22 @@ class _LedgerCounter:
         seal = block.seal
         proposer = None if seal.proposal is None else block.core.proposer
         signers = [each.node for each in (*seal.attestations, *seal.possessions)]
-        signers += [each.node for each in seal.verdicts]
-        signers += [each.node for each in seal.votes]
+        signers += [verdict.node for verdict in seal.verdicts]
+        signers += [vote.node for vote in seal.votes]
         for node in (proposer, *signers):
             key = None if node is None else keys.get(node)
             if key is not None:
                 self._signatures[key.algorithm.value] += 1
-        for each in seal.witness_possessions:
-            if each.node in witnesses:
-                self._signatures[witnesses[each.node].algorithm.value] += 1
+        for possession in seal.witness_possessions:
+            if possession.node in witnesses:
+                self._signatures[witnesses[possession.node].algorithm.value] += 1
 
     def result(self, replica: str) -> LedgerCounts | None:
         """The counts; None if there was no genesis."""
         if self._state is None:
             return None
-        members = {node for each in self._state.memberships for node in each.nodes}
-        committed = {each.node for each in self._state.genesis.data.hospitals}
+        members = {node for membership in self._state.memberships for node in membership.nodes}
+        committed = {hospital.node for hospital in self._state.genesis.data.hospitals}
         return LedgerCounts(
             replica,
             self._counts["blocks"],

@@ -32,7 +32,7 @@ class SecurityScore:
 
 def score_security(measured: RunMeasurements) -> tuple[SecurityScore, ...]:
     """The measures of a run, in the order of the article."""
-    return tuple(each(measured) for each in _DIMENSIONS)
+    return tuple(score_dimension(measured) for score_dimension in _DIMENSIONS)
 
 
 def _quantum_resistance(measured: RunMeasurements) -> SecurityScore:
@@ -109,6 +109,7 @@ def _gradient_privacy(measured: RunMeasurements) -> SecurityScore:
 
 
 def _channel_confidentiality(measured: RunMeasurements) -> SecurityScore:
+    """Score the traffic that an eavesdropper cannot read today."""
     sentence = "{clear} of {size} bytes can be read by an eavesdropper{why}"
     return _score_readable_bytes(measured, "channel confidentiality", "readable bytes", sentence)
 
@@ -138,6 +139,7 @@ def _verifiability(measured: RunMeasurements) -> SecurityScore:
 
 
 def _long_term_security(measured: RunMeasurements) -> SecurityScore:
+    """Score the traffic that stays secret from a recorder with a future quantum computer."""
     sentence = (
         "an attacker with recorded traffic and a quantum computer reads {clear} of {size} "
         "bytes{why}"

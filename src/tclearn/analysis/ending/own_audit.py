@@ -1,6 +1,8 @@
 """Audits a run to determine its outcome, but only if it may have a fork or a hospital to convict.
 
-Skipping the other audits saves time and changes no outcome, which the `story` relation tests.
+Auditing any other run would take time and not change its outcome; a metamorphic test (the `story`
+relation) checks that. An audit at level L3 also verifies every norm proof, which one at level L2
+does not.
 """
 
 from tclearn.config.faults import hospital_of

@@ -1,4 +1,8 @@
-"""What became of each poisoned update of a run."""
+"""What became of each poisoned update of a run.
+
+The simulator knows which updates an attacker poisoned, and notes it in the `updates` table. This
+module matches those rows with the ledger, to tell whether each update entered a model.
+"""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -70,6 +74,11 @@ def _trace_update(update: Row, tables: RunTables, chain: ChainFacts) -> Poisoned
 
 
 def _find_fate(update: Row, chain: ChainFacts, *, is_decided: bool) -> UpdateFate:
+    """Classify an update by its row in the table and by the ledger.
+
+    It is *dropped* if the aggregation rules gave it a weight of 0, *left out* if the slot was
+    decided without it, and *postponed* if the slot was used for a block without a model.
+    """
     # If a review or a governance request took the round's slot, only the proofs were checked.
     if update["slot"] in chain.postponed and not update["refused_count"]:
         return UpdateFate.POSTPONED

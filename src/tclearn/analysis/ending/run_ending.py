@@ -105,6 +105,7 @@ def _needs_chain(facts: Summary, tables: RunTables) -> bool:
 
 
 def _has_fork(facts: Summary, audit: AuditReport | None) -> bool:
+    """Whether the ledger forked; the audit settles it if the stored summary is ambiguous."""
     if not facts.has_fork or facts.disagreement is not None or audit is None:
         return facts.has_fork
     # This summary does not tell decided from recorded blocks. A missing or short replica would

@@ -31,7 +31,10 @@ class RunTables:
     """The submitted updates."""
 
     def find_decision(self, slot: int) -> Row | None:
-        """Return the block that decided on a slot's updates; for hidden updates, a later one."""
+        """Return the block that accepted or rejected a slot's updates, or else the end block.
+
+        For masked updates, that block comes after the slot in which they were sent.
+        """
         first = bisect_left(self.rounds, slot, key=lambda row: row["height"])
         return next((row for row in self.rounds[first:] if row["type"] in _DECISIONS), None)
 
@@ -47,7 +50,7 @@ class RunTables:
 
 
 def read_tables(run: Path) -> RunTables:
-    """Read the tables of a run; a killed run and a shared copy have no rows."""
+    """Read the tables of a run; they are empty if it was killed or is a copy made for sharing."""
     try:
         return RunTables(_read_rows(run, "rounds"), _read_rows(run, "updates"))
     except ReportError:

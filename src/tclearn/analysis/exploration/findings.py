@@ -1,4 +1,8 @@
-"""Counterexamples and their traces, from any of the searches."""
+"""Counterexamples and their traces, from any of the searches.
+
+A counterexample is a case (one fully determined run of a slot) that violates agreement, validity,
+termination or another checked property. Its trace tells the user what happens in that case.
+"""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

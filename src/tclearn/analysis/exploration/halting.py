@@ -1,4 +1,8 @@
-"""Searches for an active attack that halts a coalition which mere silence would not halt."""
+"""Searches for an active attack that halts a coalition which mere silence would not halt.
+
+Two attacks are tried: a leader that proposes different blocks to different hospitals, and a
+livelock, in which Byzantine hospitals keep a timely network busy without a decision.
+"""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -29,7 +33,9 @@ ONLY_ONCE_SILENT: Final = (
     "one that goes on may delay it without limit"
 )
 _NO_PROMISE: Final = "this protocol promises no decision, so it was not searched for a livelock"
-_TWO_FACED: Final = "a leader that proposes two blocks keeps every honest hospital from deciding"
+_EQUIVOCATING_LEADER: Final = (
+    "a leader that proposes two blocks keeps every honest hospital from deciding"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,39 +70,43 @@ def find_halt(
     """
     testbed = prepare_testbed(make_system(section, quorum_sets, seed), live=True)
     note = "" if testbed.terminates_under_attack else ONLY_ONCE_SILENT
-    lying = [index for index, each in enumerate(testbed.hospitals) if each in liars]
+    liar_positions = [index for index, each in enumerate(testbed.hospitals) if each in liars]
     count = len(testbed.hospitals)
-    played = 0
-    for setup in islice(_list_two_faced_leaders(count, lying), 1 if is_brief else _SPLITS_MAX):
+    run_count = 0
+    for setup in islice(
+        _list_equivocating_leaders(count, liar_positions), 1 if is_brief else _SPLITS_MAX
+    ):
         run = replay(testbed, Schedule(setup, heals=True))
         if run.blocked:
             return HaltSearch(0, note=note)
-        played += 1
+        run_count += 1
         if run.violation is not None and run.violation.property is Property.TERMINATION:
-            return HaltSearch(played, _TWO_FACED, str(run.schedule()), note)
+            return HaltSearch(run_count, _EQUIVOCATING_LEADER, str(run.schedule()), note)
     if testbed.terminates is False:
-        return HaltSearch(played, note=_NO_PROMISE)
-    if is_brief or not played or not testbed.terminates_under_attack:
-        return HaltSearch(played, note=note)
+        return HaltSearch(run_count, note=_NO_PROMISE)
+    if is_brief or not run_count or not testbed.terminates_under_attack:
+        return HaltSearch(run_count, note=note)
     runs = count_default_runs(count)
     if not is_plugin(section.name):
         runs = scale_run_count(_BUILT_IN_RUNS, count, power=2)
-    search = LivelockSearch(testbed, lying, seed, stop)
+    search = LivelockSearch(testbed, liar_positions, seed, stop)
     while not (search.over or search.coverage.runs == runs or stop()):
         search.play()
-    played += search.coverage.runs
-    found = search.found
-    if found is None:
+    run_count += search.coverage.runs
+    counterexample = search.found
+    if counterexample is None:
         is_excused = EXCUSED_STALL in search.marks
-        return HaltSearch(played, note=NOTES[EXCUSED_STALL] if is_excused else "")
-    violation = found.violation
+        return HaltSearch(run_count, note=NOTES[EXCUSED_STALL] if is_excused else "")
+    violation = counterexample.violation
     if violation.property is Property.TERMINATION:
-        return HaltSearch(played, violation.reason, str(found.case))
+        return HaltSearch(run_count, violation.reason, str(counterexample.case))
     ending = f"the search for a halt ended at a violation of {violation.property.value}"
-    return HaltSearch(played, case=str(found.case), note=f"{ending}: {violation.reason}")
+    return HaltSearch(
+        run_count, case=str(counterexample.case), note=f"{ending}: {violation.reason}"
+    )
 
 
-def _list_two_faced_leaders(count: int, lying: Sequence[int]) -> Iterator[Setup]:
+def _list_equivocating_leaders(count: int, lying: Sequence[int]) -> Iterator[Setup]:
     """Yield setups in which a Byzantine leader gives some honest hospitals A, and the others B."""
     honest = [index for index in range(count) if index not in lying]
     # An even split is the likeliest to leave both values without a quorum.

@@ -1,4 +1,8 @@
-"""The faults of a scenario in a slot's history: faulty lanes, and who cannot hear whom."""
+"""The faults of a scenario in a slot's history: faulty lanes, and who cannot hear whom.
+
+Partitions and firewalls become steps of the sequence diagram. Together with crashes, dead links and
+lost keys, they also explain why a hospital still waits for a quorum.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -27,7 +31,11 @@ def mark_faulty(
     marks.update(
         dict.fromkeys(FaultTimeline(faults).find_by_hospital(Silence, round_number), SILENT)
     )
-    return {each: marks[hospital_of(each)] for each in instances if hospital_of(each) in marks}
+    return {
+        instance: marks[hospital_of(instance)]
+        for instance in instances
+        if hospital_of(instance) in marks
+    }
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +46,7 @@ class Circumstances:
     faults: Sequence[Fault]
     """The expanded faults, and the partitions that follow from crashed relays."""
     round_number: int
-    """The slot's round of learning, by which faults apply."""
+    """The training round of the slot, which determines the faults that are active."""
     routes: BrokenRoutes | None = None
     keyless: Mapping[NodeId, int] = field(default_factory=dict)
     """The hospitals that lack their key, each with the round in which it was lost."""
@@ -90,8 +98,8 @@ def _name_time(time_us: int) -> str:
 
 def record_partition(recorder: Recorder, sides: Iterable[Sequence[str]]) -> None:
     """Record that the network splits."""
-    groups = [each for each in sides if each]
-    names = " | ".join(abbreviate_names(each, _NAMES_MAX) for each in groups)
+    groups = [side for side in sides if side]
+    names = " | ".join(abbreviate_names(group, _NAMES_MAX) for group in groups)
     recorder.change_network("network partition", f"The network is split: {names}", groups)
 
 

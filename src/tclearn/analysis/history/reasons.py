@@ -41,8 +41,10 @@ class Wait:
     heard: frozenset[NodeId] = frozenset()
     """The hospitals that it has heard in the slot and can still hear, and itself."""
     through: tuple[NodeId, QuorumSet] | None = None
-    """If the hospital hears a whole slice: a hospital it depends on that does not, and its quorum
-    set."""
+    """The hospital that this one waits for, with that hospital's quorum set.
+
+    None if the waiting hospital's own quorum set is not satisfied by those that it hears.
+    """
     missing: tuple[tuple[NodeId, str], ...] = ()
     """The hospitals with which it would have a quorum, each with why it is not heard."""
     lacks_late_votes: bool = False
@@ -53,7 +55,7 @@ def explain_step(
     hospital: NodeId, rules: Iterable[Rule], heard: Heard, quorum_sets: QuorumSets
 ) -> str:
     """Describe the first rule that the statements heard satisfy; return "" if there is none."""
-    own = quorum_sets[hospital]
+    quorum_set = quorum_sets[hospital]
     for rule in rules:
         backers = {
             node
@@ -63,12 +65,12 @@ def explain_step(
         }
         if rule.is_blocking:
             backers.discard(hospital)  # its own statement is the effect
-            holds = is_v_blocking(own, backers)
+            holds = is_v_blocking(quorum_set, backers)
         else:
-            holds = is_quorum_slice(own, _find_quorum(backers, heard, quorum_sets))
+            holds = is_quorum_slice(quorum_set, _find_quorum(backers, heard, quorum_sets))
         if holds:
             who = "a blocking set" if rule.is_blocking else "a quorum"
-            count = _describe_count(own, backers, "has", is_blocking=rule.is_blocking)
+            count = _describe_count(quorum_set, backers, "has", is_blocking=rule.is_blocking)
             return f"It {rule.effect}, because {who} {rule.cause}. It {count}."
     return ""
 
@@ -88,7 +90,7 @@ def explain_wait(
     if is_quorum_slice(quorum_sets[hospital], quorum):
         return None
 
-    # Some hospital along the present ones lacks a slice, or they would all be in the quorum.
+    # One of the present hospitals lacks a slice, or they would all be in the quorum.
     nearest_first = _follow_needs(hospital, quorum, quorum_sets, present)
     stuck = next(node for node in nearest_first if not is_quorum_slice(quorum_sets[node], present))
 
@@ -129,17 +131,17 @@ def describe_wait(wait: Wait, subject: str = "It") -> str:
 
 def describe_waits(waits: Mapping[str, Wait], where: str = "") -> Iterator[str]:
     """Describe the waits of a slot; hospitals with the same reason share their sentences."""
-    alike: dict[str, list[str]] = {}
+    lanes_by_reason: dict[str, list[str]] = {}
     for lane, wait in waits.items():
-        alike.setdefault(describe_wait(wait), []).append(lane)
+        lanes_by_reason.setdefault(describe_wait(wait), []).append(lane)
     # Those who lack a slice of their own come first, because the others wait for them.
-    groups = sorted(alike.values(), key=lambda lanes: waits[lanes[0]].through is not None)
-    told: set[tuple[NodeId, str]] = set()
+    groups = sorted(lanes_by_reason.values(), key=lambda lanes: waits[lanes[0]].through is not None)
+    reported_missing: set[tuple[NodeId, str]] = set()
     for lanes in groups[:WAITS_MAX]:
         wait = waits[lanes[0]]
-        if told.issuperset(wait.missing):
+        if reported_missing.issuperset(wait.missing):
             wait = replace(wait, missing=())
-        told.update(wait.missing)
+        reported_missing.update(wait.missing)
         verb, subject = ("waits", "It") if len(lanes) == 1 else ("wait", "Each")
         yield f"{join_hospitals(lanes)} {verb}{where}. {describe_wait(wait, subject)}"
     if others := [lane for lanes in groups[WAITS_MAX:] for lane in lanes]:
@@ -153,9 +155,14 @@ def join_hospitals(names: Sequence[str]) -> str:
 
 def _find_quorum(nodes: Set[NodeId], heard: Heard, quorum_sets: QuorumSets) -> frozenset[NodeId]:
     """The largest quorum among some nodes. In SCP, one that has externalized needs no slice."""
-    decided = (node for said in heard if isinstance(said, Externalized) for node in heard[said])
-    alone = {node: QuorumSet(1, (node,)) for node in decided}
-    return greatest_quorum(nodes, {**quorum_sets, **alone})
+    decided = (
+        node
+        for statement in heard
+        if isinstance(statement, Externalized)
+        for node in heard[statement]
+    )
+    self_sufficient = {node: QuorumSet(1, (node,)) for node in decided}
+    return greatest_quorum(nodes, {**quorum_sets, **self_sufficient})
 
 
 def _follow_needs(

@@ -1,4 +1,9 @@
-"""Builds the history of a slot from the inputs and outputs of its nodes."""
+"""Builds the history of a slot from the inputs and outputs of its nodes.
+
+The caller reports what each lane (a hospital or twin) signs, receives and decides. `Recorder` turns
+that into the steps of a sequence diagram, and tracks what each lane has heard, so that it can say
+which quorum caused a step or is still missing.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -64,7 +69,7 @@ class Recorder:
         """By lane, the senders of the messages that it has refused."""
         self._statements: dict[int | None, tuple[str, Statement]] = {}
         """By the number of a step, its lane and the statement that it signs."""
-        self._own: defaultdict[str, list[Statement]] = defaultdict(list)
+        self._signed_by_lane: defaultdict[str, list[Statement]] = defaultdict(list)
         """By lane, the statements that it has signed, in order."""
         self._heard: defaultdict[str, dict[Statement, set[NodeId]]] = defaultdict(dict)
         """By lane, its own statements and those received since its restart, with their signers."""
@@ -88,7 +93,9 @@ class Recorder:
         elif kind is StepKind.RECOVER:
             self._down.discard(lane)
             self._delivered.pop(lane, None)
-            self._heard[lane] = {statement: {_node_of(lane)} for statement in self._own[lane]}
+            self._heard[lane] = {
+                statement: {_node_of(lane)} for statement in self._signed_by_lane[lane]
+            }
         step = Step(
             number=len(self._steps),
             kind=kind,
@@ -124,9 +131,11 @@ class Recorder:
             words = describe_statement(statement, self.name)
 
         self._hear(lane, lane, statement)
-        reason = self._explain(lane, list_signing_rules(statement, self._own[lane], self.name))
+        reason = self._explain(
+            lane, list_signing_rules(statement, self._signed_by_lane[lane], self.name)
+        )
         number = self.act(lane, kind, label, f"signs '{words}'", detail, value, reason=reason)
-        self._own[lane].append(statement)
+        self._signed_by_lane[lane].append(statement)
         self._statements[number] = lane, statement
 
         latest = self._latest.setdefault(lane, {})
@@ -146,8 +155,8 @@ class Recorder:
         """Deliver a statement. If no node has signed it, it is a lie that the sender signs now."""
         receipt = self.sign(sender, statement)
         carried = tuple(forwarded)
-        for signer, said in carried:
-            self._hear(lane, signer, said)
+        for signer, signed_statement in carried:
+            self._hear(lane, signer, signed_statement)
         self.deliver(lane, replace(receipt, forwarded=describe_forwarded(carried, self.name)))
 
     def deliver(self, lane: str, receipt: Receipt, *, is_exact: bool = True) -> None:
@@ -225,7 +234,10 @@ class Recorder:
             notes=tuple(notes),
             waits=waits,
             down=frozenset(self._down),
-            has_ballots=any(isinstance(said, Prepare) for _, said in self._statements.values()),
+            has_ballots=any(
+                isinstance(signed_statement, Prepare)
+                for _, signed_statement in self._statements.values()
+            ),
         )
 
     def _hear(self, lane: str, signer: str, statement: Statement) -> None:
@@ -243,11 +255,11 @@ class Recorder:
         if not self._follows_rules(lane) or lane in self._down or lane in self.caught_up:
             return None
         if self._lacks_late_votes(lane, absent):
-            own = self._quorum_sets[_node_of(lane)]
-            return Wait(quorum_set=own, lacks_late_votes=True)
+            quorum_set = self._quorum_sets[_node_of(lane)]
+            return Wait(quorum_set=quorum_set, lacks_late_votes=True)
         if self._protocol not in EXPLAINED_PROTOCOLS:
             return None
-        if not self._own[lane]:
+        if not self._signed_by_lane[lane]:
             return None  # it may not have reached this slot
 
         heard = self._heard[lane]

@@ -1,5 +1,9 @@
 """The rules of SCP and PBFT by which a quorum or a blocking set causes a step.
 
+They are used only to explain a history: `reasons` checks which of them the received statements
+satisfy. A *blocking set* intersects every slice of a hospital. A `Pledge` is what an SCP ballot
+statement votes for and accepts.
+
 Sources: Mazières, The Stellar Consensus Protocol (2015), sections 5 and 6; Castro and Liskov,
 Practical Byzantine Fault Tolerance (OSDI 1999), section 4.
 """

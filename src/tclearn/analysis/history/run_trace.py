@@ -38,7 +38,8 @@ Line = Mapping[str, Any]
 LINES_MAX: Final = 400_000
 """Once this many trace lines are in memory, only the required slots are still collected."""
 QUIET_US: Final = 20_000
-"""A message that arrived longer ago is not the cause of a statement."""
+"""If no message has arrived for this long, a statement in a new round is attributed to a
+timeout."""
 _OUTAGES: Final = frozenset({"crash", "recover", "catch-up"})
 _MALFORMED: Final = (AttributeError, IndexError, KeyError, RecursionError, TypeError, ValueError)
 
@@ -132,11 +133,12 @@ def _damaged() -> ReportError:
 
 
 def _list_limits(faults: Sequence[Fault]) -> Iterator[str]:
+    """Yield the caveats to show with a history that was reconstructed from a trace."""
     yield (
         "The trace has no timers and does not number messages: timeouts are inferred, and "
         "messages of one kind are taken to arrive in order."
     )
-    if altering := lying_hospitals([each for each in faults if not isinstance(each, Twin)]):
+    if altering := lying_hospitals([fault for fault in faults if not isinstance(fault, Twin)]):
         yield (
             f"For {abbreviate_names(sorted(altering), 4)}, the trace has each statement as it was "
             "before any lie changed or withheld it."

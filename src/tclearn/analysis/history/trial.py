@@ -44,8 +44,8 @@ def record_trial(trial: Trial) -> tuple[History, dict[str, str]]:
     observer = _Observer(trial)
     outcome = run_events(trial, observer.hear, clock=observer.clock, wrap=observer.wrap)
     violated = {
-        of.value: each.reason
-        for of, each in outcome.findings.items()
+        checked_property.value: each.reason
+        for checked_property, each in outcome.findings.items()
         if each.status is not Status.HELD
     }
     if outcome.forks:
@@ -88,6 +88,7 @@ class _Observer:
         self._senders: dict[str, str] = {}
 
     def hear(self, _: int, event: str, instance: str, words: Mapping[str, TraceField]) -> None:
+        """Handle an event from the trial's trace."""
         if event == "deliver":
             self._senders[instance] = str(words["from"])
         elif event == "refuse":
@@ -100,6 +101,7 @@ class _Observer:
         return _ObservedNode(node, instance, self)
 
     def stepped(self, instance: str, event: Input, outputs: tuple[Output, ...]) -> None:
+        """Record the input and the outputs of one step of a node."""
         if isinstance(event, Begin):
             self.slots[instance] = event.slot
             self.starts_us.setdefault(event.slot, self.clock.now_us)
@@ -121,8 +123,11 @@ class _Observer:
     def _find_signer(self, recorder: Recorder, receiver: str, event: Receive) -> str:
         """A node cannot tell twins apart: take the one that signed, or else the last sender."""
         lanes = (self._senders.get(receiver, ""), event.sender, twin_of(event.sender))
-        own = [each for each in lanes if hospital_of(each) == event.sender]
-        return next((each for each in own if recorder.has_signed(each, event.statement)), own[0])
+        signer_lanes = [lane for lane in lanes if hospital_of(lane) == event.sender]
+        return next(
+            (each for each in signer_lanes if recorder.has_signed(each, event.statement)),
+            signer_lanes[0],
+        )
 
     def open_slot(self, slot: int) -> Recorder:
         if slot not in self._recorders:

@@ -74,7 +74,7 @@ def detail_statement(statement: Statement, name: Namer) -> str:
             return f"candidate {candidate.hex()[:8]}"
         case Nominate(votes=votes, accepted=accepted):
             lists = (
-                ("votes for", [each for each in votes if each not in accepted]),
+                ("votes for", [vote for vote in votes if vote not in accepted]),
                 ("accepts", accepted),
             )
             return ", ".join(f"{verb} {_format_values(each, name)}" for verb, each in lists if each)
@@ -137,7 +137,7 @@ def describe_statement(statement: Statement, name: Namer) -> str:
         case Message() | Growing():
             letter = "nothing" if statement.value is None else name(statement.value)
             what = f"{statement.phase} {letter} in round {statement.round}"
-            return ", ".join([what, *(_format_atom(each, name) for each in statement.more)])
+            return ", ".join([what, *(_format_atom(atom, name) for atom in statement.more)])
         case Proposal(candidate=candidate):
             return f"propose {candidate.hex()[:8]}"
         case Verdict(candidate=candidate, accept=accept):

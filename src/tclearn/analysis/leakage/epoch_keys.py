@@ -1,6 +1,8 @@
-"""The epoch keys that an observer has: its own, or those whose encryption it has broken.
+"""The masking keys that an observer has: its own, or those whose encryption it has broken.
 
-Cards (`ledger.secure_aggregation.key_exchange`) are read off the wire like everything else.
+At the start of an epoch, each member sends a *key card* with secrets that are encrypted for the
+other members (`ledger.secure_aggregation.key_exchange`). The observer reads the cards from the
+recorded traffic, and repeats the key exchange for each hospital whose secret it knows.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -140,12 +140,14 @@ def build_matrix(
     nodes = tuple(sorted(coalition.nodes, key=natural_sort_key))
     replicas = replica_directories(directory.path)
     reference = choose_reference(directory.path)
-    epochs = tuple({tuple(read_epochs(each)) for each in replicas} - {()})
+    epochs = tuple({tuple(read_epochs(replica)) for replica in replicas} - {()})
     everybody = Knowledge(coalition, frozenset(nodes), epochs)
     omniscient = _read_traffic(tap, everybody, tap.session_of)[0]
 
     def row(name: str, knowledge: Knowledge, read_ppm: int = 0) -> ObserverRow:
-        others = {each for each in omniscient.submitted if each[1] not in knowledge.own}
+        others = {
+            submission for submission in omniscient.submitted if submission[1] not in knowledge.own
+        }
         opened = len(knowledge.updates & others)
         return ObserverRow(
             observer=name,
@@ -218,7 +220,9 @@ def _observers(
     for year, broken_algorithms in break_years(
         years, suite, encrypts=bool(coalition.sum_keys), makes_keys=bool(epochs)
     ):
-        names = " and ".join(NAMES[each] for each in Algorithm if each in broken_algorithms)
+        names = " and ".join(
+            NAMES[algorithm] for algorithm in Algorithm if algorithm in broken_algorithms
+        )
         verb = "is" if len(broken_algorithms) == 1 else "are"
         knowledge = Knowledge(
             coalition,
@@ -237,11 +241,19 @@ def _observers(
     if protection is not None and protection.aggregation == "he-single-key":
         holder = find_key_holder(inputs.scenario)
         if holder != nodes[0]:  # which has its row already
-            own = frozenset((holder,))
-            yield f"the key holder ({holder})", Knowledge(coalition, own, epochs), members(own)
+            single_hospital = frozenset((holder,))
+            yield (
+                f"the key holder ({holder})",
+                Knowledge(coalition, single_hospital, epochs),
+                members(single_hospital),
+            )
     for node in sorted(leavers, key=natural_sort_key):
-        own = frozenset((node,))
-        yield f"{node}, which has left", Knowledge(coalition, own, epochs), members(own)
+        single_hospital = frozenset((node,))
+        yield (
+            f"{node}, which has left",
+            Knowledge(coalition, single_hospital, epochs),
+            members(single_hospital),
+        )
     liars = lying_hospitals(expand_faults(inputs.scenario).faults)
     if len(liars) > 1:
         names = ", ".join(sorted(liars, key=natural_sort_key))

@@ -1,4 +1,8 @@
-"""The view of an auditor or a disk thief, who has the files of a run and no key."""
+"""What an auditor or a disk thief can read, who has the files of a run and no key.
+
+The stored blocks and files are reassembled into *drafts*, the proposals that leaders sent, so that
+they can be analysed like messages from the network.
+"""
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -41,7 +45,9 @@ def _with_updates(draft: Draft, files: BlobStore) -> Draft:
     """Add the single updates, which the whole run stores beside the files of its blocks."""
     submitted = draft.candidate.submitted if isinstance(draft.candidate, ModelCandidate) else ()
     try:
-        return replace(draft, update_files=tuple(files.get(each.file) for each in submitted))
+        return replace(
+            draft, update_files=tuple(files.get(submission.file) for submission in submitted)
+        )
     except BlobError:
         return draft
 

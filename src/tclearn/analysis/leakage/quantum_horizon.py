@@ -79,4 +79,9 @@ def break_years(
     if encrypts:
         used.add(Algorithm.BFV)
     for year in sorted({years[each] for each in used & years.keys()}):
-        yield year, frozenset(each for each in used if years.get(each, _YEAR_MAX + 1) <= year)
+        yield (
+            year,
+            frozenset(
+                algorithm for algorithm in used if years.get(algorithm, _YEAR_MAX + 1) <= year
+            ),
+        )

@@ -79,9 +79,9 @@ def find_readers(scenario: Scenario, facts: Summary, chain: Reference | None = N
     number of colluders is given for masked updates.
     """
     if scenario.encrypts_updates:
-        return _find_decrypting(scenario, facts)
+        return _find_readers_of_encrypted(scenario, facts)
     if scenario.hides_updates:
-        return _find_unmasking(facts, chain)
+        return _find_readers_of_masked(facts, chain)
     summary = "updates are not hidden from other hospitals (no secure aggregation)"
     return Readers(_find_plaintext_reader(scenario, chain), summary)
 
@@ -100,7 +100,7 @@ def _find_plaintext_reader(scenario: Scenario, chain: Reference | None) -> Reade
     return Reader.LEADER
 
 
-def _find_unmasking(facts: Summary, chain: Reference | None) -> Readers:
+def _find_readers_of_masked(facts: Summary, chain: Reference | None) -> Readers:
     confidentiality = facts.verdicts.get(Invariant.CONFIDENTIALITY)
     if confidentiality is not None and confidentiality.verdict == Status.VIOLATED:
         summary = "updates are masked, but the attackers could read an honest hospital's update"
@@ -122,7 +122,7 @@ def _find_unmasking(facts: Summary, chain: Reference | None) -> Readers:
     return Readers(Reader.COLLUDERS, summary, count)
 
 
-def _find_decrypting(scenario: Scenario, facts: Summary) -> Readers:
+def _find_readers_of_encrypted(scenario: Scenario, facts: Summary) -> Readers:
     def exposed_to(reader: Reader, why: str) -> Readers:
         clause = _HONEST_MEMBERS_ONLY + why
         return Readers(reader, clause, limit=f"{clause}.")

@@ -38,10 +38,10 @@ def core_scenario(report: QuorumAnalysis) -> str:
         actual = f"found {len(core)} nodes in the core"
         raise TrustError(f"{graph.source}: expected 1 to {HOSPITALS_MAX} hospitals, {actual}")
     display_names = graph.names()
-    members = [each for each in graph.members if each.node in core]
+    members = [member for member in graph.members if member.node in core]
     names = dict(
         zip(
-            (each.node for each in members),
+            (member.node for member in members),
             _make_names(display_names[m.node] for m in members),
             strict=True,
         )
@@ -60,7 +60,7 @@ def core_scenario(report: QuorumAnalysis) -> str:
             {names[m.node]: m.attributes[tag] for m in members if tag in m.attributes}
         )
         for tag in TAGS
-        if any(tag in each.attributes for each in members)
+        if any(tag in member.attributes for member in members)
     }
     tree = {
         "scenario": next(iter(_make_names([Path(graph.source).stem]))),
@@ -107,9 +107,11 @@ def _convert_quorum_set(
     """A quorum set in the syntax of a scenario, without validators outside the core."""
     if quorum_set is None:
         raise TrustError("expected a quorum set of each node in the core, found none")
-    inner = [_convert_quorum_set(each, names) for each in quorum_set.inner_sets]
-    satisfiable = [each for each in inner if each["threshold"] <= _count_entries(each)]
-    validators = [names[each] for each in quorum_set.validators if each in names]
+    inner = [_convert_quorum_set(inner_set, names) for inner_set in quorum_set.inner_sets]
+    satisfiable = [
+        inner_set for inner_set in inner if inner_set["threshold"] <= _count_entries(inner_set)
+    ]
+    validators = [names[validator] for validator in quorum_set.validators if validator in names]
     tree: dict[str, Any] = {"threshold": quorum_set.threshold}
     return (
         tree

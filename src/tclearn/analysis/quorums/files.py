@@ -85,7 +85,7 @@ def read_organisations(path: Path) -> dict[NodeId, str]:
 def _read_node_list(entries: list[Any], path: Path) -> TrustGraph:
     sets = NestedSetReader()
 
-    def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
+    def read_node(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
         core = "publicKey" not in entry and "node" in entry
         node = expect_name(entry.get("node" if core else "publicKey"), f"{place}: its key")
         value = entry.get(find_key(entry, ("quorumSet", "qset")))
@@ -93,18 +93,18 @@ def _read_node_list(entries: list[Any], path: Path) -> TrustGraph:
         # stellar-core writes {} for a node whose quorum set it has not seen.
         return node, None if value in (None, {}) else sets.get(value, where)
 
-    return _build_graph(path, entries, one)
+    return _build_graph(path, entries, read_node)
 
 
 def _read_named_sets(tree: Mapping[str, Any], path: Path) -> TrustGraph:
     sets = NamedSetReader(expect_object(tree["qsets"], f"{path}: qsets"), f"{path}: qsets")
 
-    def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
+    def read_node(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
         name = entry.get("qset")
         node = expect_name(entry.get("id"), f"{place}: id")
         return node, None if name is None else sets.get(expect_name(name, f"{place}: qset"))
 
-    return _build_graph(path, expect_list(tree.get("validators"), f"{path}: validators"), one)
+    return _build_graph(path, expect_list(tree.get("validators"), f"{path}: validators"), read_node)
 
 
 def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
@@ -123,7 +123,7 @@ def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
             )
         quorum_sets[node] = quorum_set
         members.append(_read_member(node, fields))
-        sign = _find_idle_sign(fields)
+        sign = _find_inactive_marker(fields)
         if sign and quorum_set is not None and any(nodes_of(quorum_set)):
             idle.setdefault(sign, []).append(sanitise_input(members[-1].name))
     remarks = tuple(
@@ -157,7 +157,7 @@ def _name_organisations(members: list[TrustNode]) -> tuple[TrustNode, ...]:
     return tuple(map(rename, members))
 
 
-def _find_idle_sign(fields: Mapping[str, Any]) -> str | None:
+def _find_inactive_marker(fields: Mapping[str, Any]) -> str | None:
     """The field which says that a node was not validating; python-fbas keeps it under `attrs`."""
     for place in (fields, fields.get("attrs")):
         if isinstance(place, Mapping) and place.get("isValidating") is False:
@@ -166,9 +166,9 @@ def _find_idle_sign(fields: Mapping[str, Any]) -> str | None:
 
 
 def _read_member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
-    more = fields.get("attrs")
-    if isinstance(more, dict):
-        fields = {**more, **fields}
+    nested_attributes = fields.get("attrs")
+    if isinstance(nested_attributes, dict):
+        fields = {**nested_attributes, **fields}
     attributes = {
         normalise_text(key): normalise_text(value)
         for key, value in fields.items()

@@ -60,7 +60,9 @@ class TrustGraph:
     def tags(self) -> tuple[str, ...]:
         """The attributes that group nodes, as far as some node has them."""
         tags = dict.fromkeys([*self.declared_tags, *_FILE_TAGS])
-        return tuple(tag for tag in tags if any(tag in each.attributes for each in self.members))
+        return tuple(
+            tag for tag in tags if any(tag in member.attributes for member in self.members)
+        )
 
     @property
     def organisation_tag(self) -> str | None:
@@ -74,13 +76,13 @@ class TrustGraph:
             TrustError: No quorum set is known, so nothing follows about quorums.
         """
         # For an unknown set, stellarbeat writes one without entries that nothing satisfies.
-        stated = (own for own in self.quorum_sets.values() if own is not None)
-        if not any(own.threshold == 0 or any(nodes_of(own)) for own in stated):
+        stated = (quorum_set for quorum_set in self.quorum_sets.values() if quorum_set is not None)
+        if not any(quorum_set.threshold == 0 or any(nodes_of(quorum_set)) for quorum_set in stated):
             raise TrustError(
                 f"{self.source}: expected nodes with a quorum set under 'quorumSet' or 'qset', "
                 "found none; rename their key, or export the file with its quorum sets"
             )
-        whole = Fbas({each.node: self.quorum_sets[each.node] for each in self.members})
+        whole = Fbas({member.node: self.quorum_sets[member.node] for member in self.members})
         return restrict_fbas(whole, whole.trust.members & ~whole.mask(without))
 
     def names(self) -> dict[NodeId, str]:
@@ -89,8 +91,10 @@ class TrustGraph:
         for each in self.members:
             count[each.name] = count.get(each.name, 0) + 1
         return {
-            each.node: each.name if count[each.name] == 1 else f"{each.name} ({each.node})"
-            for each in self.members
+            member.node: member.name
+            if count[member.name] == 1
+            else f"{member.name} ({member.node})"
+            for member in self.members
         }
 
     def find(self, names: Collection[str]) -> frozenset[NodeId]:
@@ -106,7 +110,7 @@ class TrustGraph:
     def _find(self, name: str) -> frozenset[NodeId]:
         if name in self.quorum_sets:
             return frozenset({NodeId(name)})
-        named = frozenset(each.node for each in self.members if each.name == name)
+        named = frozenset(member.node for member in self.members if member.name == name)
         if matches := named | self._list_group(ORGANISATION, name) or self._find_group(name):
             return matches
         if (selected := select_hospital(name, self.hospitals)) in self.quorum_sets:
@@ -122,9 +126,9 @@ class TrustGraph:
 
     def _list_choices(self, *, with_tags: bool) -> set[str]:
         """The names that `find` accepts; groups are written with their tags or without."""
-        choices = {name for each in self.members for name in (str(each.node), each.name)}
+        choices = {name for member in self.members for name in (str(member.node), member.name)}
         for tag in self.tags:
-            groups = {each.attributes[tag] for each in self.members if tag in each.attributes}
+            groups = {member.attributes[tag] for member in self.members if tag in member.attributes}
             choices |= {f"{tag}={group}" for group in groups} if with_tags else groups
         return choices
 
@@ -141,11 +145,11 @@ class TrustGraph:
 
     def _list_group(self, attribute: str, value: str) -> frozenset[NodeId]:
         keys = (attribute, "organizationId") if attribute == ORGANISATION else (attribute,)
-        members = (each for each in self.members if value in map(each.attributes.get, keys))
-        return frozenset(each.node for each in members)
+        members = (member for member in self.members if value in map(member.attributes.get, keys))
+        return frozenset(member.node for member in members)
 
     def _list_attributes(self) -> list[str]:
-        return sorted({key for each in self.members for key in each.attributes})
+        return sorted({key for member in self.members for key in member.attributes})
 
     def find_attribute(self, word: str) -> str:
         """The attribute that a user's word names.
@@ -172,15 +176,15 @@ class TrustGraph:
         """
         attribute = self.find_attribute(attribute or word)
         names = self.names()
-        shared = {each.attributes.get(attribute) for each in self.members}
+        shared = {member.attributes.get(attribute) for member in self.members}
 
-        def name_alone(node: NodeId) -> str:
+        def name_singleton_group(node: NodeId) -> str:
             # Groups are told apart by name, so a namesake would count as one of their members.
             return f"{names[node]} (no {attribute})" if names[node] in shared else names[node]
 
         return {
-            each.node: each.attributes.get(attribute, name_alone(each.node))
-            for each in self.members
+            member.node: member.attributes.get(attribute, name_singleton_group(member.node))
+            for member in self.members
         }
 
     def remarks(
@@ -193,15 +197,19 @@ class TrustGraph:
                 "This ignores that hospitals crash or fall silent in the scenario; to count them "
                 f"as failed, add --without {','.join(ignored)}"
             )
-        distinct = {id(each): each for each in self.quorum_sets.values() if each is not None}
-        named = {node for each in distinct.values() for node in nodes_of(each)}
+        distinct = {
+            id(quorum_set): quorum_set
+            for quorum_set in self.quorum_sets.values()
+            if quorum_set is not None
+        }
+        named = {node for quorum_set in distinct.values() for node in nodes_of(quorum_set)}
         if unknown := sorted(named - self.quorum_sets.keys()):
             first = ", ".join(map(self._with_near_name, unknown[:_EXAMPLES_MAX]))
             remarks.append(
                 f"Validators that are not nodes of the file count as failed ({len(unknown)}): "
                 f"{first}{', …' if len(unknown) > _EXAMPLES_MAX else '.'}"
             )
-        owners = [each.attributes.get(ORGANISATION, "") for each in self.members]
+        owners = [member.attributes.get(ORGANISATION, "") for member in self.members]
         remarks += [
             f"{format_names(names)} differ in spelling only, and count as {len(names)} groups."
             for names in group_spellings(owners if groups is None else groups.values())
@@ -210,7 +218,9 @@ class TrustGraph:
 
     def _with_near_name(self, validator: str) -> str:
         by_folded_name = {
-            fold_text(name): each.node for each in self.members for name in (each.name, each.node)
+            fold_text(name): member.node
+            for member in self.members
+            for name in (member.name, member.node)
         }
         near = get_close_matches(fold_text(validator), by_folded_name, n=1, cutoff=0.75)
         advice = f" (did you mean '{sanitise_input(by_folded_name[near[0]])}'?)" if near else ""
@@ -219,10 +229,10 @@ class TrustGraph:
     def with_organisations(self, owners: Mapping[NodeId, str]) -> "TrustGraph":
         """The same graph, with the organisations of another file."""
         members = tuple(
-            replace(each, attributes={**each.attributes, ORGANISATION: owners[each.node]})
-            if each.node in owners
-            else each
-            for each in self.members
+            replace(member, attributes={**member.attributes, ORGANISATION: owners[member.node]})
+            if member.node in owners
+            else member
+            for member in self.members
         )
         return replace(self, members=members)
 
@@ -242,4 +252,4 @@ def _match_attribute(word: str, attributes: Collection[str]) -> str | None:
         return word
     folded = fold_text(word)
     synonyms = _ORGANISATION_WORDS if folded in _ORGANISATION_WORDS else {folded}
-    return next((each for each in attributes if fold_text(each) in synonyms), None)
+    return next((attribute for attribute in attributes if fold_text(attribute) in synonyms), None)

@@ -187,7 +187,7 @@ def deadline(limit_us: int) -> Deadline:
 
 def scenario_trust(scenario: Scenario) -> TrustGraph:
     """The trust graph with which a run of the scenario begins."""
-    attributes: dict[str, dict[str, str]] = {each: {} for each in scenario.hospitals}
+    attributes: dict[str, dict[str, str]] = {hospital: {} for hospital in scenario.hospitals}
     for tag, values in scenario.tags.items():
         for value, names in values.items():
             for name in names:

@@ -81,8 +81,8 @@ def _read_nested(value: object, place: str, depth: int, count: _Count) -> Quorum
     if "t" in fields or "v" in fields:
         threshold = _read_threshold(fields, "t", place)
         entries = expect_list(fields.get("v"), f"{place}.v")
-        validators = [each for each in entries if not isinstance(each, dict)]
-        inner = [each for each in entries if isinstance(each, dict)]
+        validators = [entry for entry in entries if not isinstance(entry, dict)]
+        inner = [entry for entry in entries if isinstance(entry, dict)]
         below = f"{place}.v"
         _refuse_unread(fields, ("v",), place)
     else:
@@ -100,7 +100,7 @@ def _read_nested(value: object, place: str, depth: int, count: _Count) -> Quorum
     count.add(place, len(validators) + len(inner))
     return QuorumSet(
         threshold,
-        tuple(expect_name(each, f"{place}: a validator") for each in validators),
+        tuple(expect_name(validator, f"{place}: a validator") for validator in validators),
         tuple(
             _read_nested(each, f"{below}[{number}]", depth + 1, count)
             for number, each in enumerate(inner)
@@ -149,11 +149,11 @@ class NamedSetReader:
             expect_name(each, f"{place}: a member")
             for each in expect_list(fields.get("members"), f"{place}.members")
         ]
-        inner = [self._get(each, (*above, name)) for each in members if each in self._sets]
+        inner = [self._get(member, (*above, name)) for member in members if member in self._sets]
         entries = len(members) + sum(each for _, each in inner)
         if entries > ENTRIES_MAX:
             raise TrustError(f"{place}: expected at most {ENTRIES_MAX} entries, found more")
-        validators = tuple(each for each in members if each not in self._sets)
+        validators = tuple(member for member in members if member not in self._sets)
         threshold = _read_threshold(fields, "threshold", place)
         return QuorumSet(threshold, validators, tuple(each for each, _ in inner)), entries
 
@@ -172,7 +172,7 @@ def _refuse_unread(fields: Mapping[str, Any], read_keys: Sequence[str], place: s
     """Refuse a list or an object that may hold entries of the quorum set."""
     for key, value in fields.items():
         if key not in read_keys and value and isinstance(value, list | dict):
-            expected = " and ".join(f"'{sanitise_input(each)}'" for each in read_keys)
+            expected = " and ".join(f"'{sanitise_input(read_key)}'" for read_key in read_keys)
             raise TrustError(
                 f"{place}: expected entries only in {expected}, found {_describe(value)} in "
                 f"'{sanitise_input(key)}'"

@@ -131,8 +131,8 @@ class QuorumAnalysis:
             families += [self.merged.quorums, self.merged.blocking, self.merged.splitting]
         return (
             self.intersection is not None
-            and all(each.proved for each in smallest)
-            and all(each.complete for each in families)
+            and all(minimum.proved for minimum in smallest)
+            and all(family.complete for family in families)
         )
 
 

@@ -33,7 +33,7 @@ _SELF: Final = NodeId("self")
 _ASSUMPTION: Final = (
     "The file holds one node's quorum set; every validator is assumed to use the same."
 )
-_ADDED: Final = (
+_OWN_NODE_ADDED: Final = (
     "The file's own validator was added as a further node, because no entry of the quorum set has "
     "the key or the name of NODE_SEED."
 )
@@ -48,7 +48,7 @@ def read_stellar_config(path: Path) -> TrustGraph:
     try:
         config = tomllib.loads(read_file(path, str(path), FILE_SIZE_MAX))
         validators = _read_validators(config, str(path))
-        nodes = {each.node: each for each in validators}
+        nodes = {validator.node: validator for validator in validators}
         if "QUORUM_SET" in config:
             quorum_set = _read_stated_set(config, nodes, str(path))
         elif validators:
@@ -61,16 +61,16 @@ def read_stellar_config(path: Path) -> TrustGraph:
         raise TrustError(f"{path}: expected less deeply nested tables") from None
 
     validating = set(nodes_of(quorum_set))
-    own = _find_own_node(config, {node: nodes[node].name for node in validating})
+    own_node = _find_own_node(config, {node: nodes[node].name for node in validating})
     notes = [_ASSUMPTION]
-    if config.get("NODE_IS_VALIDATOR") is True and own not in validating:
-        validating.add(own)
-        notes.append(_ADDED)
-    listed = nodes.get(own, TrustNode(own, own, {}))
-    if listed.name == own:
-        nodes[own] = replace(listed, name=_read_own_name(config))
-    members = tuple(each for each in nodes.values() if each.node in validating)
-    quorum_sets = {each.node: quorum_set for each in members}
+    if config.get("NODE_IS_VALIDATOR") is True and own_node not in validating:
+        validating.add(own_node)
+        notes.append(_OWN_NODE_ADDED)
+    listed = nodes.get(own_node, TrustNode(own_node, own_node, {}))
+    if listed.name == own_node:
+        nodes[own_node] = replace(listed, name=_read_own_name(config))
+    members = tuple(member for member in nodes.values() if member.node in validating)
+    quorum_sets = {member.node: quorum_set for member in members}
     return TrustGraph(str(path), members, quorum_sets, tuple(notes))
 
 
@@ -84,9 +84,11 @@ def _find_own_key(config: Mapping[str, Any], listed: Iterable[NodeId]) -> NodeId
     seed = _SEED.match(str(config.get("NODE_SEED", "")))
     if seed is None:
         return None
-    own = Ed25519PrivateKey.from_private_bytes(_decode_key(seed[0])).public_key().public_bytes_raw()
+    own_key = (
+        Ed25519PrivateKey.from_private_bytes(_decode_key(seed[0])).public_key().public_bytes_raw()
+    )
     keys = filter(_PUBLIC_KEY.fullmatch, sorted(listed))
-    return next((key for key in keys if _decode_key(key) == own), None)
+    return next((key for key in keys if _decode_key(key) == own_key), None)
 
 
 def _decode_key(text: str) -> bytes:
@@ -148,11 +150,15 @@ def _generate_set(validators: Sequence[TrustNode]) -> QuorumSet:
     """
     lower: tuple[QuorumSet, ...] = ()
     for quality in reversed(_QUALITIES):
-        alike = [each for each in validators if each.attributes["quality"] == quality]
-        if not alike:
+        same_quality = [
+            validator for validator in validators if validator.attributes["quality"] == quality
+        ]
+        if not same_quality:
             continue
-        alike.sort(key=_domain_of)
-        domains = [tuple(each.node for each in group) for _, group in groupby(alike, _domain_of)]
+        same_quality.sort(key=_domain_of)
+        domains = [
+            tuple(each.node for each in group) for _, group in groupby(same_quality, _domain_of)
+        ]
         entries = (*(QuorumSet(len(nodes) // 2 + 1, nodes, ()) for nodes in domains), *lower)
         tolerated = 0 if quality == "CRITICAL" else (len(entries) - 1) // 3
         single = len(entries) == 1
@@ -168,7 +174,7 @@ def _read_stated_set(
     config: Mapping[str, Any], nodes: dict[NodeId, TrustNode], path: str
 ) -> QuorumSet:
     """Read [QUORUM_SET], and add the validators that it introduces to `nodes`."""
-    keys = {each.name: each.node for each in nodes.values()}
+    keys = {member.name: member.node for member in nodes.values()}
     keys |= dict.fromkeys((_SELF, _read_own_name(config)), _SELF)
 
     def resolve(entry: object, place: str) -> NodeId:

@@ -184,7 +184,7 @@ def _two_levels(threshold: int, inner: tuple[QuorumSet, ...]) -> QuorumDesign:
     """
     quorum_set = QuorumSet(threshold, (), inner)
     form = common_form(quorum_set)
-    divided = sum(2 * each.threshold <= each.entry_count for each in inner)
+    divided = sum(2 * inner_set.threshold <= inner_set.entry_count for inner_set in inner)
     shared = max(0, 2 * threshold - len(inner) - divided)
     return QuorumDesign(
         quorum_set=quorum_set,
@@ -199,7 +199,7 @@ def _two_levels(threshold: int, inner: tuple[QuorumSet, ...]) -> QuorumDesign:
 
 def _organisations(threshold: int, inner: tuple[QuorumSet, ...]) -> str:
     form = f"{threshold} of {len(inner)} organisations"
-    kinds = [(each.threshold, each.entry_count) for each in inner]
+    kinds = [(inner_set.threshold, inner_set.entry_count) for inner_set in inner]
     if len(set(kinds)) > 1:
         return (
             f"{form}, with these thresholds of hospitals "
@@ -223,12 +223,12 @@ def _confirm_by_search(
     minima = [search(fbas, deadline) for search in searches]
     together = analyse_groups(fbas, owners, deadline)
     if not (
-        all(each.proved for each in minima)
+        all(minimum.proved for minimum in minima)
         and together.blocking.complete
         and together.splitting.complete
     ):
         return False
-    numbers = [each.upper for each in minima]
+    numbers = [minimum.upper for minimum in minima]
     numbers += [together.blocking.size_min, together.splitting.size_min]
     expected = [proposal.quorum, proposal.blocking, proposal.splitting]
     expected += [proposal.blocking_groups, proposal.splitting_groups]

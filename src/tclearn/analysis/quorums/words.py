@@ -137,7 +137,7 @@ def answer_json(answer: QuorumAnswer) -> dict[str, Any]:
         common["smallest_in_core"] = _minimum_json(answer.splitting_core)
     if answer.smallest is not None:
         return {**common, "smallest": _minimum_json(answer.smallest), "complete": answer.settled}
-    disjoint = None if answer.disjoint is None else [sorted(each) for each in answer.disjoint]
+    disjoint = None if answer.disjoint is None else [sorted(quorum) for quorum in answer.disjoint]
     return {
         **common,
         "intersection": answer.intersection,
@@ -159,7 +159,7 @@ def as_json(report: QuorumAnalysis) -> dict[str, Any]:
         "intersection": report.intersection,
         "disjoint_quorums": None
         if report.disjoint is None
-        else [sorted(each) for each in report.disjoint],
+        else [sorted(quorum) for quorum in report.disjoint],
         "top_tier": sorted(report.top_tier),
         "smallest": {
             "quorum": _minimum_json(report.quorum),
@@ -290,18 +290,18 @@ def _describe_groups(report: QuorumAnalysis) -> list[str]:
     merged = report.merged
     if merged is None:
         return []
-    itself: dict[NodeId, str] = {}
+    group_names: dict[NodeId, str] = {}
     for family in (merged.quorums, merged.blocking, merged.splitting):
-        itself |= {each: each for each in family.nodes}
+        group_names |= {node: node for node in family.nodes}
     return [
-        _describe_family("Groups that can agree alone", merged.quorums, itself),
-        _describe_family("Groups that can halt the rest by failing", merged.blocking, itself),
-        _describe_family("Groups that can fork the core by lying", merged.splitting, itself),
+        _describe_family("Groups that can agree alone", merged.quorums, group_names),
+        _describe_family("Groups that can halt the rest by failing", merged.blocking, group_names),
+        _describe_family("Groups that can fork the core by lying", merged.splitting, group_names),
     ]
 
 
 def _join_names(nodes: Iterable[NodeId], names: Names) -> str:
-    return ", ".join(sorted((names[each] for each in nodes), key=natural_sort_key)) or "nobody"
+    return ", ".join(sorted((names[node] for node in nodes), key=natural_sort_key)) or "nobody"
 
 
 def _minimum_json(minimum: Minimum) -> dict[str, Any]:

@@ -14,5 +14,7 @@ move them.
 Terms: a *stated* value is one that the run reports and no signature proves. A *portable* run rounds
 its weights to a fixed *grid*, so that it gives the same bits on other processors. The *tally* is
 the `ReplayReportBuilder`. G, L and T are the shared validation set, a hospital's local validation
-set, and the test set.
+set, and the test set. The *sources* are tclearn's own code. An input is *unopened* if it does not
+match its commitment in the genesis. A hospital *answers* for a statement if it can be held
+accountable for it (`signers.py`).
 """

@@ -1,5 +1,11 @@
 """The audit levels L4 and L5: rebuild a run's inputs, then repeat its validations and trainings.
 
+The genesis block commits to the scenario and the data, which are rebuilt and checked first. L4 then
+scores every stored model again and compares the signed verdicts. L5 also retrains every update and,
+if nothing stands in the way (`Recomputation.obstacle`), reruns the simulation. Replicas are grouped
+by `launch_id`, which tells two executions of one scenario apart, whereas `chain_id` is the hash of
+the genesis and is equal for both.
+
 torch and simpy take seconds to load, so the modules that need them are imported inside functions.
 """
 
@@ -85,7 +91,7 @@ def audit_by_replay(
     chain_ids = {
         identify_replica(replica): group.chain_id for group in groups for replica in group.replicas
     }
-    scope = ConvictionScope(chain_ids, anchored)
+    blame_scope = ConvictionScope(chain_ids, anchored)
 
     # Each genesis commits to its own inputs, so each chain is recomputed separately.
     for group in groups:
@@ -96,7 +102,7 @@ def audit_by_replay(
             builder.note_unchecked(LOCKED)
             continue
         try:
-            _recompute(run, group.replicas, inputs, level, scope, builder, progress, engine)
+            _recompute(run, group.replicas, inputs, level, blame_scope, builder, progress, engine)
         except (ScenarioError, SimulationError, FlError) as error:  # custom code, or altered inputs
             builder.note_unchecked(f"the recomputation stopped: {error}")
     return builder.report()
@@ -138,7 +144,7 @@ def _recompute(
     # Retraining follows the ledger. Only a new simulation can also compare the timing.
     repeat_step_trial(inputs, builder, progress)
     with open_workers(engine, inputs.scenario, inputs.coalition, write_stderr) as workers:
-        declarations = retrain(recomputation, replicas, scope, progress, workers)
+        declared_faults = retrain(recomputation, replicas, scope, progress, workers)
         recomputation.conclude()
         is_simulated = False
         if recomputation.obstacle is None:
@@ -154,7 +160,7 @@ def _recompute(
         uncompared = {Uncompared.ATTACK: recomputation.uncompared[Uncompared.ATTACK]}
     for sentence in describe_uncompared(uncompared):
         builder.add_caveat(sentence)
-    for sentence in declarations.describe_gaps(is_simulated=is_simulated):
+    for sentence in declared_faults.describe_gaps(is_simulated=is_simulated):
         builder.add_caveat(sentence)
 
 
@@ -226,9 +232,9 @@ def _tolerate_first_model(
     """Accept an initial model that differs from the rebuilt one only within the tolerance."""
     from .distance import measure_first_model
 
-    objection = inputs.other_first_model
+    commitment_mismatch = inputs.other_first_model
     first_model = model_of(genesis)
-    if objection is None or first_model is None:
+    if commitment_mismatch is None or first_model is None:
         return inputs
     coalition = inputs.coalition
     try:
@@ -244,7 +250,7 @@ def _tolerate_first_model(
     builder.note_tolerated()
     return replace(
         inputs,
-        unopened=tuple(reason for reason in inputs.unopened if reason != objection),
+        unopened=tuple(reason for reason in inputs.unopened if reason != commitment_mismatch),
         # It remains a possible cause of differences, so that a tolerance blames nobody.
         uncommitted=(*inputs.uncommitted, "an initial model that is only within the tolerance"),
     )
@@ -290,10 +296,10 @@ def add_replay_findings(
 def _list_remaining_caveats(report: AuditReport, replay: ReplayReport) -> Iterator[str]:
     """Yield the lower levels' caveats that still apply after the recomputation."""
     # The replay has its own caveat about unverified results.
-    lifted = {NOT_JUDGED, describe_stated(ALL_RESULTS)}
+    resolved_caveats = {NOT_JUDGED, describe_stated(ALL_RESULTS)}
     if replay.counters.trainings and not replay.unchecked and not replay.tolerated:
-        lifted.update(NEED_DATA)
-    yield from (limit for limit in report.not_ruled_out if limit not in lifted)
+        resolved_caveats.update(NEED_DATA)
+    yield from (limit for limit in report.not_ruled_out if limit not in resolved_caveats)
 
     if NOT_JUDGED not in report.not_ruled_out:
         return  # another limit says why these files allow no recomputation

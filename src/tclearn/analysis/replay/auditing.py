@@ -120,7 +120,7 @@ def plan_audit(
         options=options,
         data=data,
         engine=engine,
-        words=tuple(_list_words(options, files)),
+        words=tuple(_list_command_options(options, files)),
     )
 
 
@@ -149,7 +149,9 @@ def _note_old_rules(report: AuditReport) -> Iterator[str]:
         yield f"The rules of this run (data.semantics {rules.number}) {', and '.join(flaws)}."
 
 
-def _list_words(options: AuditOptions, files: Sequence[tuple[str, Path | None]]) -> Iterator[str]:
+def _list_command_options(
+    options: AuditOptions, files: Sequence[tuple[str, Path | None]]
+) -> Iterator[str]:
     if options.level != AuditOptions().level:
         yield from ("--level", options.level.name)
     if options.tolerance_ppm is not None:

@@ -256,13 +256,13 @@ def _compare_scores(
 
 
 def _last_local(run: RunResult) -> "pd.Series[int] | None":
-    def measured(run: RunResult) -> Any:
+    def read_local_scores(run: RunResult) -> Any:
         accepted = run.rounds[run.rounds["type"] == "accepted"]
         scores = tabulate_scores(run, "local")
         last = accepted["height"].iloc[-1] if len(accepted) else None
         return scores.loc[last].dropna() if last in scores.index else None
 
-    local_scores = _read_tables(run, measured)
+    local_scores = _read_tables(run, read_local_scores)
     return None if local_scores is None or not len(local_scores) else local_scores
 
 
@@ -274,16 +274,16 @@ def _compare_rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
         for run in runs
     ]
 
-    def of(name: str, value: Callable[[Any], Any]) -> ComparisonRow:
+    def latency_row(name: str, value: Callable[[Any], Any]) -> ComparisonRow:
         values = (None if times is None or times.empty else value(times) for times in latencies)
         return ComparisonRow(name, "us", tuple(map(_round_or_none, values)), "less")
 
     yield ComparisonRow(
         "heights", "count", tuple(None if times is None else len(times) for times in latencies)
     )
-    yield of("time of a round, median", lambda times: times.median())
-    yield of("time of a round, 95 %", lambda times: times.quantile(0.95))
-    yield of("time of a round, longest", lambda times: times.max())
+    yield latency_row("time of a round, median", lambda times: times.median())
+    yield latency_row("time of a round, 95 %", lambda times: times.quantile(0.95))
+    yield latency_row("time of a round, longest", lambda times: times.max())
 
 
 def _compare_messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:

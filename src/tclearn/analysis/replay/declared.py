@@ -1,8 +1,9 @@
 """Names the attacks, notices and faults that a scenario declares, and its ledger does not show.
 
-An honest run can have each of these gaps: an attack may change nothing, an attacker may never have
-its turn, and a hospital may find no cause for its notice. They are therefore caveats, which change
-no status. Source: docs/spec/recomputation.md, the ledger and its scenario.
+A *notice* is a governance request, such as one to join or to roll back a model. An honest run can
+have each of these gaps: an attack may change nothing, an attacker may never have its turn, and a
+hospital may find no cause for its notice. They are therefore reported as caveats, which do not
+change the audit's result. See "the ledger and its scenario" in docs/spec/recomputation.md.
 """
 
 from collections import Counter, defaultdict
@@ -36,7 +37,11 @@ class Showing(Enum):
     """The update equals neither honest training nor the attack, or the attack was not
     recomputed."""
     REPORTED = auto()
-    """The update is reported as a difference: a run with blocks of data excuses no attack."""
+    """The update is not the honest one, and is reported as a difference.
+
+    This happens if the run commits to its records in blocks of data, where declaring an attack does
+    not excuse it.
+    """
 
 
 _REMARKS: Final[Mapping[Showing, str]] = {

@@ -1,6 +1,6 @@
 """Decides what a difference between a signed and a recomputed value means. It never convicts.
 
-A difference *names* its signer, as this auditor's finding, only if all of these hold:
+A difference *names* its signer (it is reported as a finding against it) only if all of these hold:
 
 1. The inputs open their commitments, and libraries and kernels are those of the run. The scores of
    a portable run need no equal environment: one pass over a stored model amplifies no rounding.
@@ -98,7 +98,8 @@ class _Differing:
     findings: list[Finding] = field(default_factory=list)
     """The first findings for large differences."""
     public_findings: list[Finding] = field(default_factory=list)
-    """The first findings for differences that the public files alone show."""
+    """The first findings for differences that need no recomputation, so no rounding explains
+    them."""
     scores: dict[int, ScoreDifference] = field(default_factory=dict)
     """By height, the score or threshold that differs by more than rounding, if one does."""
 

@@ -1,7 +1,8 @@
 """Measures how far a stored model is from the one that retraining gives on this machine.
 
-Other kernels round in another order, and the digests of updates then say nothing. A distance still
-does: it is small after rounding, and large after other training. It is not evidence.
+Another processor or library rounds differently, so comparing digests of updates shows nothing. The
+distance is still informative: it is small after rounding, and large after different training. It is
+given as a share of the *step*, the change from the previous model. It is no proof of misconduct.
 """
 
 import math
@@ -59,9 +60,11 @@ def _split_model(spec: ModelSpec, file: bytes) -> Iterator[torch.Tensor]:
 
 
 def _measure_rule_state(spec: ModelSpec, retrained: bytes, stored: bytes) -> float:
-    """The largest error in the state of the rules, as a share of its size: the base may lack it.
+    """Return the largest relative error in the state that aggregation rules store with a model.
 
-    The weights of updates are not measured. Rounding can break their ties, and hardly move a model.
+    The error is relative to the state's own norm, because the previous model may have no such
+    state. The aggregation weights of updates are not measured: rounding can break ties between
+    them, which hardly moves the model.
     """
     ours, theirs = (read_with_extras(spec, file)[1] for file in (retrained, stored))
     our_shapes, their_shapes = (

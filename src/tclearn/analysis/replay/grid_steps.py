@@ -1,8 +1,9 @@
 """Recognises the rare difference that rounding leaves between two processors in a portable run.
 
-A weight that lies almost on a cut of the grid (`fl.precision`) can round either way, even under
-equal fingerprints. That hits one hospital, and so looks like cheating. It must name nobody, and it
-never counts as equal. Source: docs/spec/recomputation.md.
+A portable run rounds weights to a fixed grid (`fl.precision`). A weight that lies almost halfway
+between two grid points can still round either way on different processors. That affects one
+hospital only, and so looks like cheating. Such a difference must blame nobody, but does not count
+as equal either. Source: docs/spec/recomputation.md.
 """
 
 from typing import Final

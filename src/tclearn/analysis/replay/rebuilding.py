@@ -1,4 +1,10 @@
-"""Level L4 for aggregation: rebuilds a candidate model from its updates, and compares the two."""
+"""Level L4 for aggregation: rebuilds a candidate model from its updates, and compares the two.
+
+A *flaw* is a way in which the leader's model does not follow from the updates. The *total* is the
+published sum of the updates, and *costs* are the numbers by which a selection rule ranks them. A
+*guided step* is a change of the model whose length is derived from training on the shared
+validation set G.
+"""
 
 import math
 from collections.abc import Mapping

@@ -33,6 +33,7 @@ class Recomputation:
     run: Path
     inputs: RunInputs
     tally: ReplayReportBuilder
+    """Collects the findings and caveats of the report."""
     comparisons: Comparisons
     skipped: Counter[NodeId] = field(default_factory=Counter)
     """By signer, the verdicts that the ledger does not determine."""

@@ -1,7 +1,10 @@
-"""Level L5 for each hospital's own files: its register of withdrawals, its salts and secrets.
+"""Level L5 for each hospital's private files: its list of records, withdrawals, salts and secrets.
 
-Anybody who has the folder can change them, so a difference is about a file and names no signer. No
-finding quotes their content, which is private. Source: docs/reference/governance.md.
+Each update commits to the hospital's training records by a salted Merkle *root*. The hospital
+stores the records and salts that open its latest root, and the *register* of patients who have
+withdrawn. Anybody who has the folder can change these files, so a difference is reported against a
+file and blames no signer. No finding quotes their content, which is private. Source:
+docs/reference/governance.md.
 """
 
 from collections.abc import Iterator
@@ -74,17 +77,19 @@ class Registers:
 
     def _compare_list(self, node: NodeId) -> Iterator[str]:
         """Yield what was expected, for each mismatch in a hospital's list of records."""
-        own = self._hospitals[node]
-        listed = self._lists[node]
-        if listed is None:
+        hospital_data = self._hospitals[node]
+        stored_list = self._lists[node]
+        if stored_list is None:
             return
-        number = listed.round_number
-        if listed.withdrawn != own.list_withdrawals(number):
+        number = stored_list.round_number
+        if stored_list.withdrawn != hospital_data.list_withdrawals(number):
             yield "the register of withdrawals that the scenario gives"
         if node in self._secrets:
-            if self._secrets[node].roots.get(number) != salted_root(listed.records, listed.salts):
+            if self._secrets[node].roots.get(number) != salted_root(
+                stored_list.records, stored_list.salts
+            ):
                 yield f"the list that opens the root of its round in {SALTS_FILE}"
-        elif listed.salts != own.salts.round_salts(number, len(listed.records)):
+        elif stored_list.salts != hospital_data.salts.round_salts(number, len(stored_list.records)):
             yield "the salts that the seed gives for its round"
 
     def _compare_secrets(self, node: NodeId) -> Iterator[str]:

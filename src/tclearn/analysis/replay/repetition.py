@@ -1,4 +1,8 @@
-"""Simulates a run again in a temporary directory, with its last resumption if it had one."""
+"""Simulates a run again in a temporary directory, with its last resumption if it had one.
+
+A *barrier* is a point from which a killed run can be resumed. Resuming loses some measurements, so
+the replay is killed and resumed at the same barrier, to give the same results.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -206,7 +206,7 @@ def _replay(
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     causes = simulation_causes(inputs) if has_same_blocks else tally.causes
     if causes and trace is not None and trace.parting is not None:
-        needed_ppm = math.inf if has_same_blocks else 0  # other blocks have their own need
+        needed_ppm = math.inf if has_same_blocks else 0  # set by the block comparison
         tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes, needed_ppm)
     if status not in frozenset(Ending):
         tally.note_unchecked(
@@ -231,10 +231,10 @@ def _not_replayed(run: Path, folders: Mapping[str, Path], tally: ReplayReportBui
 
 
 def _check_files(run: Path, tally: ReplayReportBuilder, *, with_summary: bool) -> None:
-    """Audit what equal core hashes leave open: the seals, and the files that the blocks name.
+    """Audit what equal block hashes do not cover: the signatures, and the files that blocks name.
 
-    Args:
-        with_summary: Whether to check its heads and counts, because no simulation repeats them.
+    With `with_summary`, the chain heads and counts in run.json are checked too. That is needed for
+    an interrupted run, whose summary no simulation reproduces.
     """
     if BlobStore(run / BLOBS_FOLDER).locked:
         tally.note_unchecked(f"the models are encrypted, and the run has no {KEY_FILE}")

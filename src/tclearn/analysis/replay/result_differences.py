@@ -1,4 +1,9 @@
-"""Reports a stated result that differs: as a finding, as not reproduced, or as tolerated."""
+"""Reports a stated result that differs: as a finding, as not reproduced, or as tolerated.
+
+It is a finding if nothing innocent, such as another processor or library, can explain it. With such
+a cause it is *not reproduced*, which blames nobody. A rounding error within the auditor's tolerance
+is only noted as a caveat.
+"""
 
 import math
 from collections.abc import Iterable, Sequence

@@ -79,7 +79,7 @@ def revalidate(
 
 
 class _Replica:
-    """One replica on its way from block to block, with the validators that follow its chain."""
+    """Revalidates the blocks of one replica in order, with the validators that follow its chain."""
 
     def __init__(self, work: Recomputation, name: str, cache: ValidationCache) -> None:
         self._work = work

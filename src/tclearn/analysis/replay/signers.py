@@ -70,8 +70,14 @@ class Signers:
 
     def _has_diverged(self, node: NodeId) -> bool:
         """Whether a quorum has signed another chain in a hospital's own replica."""
-        own = self._others.get(node)
-        if own is None or own._keys is None:
+        own_replica = self._others.get(node)
+        if own_replica is None or own_replica._keys is None:
             return False
-        last = min(len(own._hashes), len(self._hashes) - 1) - 1  # the one before the last seal
-        return last >= 0 and own._hashes[last] != self._hashes[last] and own._keys.is_head_certified
+        last = (
+            min(len(own_replica._hashes), len(self._hashes) - 1) - 1
+        )  # the one before the last seal
+        return (
+            last >= 0
+            and own_replica._hashes[last] != self._hashes[last]
+            and own_replica._keys.is_head_certified
+        )

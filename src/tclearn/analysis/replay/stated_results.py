@@ -1,13 +1,13 @@
 """Checks the results that a run stores outside its ledger: its summary, tables and trace.
 
-A repeated simulation writes all results by the code of a run, so a new result is compared without
-being listed here, and a user's own files are never read. `stated_scores` needs no simulation.
+The simulation is repeated, and writes its results with the same code as a real run. The files are
+then compared, so a new kind of result is covered without being listed here, and files that a user
+added are never read. `stated_scores` has the checks that need no simulation.
 
 A signed manifest would prove nothing, because whoever has the folder has the keys. Digests in the
 anchor would show that files are unchanged, but not that they are right. The price is that every
-result must follow from the run's inputs alone.
-
-Source: docs/spec/recomputation.md, results beside the ledger.
+result must follow from the run's inputs alone. Source: docs/spec/recomputation.md, results beside
+the ledger.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -58,7 +58,7 @@ from .result_rounding import ResultRounding, depends_on_baselines, find_dependen
 from .stated_values import Mismatch, ValuePath, compare_csv, compare_json
 from .traces import TraceComparison
 
-_ALWAYS_STATED: Final = (
+_NEVER_RECOMPUTED: Final = (
     "the start time, command, environment, build, signature library, description and expectations"
 )
 _SKIPPED: Final = frozenset(
@@ -111,7 +111,9 @@ def compare_results(
     ours = _with_all_keys(summary)
     random_paths: list[ValuePath] = []
     # Notes follow from what the author wrote, which the stored scenario does not tell.
-    tally.stated = f"the notes on settings, {_ALWAYS_STATED}" if stated.notes else _ALWAYS_STATED
+    tally.stated = (
+        f"the notes on settings, {_NEVER_RECOMPUTED}" if stated.notes else _NEVER_RECOMPUTED
+    )
     if predicted := _predict_screening(inputs, outcome, stated):
         others = [field.name for field in fields(Screening) if field.name not in predicted]
         ours["screening"] = predicted | dict.fromkeys(others)
@@ -141,7 +143,7 @@ def compare_results(
             (scratch.path / name).write_bytes(table.encode())
         try:
             mismatches = _compare_file(scratch.path / name, run / name)
-            judge.report(name, _pass_over_absent(name, mismatches, inputs, tally))
+            judge.report(name, _skip_absent_keys(name, mismatches, inputs, tally))
         except OSError as error:
             tally.note_unchecked(describe_unread(name, error))
 
@@ -153,9 +155,9 @@ def compare_stable_results(
     tally: ReplayReportBuilder,
     workers: Workers,
 ) -> None:
-    """Compare the main results with those of a simulation by other sources or other rounding.
+    """Compare the main results with those of a simulation by another build or with other rounding.
 
-    That may have turned a vote or corrected a result, so no difference is a finding.
+    Either may have changed a vote or corrected a result, so no difference is a finding.
     """
     stated = read_summary_or_unknown(run)
     if is_cut_short(stated):
@@ -234,21 +236,21 @@ class _ResultJudge:
             if not find_dependence(SUMMARY_FILE, mismatch) & unrepeated
             and mismatch.path not in random_paths
         ]
-        kept = _pass_over_absent(SUMMARY_FILE, results, self._inputs, self._tally)
-        for _, of_one_key in groupby(kept, lambda mismatch: mismatch.path[0]):
-            self.report(SUMMARY_FILE, of_one_key)
+        kept = _skip_absent_keys(SUMMARY_FILE, results, self._inputs, self._tally)
+        for _, same_key_mismatches in groupby(kept, lambda mismatch: mismatch.path[0]):
+            self.report(SUMMARY_FILE, same_key_mismatches)
 
     def report(self, file: str, mismatches: Iterable[Mismatch]) -> None:
         """Report the first difference that nothing explains, or else one of each explanation."""
         tally = self._tally
         in_last_digit = None
-        of_failure = None
+        from_failed_baseline = None
         rounded = []
         for mismatch in mismatches:
             if mismatch.is_rounding:
                 in_last_digit = in_last_digit or mismatch
             elif self.has_other_baselines and _may_follow_from_failure(file, mismatch):
-                of_failure = of_failure or mismatch
+                from_failed_baseline = from_failed_baseline or mismatch
             elif self._may_round(file, mismatch) and self._rounding.explains(file, mismatch):
                 rounded.append(mismatch)
             else:
@@ -257,9 +259,9 @@ class _ResultJudge:
 
         causes = simulation_causes(self._inputs)
         report_rounded(file, rounded, [*causes, *self._solver_causes], tally)
-        if of_failure is not None:
+        if from_failed_baseline is not None:
             failure = "a baseline that failed on one machine only, as for lack of memory"
-            report_mismatch(file, of_failure, [*causes, failure], tally)
+            report_mismatch(file, from_failed_baseline, [*causes, failure], tally)
         if in_last_digit is not None:
             tally.add_caveat(
                 f"{file} is equal only up to the seventh digit, as in {in_last_digit.place}."
@@ -278,7 +280,7 @@ def _may_follow_from_failure(file: str, mismatch: Mismatch) -> bool:
     return not is_score or mismatch.ours is None or mismatch.theirs is None
 
 
-def _pass_over_absent(
+def _skip_absent_keys(
     file: str, mismatches: Iterable[Mismatch], inputs: RunInputs, tally: ReplayReportBuilder
 ) -> Iterator[Mismatch]:
     """Skip the keys and columns that are absent from a file written by another version."""

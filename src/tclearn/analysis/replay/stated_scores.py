@@ -50,7 +50,7 @@ from .rounding import Gap, SetRounding, measure_rounding
 from .stated_results import describe_unread
 from .stated_values import Mismatch, ValuePath, compare_csv, compare_json, format_value
 
-_STILL_STATED: Final = (
+_STILL_UNVERIFIED: Final = (
     "baselines, intervals, epsilon, invariants, the tables in metrics/, the trace, and all other "
     "results outside the ledger, except the final model's {}"
 )
@@ -104,7 +104,7 @@ def check_test_scores(
         model.check_table(run, name, stated.performance) for name in (SCORES_FILE, PREDICTIONS_FILE)
     ]
     checked = "test scores and predictions" if all(are_compared) else f"scores in {SUMMARY_FILE}"
-    tally.stated = _STILL_STATED.format(checked)
+    tally.stated = _STILL_UNVERIFIED.format(checked)
     if stated.trigger_success is not None:  # its control is a baseline
         tally.stated = f"the backdoor's control, {tally.stated}"
     return file
@@ -149,7 +149,7 @@ class _FinalModel:
         """Report the first difference of a file that no other machine explains, or else any."""
         explained = None
         for mismatch in mismatches:
-            if not self._may_be_of_machine(file, mismatch):
+            if not self._may_be_machine_dependent(file, mismatch):
                 causes = innocent_causes(without_environment(self.inputs))
                 report_mismatch(file, mismatch, causes, self.tally)
                 return
@@ -157,7 +157,7 @@ class _FinalModel:
         if explained is not None:
             report_mismatch(file, explained, innocent_causes(self.inputs), self.tally)
 
-    def _may_be_of_machine(self, file: str, mismatch: Mismatch) -> bool:
+    def _may_be_machine_dependent(self, file: str, mismatch: Mismatch) -> bool:
         if not self.inputs.other_environment:
             return False
         if file == SCORES_FILE:  # it is compared with the summary, and nothing is computed
@@ -199,9 +199,9 @@ class _FinalModel:
             )
 
     def _compare_performance(
-        self, stated: Performance, own: Evaluation | None
+        self, stated: Performance, evaluation: Evaluation | None
     ) -> Iterator[Mismatch]:
-        if own is None:
+        if evaluation is None:
             yield Mismatch(("performance",), None, "scores of predictions")
             return
         coalition = self.inputs.coalition
@@ -218,17 +218,20 @@ class _FinalModel:
             metric = metrics[entry.metric]
             rows = sites[entry.site]
             if entry.row_count is not None:
-                row_count = int(metric.select(own.samples, rows).sum())
+                row_count = int(metric.select(evaluation.samples, rows).sum())
                 yield from compare_json((*path, "row_count"), row_count, entry.row_count)
-            pair = Mismatch((*path, "score"), own.score(metric, rows), entry.score)
+            pair = Mismatch((*path, "score"), evaluation.score(metric, rows), entry.score)
             yield from self._beyond_rounding(pair, metric, rows)
         stated_sites = {entry.site for entry in stated.scores}
         self._note_omitted(
             "sites", [site or "the whole test set" for site in sites.keys() - stated_sites]
         )
-        mean_risk, observed_rate = own.measure_risk()
+        mean_risk, observed_rate = evaluation.measure_risk()
         probabilities = {
-            "cut_off": (None if own.cut_off is None else own.cut_off.probability, stated.cut_off),
+            "cut_off": (
+                None if evaluation.cut_off is None else evaluation.cut_off.probability,
+                stated.cut_off,
+            ),
             "mean_risk": (mean_risk, stated.mean_risk),
             "observed_rate": (observed_rate, stated.observed_rate),
         }
@@ -255,7 +258,7 @@ class _FinalModel:
         return True
 
     def _compare_table(
-        self, name: str, table: bytes, stated: Performance, own: Evaluation
+        self, name: str, table: bytes, stated: Performance, evaluation: Evaluation
     ) -> Iterator[Mismatch]:
         """Compare the predictions with the model's, or the scores with those of the summary."""
         if name == SCORES_FILE:
@@ -266,7 +269,7 @@ class _FinalModel:
         else:
             metric = Metric(self._reported, self._reported)
             cohort = self.inputs.coalition.cohort
-            ours = csv_text(tabulate_predictions(own, cohort, metric))
+            ours = csv_text(tabulate_predictions(evaluation, cohort, metric))
             mismatches = self._beyond_last_digits(compare_csv(ours.encode(), table))
             yield from self._beyond_near_ties(mismatches)
 

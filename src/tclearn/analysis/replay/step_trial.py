@@ -1,4 +1,8 @@
-"""Level L5 for the step limit: reruns the calibration on the shared validation set G."""
+"""Level L5 for the step limit: reruns the calibration on the shared validation set G.
+
+The *step limit* bounds how far one round may move the model. It is calibrated before the run by a
+short training on G (the *trial*), and recorded in the genesis block.
+"""
 
 import math
 from functools import partial

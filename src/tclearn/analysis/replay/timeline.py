@@ -152,7 +152,7 @@ class Timeline:
         if isinstance(event, Begin):
             self._slots[instance] = event.slot
         for kind, words in (_describe_input(event), *_describe_outputs(outputs)):
-            self._keep(time_us, instance, kind, words, None)
+            self._record_event(time_us, instance, kind, words, None)
 
     def traced(
         self, time_us: int, event: str, instance: str, words: Mapping[str, TraceField]
@@ -167,7 +167,7 @@ class Timeline:
             kind = "says"  # SCP's statement of that name
         if kind == "says":
             details = {"kind": event, **details}
-        self._keep(time_us, instance, kind, details, self._line)
+        self._record_event(time_us, instance, kind, details, self._line)
         height = words.get("height")
         if kind == "appends" and isinstance(height, int):
             self._heights[instance] = height
@@ -175,7 +175,7 @@ class Timeline:
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
         """Ignore a message that is sent: the trace records its delivery."""
 
-    def _keep(
+    def _record_event(
         self, time_us: int, at: str, kind: Kind, words: Mapping[str, TraceField], line: int | None
     ) -> None:
         slot = self._slots.get(at, 0)

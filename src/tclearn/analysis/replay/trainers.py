@@ -68,8 +68,10 @@ class Trainers:
 
     def begin_updates(self, entry: UpdateEntry, state: ChainState) -> list[Pending[Retrained]]:
         """Begin to train an update again, at each instance of its author: it may have a twin."""
-        own = (trainer for trainer in self._trainers if trainer.data.node == entry.author)
-        return [self._begin_update(trainer, entry, state) for trainer in own]
+        author_trainers = (
+            trainer for trainer in self._trainers if trainer.data.node == entry.author
+        )
+        return [self._begin_update(trainer, entry, state) for trainer in author_trainers]
 
     def _begin_update(
         self, trainer: Trainer, entry: UpdateEntry, state: ChainState

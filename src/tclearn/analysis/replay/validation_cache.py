@@ -83,7 +83,7 @@ class ValidationCache:
             answers.clear()
 
     def follow(self, data: CommittedData, state: ChainState) -> Validators:
-        """Validate on the G and L of the round after a chain from now on; return its validators.
+        """Switch to the G and L of the round after a chain state; return its validators.
 
         Raises:
             BlobError: A file cannot be read.
@@ -200,7 +200,7 @@ class ValidationCache:
     def guarded(
         self, validation: Validation, candidate: ModelCandidate, before: ChainState
     ) -> Validation:
-        """The validation after the checks for a long step and for recalled backdoors."""
+        """Add two checks to a validation: the step limit, and known backdoor triggers."""
         plan = self._plan
         file = self._file(candidate)
         if plan.step_limit is not None:

@@ -156,7 +156,9 @@ def verify_card(path: Path, chain: ChainState) -> Card:
 def _is_withdrawn(height: int, tensors: object, chain: ChainState) -> bool:
     """Whether the chain has rolled this model back; False if it is too old to be tracked."""
     is_remembered = chain.models[0].height <= height <= chain.height
-    return is_remembered and all(each.model.tensors.hex() != tensors for each in chain.models)
+    return is_remembered and all(
+        recorded.model.tensors.hex() != tensors for recorded in chain.models
+    )
 
 
 def card_path(model: Path) -> Path:

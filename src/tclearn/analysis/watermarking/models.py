@@ -239,8 +239,10 @@ def find_marks(
     for path in keys:
         secret = read_key(path)
         mark = _extract_best(weights, secret, read_bit_counts(path) if bits is None else [bits])
-        registered = [each for each in entries if each.key == key_digest(secret)]
-        first = first_claim([each for each in registered if each.role == "owner"])
+        registered = [entry for entry in entries if entry.key == key_digest(secret)]
+        first = first_claim(
+            [registration for registration in registered if registration.role == "owner"]
+        )
         detected = mark.p_value < ALPHA
         if detected and first is not None:
             claims.append(first)
@@ -281,9 +283,9 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
             f"no copy has been exported from {run}; use tclearn export-model RUN --for MEMBER"
         )
     secret = read_key(run / MARKS_FOLDER / KEY_FILE)
-    if any(each.key != key_digest(secret) for each in copies):
+    if any(registration.key != key_digest(secret) for registration in copies):
         raise MarkError(f"{run / MARKS_FOLDER / KEY_FILE} is not the key of the copies")
-    exported = sorted({(each.height, each.name) for each in copies})
+    exported = sorted({(registration.height, registration.name) for registration in copies})
     matches: dict[int, tuple[Match, ...]] = {}
     for height in sorted({height for height, _ in exported}):
         file = recorded_model(reference, height).file

@@ -104,11 +104,11 @@ def complete_model(
     Raises:
         ReportError: The frozen weights are not the committed ones.
     """
-    is_own = isinstance(scenario.model, ModuleModel)
+    is_custom = isinstance(scenario.model, ModuleModel)
     has_frozen = source.chain.genesis.frozen is not None
-    if not is_own and not has_frozen:
+    if not is_custom and not has_frozen:
         return file, None
-    lacks_permission = is_own and not code_is_allowed()
+    lacks_permission = is_custom and not code_is_allowed()
     if lacks_permission or inputs is None:
         missing = "--allow-code" if lacks_permission else "the data of the run"
         if has_frozen:
@@ -124,7 +124,7 @@ def complete_model(
         write_stderr(f"the weights were not tested in a new module: {error}")
         return file, None  # it has every tensor, so the constructor's checkpoint may be gone
     check_frozen(spec, source.chain)
-    if not is_own or spec.net is None:
+    if not is_custom or spec.net is None:
         return file, None
     state, caveat = read_state(spec.net, from_bytes(spec, file), rows)
     return to_bytes(state), caveat
@@ -162,7 +162,7 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
 def _rebuild(
     scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | None
 ) -> tuple[ModelSpec, torch.Tensor]:
-    """The architecture, and features for a trial; a module depends on the shape of the data."""
+    """Return the model's architecture, and sample features on which to test its export."""
     if isinstance(scenario.model, LogisticModel | MlpModel):
         spec = read_model_spec(file)
         return spec, draw_features(spec.input_count)

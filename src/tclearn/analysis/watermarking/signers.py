@@ -29,7 +29,7 @@ def list_keys(chain: ChainState) -> Mapping[NodeId, tuple[PublicKey, ...]]:
     for membership in reversed(chain.memberships):
         for node, key in membership.nodes.items():
             keys.setdefault(node, {})[key] = None
-    return {node: tuple(own) for node, own in keys.items()}
+    return {node: tuple(node_keys) for node, node_keys in keys.items()}
 
 
 def is_key_lost(chain: ChainState, node: NodeId, key: PublicKey) -> bool:
@@ -63,8 +63,8 @@ def find_signer(reference: Reference, scenario: Scenario, node: NodeId) -> Signe
     end = read_end(reference)
     stored = read_secret(reference.run, scenario, end.genesis)
     secret = scenario.seed if stored is None else stored
-    later = derive_later_keys(scenario, secret).get(node, ())
-    for key in (voting_key(scenario, secret, node), *later):
+    rotated_keys = derive_later_keys(scenario, secret).get(node, ())
+    for key in (voting_key(scenario, secret, node), *rotated_keys):
         if key.public_key == end.members.nodes[node]:
             return Signer(node, key)
     raise MarkError(f"{reference.run} does not hold the key with which {node} votes at its end")

@@ -1,6 +1,11 @@
 """Searches in which an attacker controls every delivery, every timer and the liars' keys.
 
 A *liar* is a Byzantine hospital, and a *lie* is any statement that the attacker makes it sign.
+A *schedule* lists the attacker's *moves*, and a `Testbed` holds what all runs of one system share.
+The network *heals* when the liars fall silent and all messages arrive. It is *timely* if messages
+arrive at once while the liars go on. A *milestone* is a protocol stage that a value has reached,
+such as "A is prepared". The values are called A, B and C, and an honest hospital may decide one
+only once it is *justified* there. The liars *block* a hospital if it has no quorum without them.
 
 schedule     the attacker's moves, and their textual id
 features     the round, values and progress of a statement, for any protocol

@@ -53,7 +53,7 @@ class _Tactics:
     """Whether messages for other values are held back."""
     late: bool = False
     """Whether messages of rounds that the receiver has left are delivered."""
-    recalls: bool = False
+    delivers_old_support: bool = False
     """Whether old messages for the target value alone are delivered, whoever sent them."""
     early: bool = False
     """Whether the liars are one round ahead of the receiver."""
@@ -63,7 +63,7 @@ class _Tactics:
     """The probability that any other message is held back in an exchange."""
     echoes: bool = False
     """Whether the liars agree with whatever the receiver says."""
-    recants: bool = False
+    equivocates: bool = False
     """Whether the liars tell a receiver the other value as well, after its own."""
     lying: float = 1
     """The probability of each kind of lie in a round."""
@@ -80,7 +80,7 @@ class Episode:
         self._focused = self._flip_coin(0.5)
         self._tactics = self._draw_tactics()
         self._lies_sent: set[Move] = set()
-        self._waiting: dict[int, int] = {}
+        self._signed_count_at_timeout: dict[int, int] = {}
         """The number of statements signed by each hospital whose timeout only set a new timer."""
         self._lies: dict[tuple[int, Digest], list[int]] = {}
 
@@ -116,8 +116,10 @@ class Episode:
     def _draw_tactics(self) -> _Tactics:
         targets, rng = self._draw_targets(), self._rng
         if self._focused:
-            late, recalls, echoes = map(self._flip_coin, (0.3, 0.3, 0.7))
-            return _Tactics(targets, late=late, recalls=recalls, echoes=echoes)
+            late, delivers_old_support, echoes = map(self._flip_coin, (0.3, 0.3, 0.7))
+            return _Tactics(
+                targets, late=late, delivers_old_support=delivers_old_support, echoes=echoes
+            )
         return _Tactics(
             targets=targets,
             isolates=self._flip_coin(0.5),
@@ -127,12 +129,13 @@ class Episode:
             shuffles=self._flip_coin(0.5),
             delay=rng.choice((0, 0, 0.3)),
             echoes=self._flip_coin(0.5),
-            recants=self._flip_coin(0.3),
+            equivocates=self._flip_coin(0.3),
             lying=rng.choice((0, 0.5, 1, 1)),
             noise=rng.choice((0, 0.5)),
         )
 
     def _draw_targets(self) -> dict[int, Digest]:
+        """Draw the group to attack, and the value towards which each member is driven."""
         run, rng = self._run, self._rng
         order = rng.sample(list(run.replicas), len(run.replicas))
         if self._flip_coin(0.15):
@@ -142,16 +145,16 @@ class Episode:
         names = [run.replicas[index].hospital for index in order]
         quorum = max(1, run.liars.quorum_with(names, names[0]))
         size = rng.choice((quorum, len(order), rng.randint(1, len(order))))
-        if self._focused:  # a fast path takes all
+        if self._focused:  # a protocol's fast path needs all hospitals
             size = len(order) if not run.decisions and self._flip_coin(0.3) else quorum
         *usual, unjustified = value_digests()
-        values = [each for each in usual if each not in run.decisions[:1]]
+        values = [value for value in usual if value not in run.decisions[:1]]
         if self._flip_coin(0.85 if size <= quorum or self._focused else 0.5):
             values = [unjustified if self._flip_coin(0.05) else rng.choice(values)]
         return {index: rng.choice(values) for index in order[:size]}
 
     def _prepare(self, group: list[int]) -> None:
-        """Begin with a restart, newly justified values or timeouts, or with none of them."""
+        """Optionally begin the episode with a restart, newly justified values or timeouts."""
         run, opening = self._run, not self._run.moves
         # A custom protocol need not handle `Recall`.
         if self._flip_coin(0.03) and not is_plugin(run.testbed.system.protocol):
@@ -174,10 +177,11 @@ class Episode:
                 if self._run.apply(Move(index, Action.TIMEOUT)):
                     break
                 if len(replicas[index].timers) >= running > 0:
-                    self._waiting[index] = len(replicas[index].signed)
+                    self._signed_count_at_timeout[index] = len(replicas[index].signed)
                     break
 
     def _exchange(self, receiver: int) -> list[Move]:
+        """Draw one batch of moves for a hospital: new lies, pending messages, and perhaps noise."""
         lies = [each for each in self._lies_to(receiver) if each not in self._lies_sent]
         self._lies_sent.update(lies)
         moves = [*lies, *self._draw_deliveries(receiver)]
@@ -199,37 +203,48 @@ class Episode:
                 or (tactics.censors and features.values and target not in features.values)
                 or self._flip_coin(tactics.delay)
             )
-            recalled = tactics.recalls and move.round < current and features.values == {target}
+            recalled = (
+                tactics.delivers_old_support
+                and move.round < current
+                and features.values == {target}
+            )
             if recalled or not withheld:
                 yield move
 
     def _lies_to(self, receiver: int) -> Iterator[Move]:
+        """Yield the lies that push a hospital towards its target value."""
         run, tactics = self._run, self._tactics
         if not run.liars.names:
             return
-        replica, own = run.replicas[receiver], tactics.targets[receiver]
-        top = max(run.replicas[index].round for index in tactics.targets)
+        replica, target_value = run.replicas[receiver], tactics.targets[receiver]
+        highest_round = max(run.replicas[index].round for index in tactics.targets)
         # A waiting hospital may have entered the next round without signing anything.
-        if tactics.early or self._waiting.get(receiver) == len(replica.signed):
-            top = max(top, replica.round + 1)
+        if tactics.early or self._signed_count_at_timeout.get(receiver) == len(replica.signed):
+            highest_round = max(highest_round, replica.round + 1)
         if self._focused and not run.decisions:
-            own = self._favourite(top) or own
-        rounds = sorted({0 if tactics.late else top, replica.round, top})
-        values = dict.fromkeys((own, *value_digests()[:2])) if tactics.recants else (own,)
-        for current, target in product(rounds, values):
-            if (current, target) not in self._lies:
-                self._lies[current, target] = list(self._draw_lies(current, target))
-            for number in self._lies[current, target]:
-                if tactics.early or run.can_back(run.lies.of_round(current)[number], receiver):
-                    yield Move(receiver, Action.LIE, 0, current, number)
+            target_value = self._find_supported_value(highest_round) or target_value
+        rounds = sorted({0 if tactics.late else highest_round, replica.round, highest_round})
+        values = (
+            dict.fromkeys((target_value, *value_digests()[:2]))
+            if tactics.equivocates
+            else (target_value,)
+        )
+        for round_number, target in product(rounds, values):
+            if (round_number, target) not in self._lies:
+                self._lies[round_number, target] = list(self._draw_lies(round_number, target))
+            for number in self._lies[round_number, target]:
+                if tactics.early or run.can_back(run.lies.of_round(round_number)[number], receiver):
+                    yield Move(receiver, Action.LIE, 0, round_number, number)
         if tactics.echoes:
             for features, number, *_ in replica.sent[-2:]:
                 yield Move(receiver, Action.ECHO, receiver, features.round, number)
 
-    def _favourite(self, current: int) -> Digest | None:
+    def _find_supported_value(self, current: int) -> Digest | None:
         """The value that the group already supports in a round, if it is only one."""
         latest = (
-            e for index in self._tactics.targets for e in self._run.replicas[index].signed[-1:]
+            features
+            for index in self._tactics.targets
+            for features in self._run.replicas[index].signed[-1:]
         )
         values = {value for each in latest if each.round == current for value in each.values}
         return values.pop() if len(values) == 1 and values <= set(value_digests()) else None

@@ -1,4 +1,10 @@
-"""Plays one run of the guided search, and returns its coverage as values that can be pickled."""
+"""Plays one run of the guided search, and returns its coverage as values that can be pickled.
+
+A run replays a known schedule, extends it with random episodes (see `attacker`), and heals the
+network. Two measures tell how close it came to a fork. *Reversals* count how often a protocol stage
+switched to another value in a later round. *Exposure* is how far the undecided hospitals have
+advanced with the value that another hospital has already decided.
+"""
 
 from collections import Counter
 from collections.abc import Hashable, Iterable
@@ -64,9 +70,11 @@ class AttackResult:
     round: int
     """The highest round of an honest hospital."""
     blocked: bool
+    """Whether the liars could halt an honest hospital merely by staying silent."""
     decided: bool
     """Whether an honest hospital decided."""
     marks: Marks
+    """The observations about a custom protocol, such as which of its properties were met."""
 
 
 class AttackPlayer:
@@ -108,8 +116,11 @@ class AttackPlayer:
             schedule=None if run.violation is None else run.schedule(),
             discoveries=tuple(filter(None, discoveries)),
             transitions=self._take_transitions(run),
-            history=tuple((hash(tuple(s.key for s in e.signed)), e.decided) for e in replicas),
-            round=max(each.round for each in replicas),
+            history=tuple(
+                (hash(tuple(s.key for s in replica.signed)), replica.decided)
+                for replica in replicas
+            ),
+            round=max(replica.round for replica in replicas),
             blocked=run.blocked,
             decided=bool(run.decisions),
             marks=run.marks,
@@ -124,7 +135,7 @@ class AttackPlayer:
 
     def _discover(self, run: Execution) -> Discovery | None:
         replicas = run.replicas.values()
-        signed = {each for replica in replicas for each in replica.signed}
+        signed = {features for replica in replicas for features in replica.signed}
         reached = frozenset((each.round, stage) for each in signed for stage in each.milestones)
         state = reached, tuple(run.decisions), _count_exposure(run)
         transitions = self._take_transitions(run)
@@ -134,7 +145,7 @@ class AttackPlayer:
         return Discovery(
             state=state,
             transitions=transitions,
-            round=max(each.round for each in replicas),
+            round=max(replica.round for replica in replicas),
             reversals=count_reversals(replicas),
             schedule=None if run.over else run.schedule(),
         )
@@ -154,7 +165,9 @@ def _count_exposure(run: Execution) -> int:
         (index, number)
         for index, replica in run.replicas.items()
         if replica.decided is None
-        for number, (_, value) in {(e.round, m) for e in replica.signed for m in e.milestones}
+        for number, (_, value) in {
+            (features.round, m) for features in replica.signed for m in features.milestones
+        }
         if value in run.decisions[:1]
     )
     return max(counts.values(), default=0)

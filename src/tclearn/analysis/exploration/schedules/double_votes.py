@@ -1,7 +1,9 @@
 """Finds the lies that hide a quorum from a hospital that counts only a sender's first vote.
 
-If a lock rests on a liar's vote, a hospital that got another vote of that liar first can never
-check it. Many implementations of sound protocols stall like this.
+Suppose that a quorum for a value needs a liar's vote. A hospital that first received a different
+vote from that liar ignores the second one, and so can never verify the quorum. Many implementations
+of sound protocols stall like this, so the search reports such a stall as *excused* and not as a
+violation, unless the protocol explicitly promises termination.
 """
 
 from collections import defaultdict
@@ -22,19 +24,21 @@ def find_hiding_moves(
 ) -> set[Move]:
     """The moves that gave a hospital another vote before the one that completes a quorum."""
     votes = [
-        (move, each.sender, each.statement)
+        (move, event.sender, event.statement)
         for move, events in played
-        for each in events
-        if isinstance(each, Receive)
-        and isinstance(each.statement, Message)
-        and each.sender in liars.names
+        for event in events
+        if isinstance(event, Receive)
+        and isinstance(event.statement, Message)
+        and event.sender in liars.names
     ]
-    told = {(vote.phase, vote.round, vote.value) for _, _, vote in votes}
-    needed = {each[:2]: each[2] for each in _completed_by_liars(honest, liars) if each in told}
+    liar_votes = {(vote.phase, vote.round, vote.value) for _, _, vote in votes}
+    quorum_values = {
+        each[:2]: each[2] for each in _completed_by_liars(honest, liars) if each in liar_votes
+    }
     hiding, informed = set(), set()
     for move, liar, vote in votes:
-        if (step := (vote.phase, vote.round)) in needed:
-            if vote.value == needed[step]:
+        if (step := (vote.phase, vote.round)) in quorum_values:
+            if vote.value == quorum_values[step]:
                 informed.add((move.receiver, liar, step))
             elif (move.receiver, liar, step) not in informed:
                 hiding.add(move)
@@ -47,11 +51,11 @@ def _completed_by_liars(
     """The phases, rounds and values whose honest votes are a quorum only with those of liars."""
     voters: defaultdict[tuple[str, int, Digest], list[NodeId]] = defaultdict(list)
     for replica in honest:
-        for each in replica.signed:
-            for stage, value in each.milestones:
-                voters[stage, each.round, value].append(replica.hospital)
+        for features in replica.signed:
+            for stage, value in features.milestones:
+                voters[stage, features.round, value].append(replica.hospital)
     trust = liars.trust
     for vote, names in voters.items():
-        alone, helped = trust.members(names), trust.members((*names, *liars.names))
-        if trust.convinces(names[0], helped) and not trust.convinces(names[0], alone):
+        honest_voters, with_liars = trust.members(names), trust.members((*names, *liars.names))
+        if trust.convinces(names[0], with_liars) and not trust.convinces(names[0], honest_voters):
             yield vote

@@ -1,8 +1,11 @@
 """The coverage-guided search: random attacks that continue from rarely visited protocol states.
 
-A protocol state is the set of milestones that honest hospitals have reached in each round, with
-their decisions. The corpus keeps one schedule for each state. Most runs replay one of them, add
-episodes, and then heal the network.
+This works like a fuzzer. A protocol state is the set of milestones that honest hospitals have
+reached in each round, with their decisions. The corpus keeps one schedule for each state, and
+groups similar states into *niches*. Most runs replay one of these schedules, add random episodes,
+and then heal the network. Niches that seem close to a fork are preferred: those with many
+*reversals* (a protocol stage switches to another value in a later round) and little *exposure*
+(undecided hospitals have not advanced far with a value that was decided elsewhere).
 
 A run is drawn from the corpus as it was a fixed number of runs earlier. Workers can therefore play
 the runs in between at once, and a seed gives the same runs with any number of workers.
@@ -65,11 +68,7 @@ class Coverage:
 
 @dataclass(slots=True)
 class _Niche:
-    """Corpus schedules with the same round, milestones, reversals, decisions and exposure.
-
-    *Reversals* count how often a protocol stage switched its value between rounds. *Exposure*
-    measures how much the undecided hospitals know of a decided value. See `attacks.py`.
-    """
+    """Corpus schedules with the same round, milestones, reversals, decisions and exposure."""
 
     weight: float
     schedules: list[Schedule] = field(default_factory=list)
@@ -103,8 +102,8 @@ class GuidedSearch:
         player = AttackPlayer(self._testbed)
         with closing(workers.map(player, self._draw_batches(), _count_ahead)) as results:
             for result in results:
-                for each in result.discoveries:
-                    self._keep(each)
+                for discovery in result.discoveries:
+                    self._add_to_corpus(discovery)
                 self._count(result)
                 yield result
 
@@ -127,7 +126,7 @@ class GuidedSearch:
         niche.visits += 1
         return min(rng.choices(niche.schedules, k=3), key=lambda each: len(each.moves))
 
-    def _keep(self, discovery: Discovery) -> None:
+    def _add_to_corpus(self, discovery: Discovery) -> None:
         """Add a schedule to the corpus if it reached something new and can still go wrong."""
         if discovery.state in self._states and discovery.transitions <= self._transitions:
             return
@@ -149,7 +148,7 @@ class GuidedSearch:
             self._corpus.setdefault(discovery.round, []).append(self._niches[key])
         niche = self._niches[key]
         niche.schedules.append(schedule)
-        # Further episodes often lead out of a stall, so some states are healed as they are.
+        # Further episodes often lead out of a stall, so some schedules are rerun without them.
         if self._testbed.live and not decisions and len(niche.schedules).bit_count() == 1:
             self._awaiting_healing.append(schedule)
 
@@ -189,6 +188,8 @@ def _rate_niche(
     A fork needs a second value that makes progress, and a decision that few hospitals know about.
     """
     progress = sorted(Counter(value for _, value in milestones).values())
-    rival = progress[-2] if len(progress) > 1 else 0
-    secrecy = (8 if decided == 1 else 2) * (2 / max(2, exposure)) ** 2 if decided else 1
-    return (1 + rival + 2 * reversals) ** 2 * secrecy
+    second_value_progress = progress[-2] if len(progress) > 1 else 0
+    hidden_decision_factor = (
+        (8 if decided == 1 else 2) * (2 / max(2, exposure)) ** 2 if decided else 1
+    )
+    return (1 + second_value_progress + 2 * reversals) ** 2 * hidden_decision_factor

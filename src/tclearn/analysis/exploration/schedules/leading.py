@@ -16,27 +16,34 @@ from .schedule import Action, Move
 from .timely import TimelyRun
 
 _RECENT_ROUNDS: Final = 3
-"""The earlier rounds from which a lying leader takes its phases and claims."""
+"""The number of earlier rounds whose honest messages a Byzantine leader imitates."""
 
 
 def propose_stale(run: TimelyRun, rng: Random) -> None:
     """Send everyone a leader's first message, with content from a recent honest message."""
     phases = _find_leader_phases(run)[:1]
     claims = {(each.value, each.more) for signed in _list_recent(run) for each in signed}
-    _tell(run, run.replicas, lambda e: e.phase in phases and (e.value, e.more) in claims, rng)
+    _deliver_matching_lie(
+        run, run.replicas, lambda e: e.phase in phases and (e.value, e.more) in claims, rng
+    )
 
 
 def announce_late(run: TimelyRun, rng: Random) -> None:
-    """Tell one hospital a later message of a leader, for a value that is being voted on."""
+    """Send one hospital a leader's message of a later phase, for a value now being voted on."""
     phases = _find_leader_phases(run)[1:]
     values = {
-        value for each in run.replicas.values() for e in each.signed[-1:] for value in e.values
+        value
+        for replica in run.replicas.values()
+        for features in replica.signed[-1:]
+        for value in features.values
     }
     receiver = rng.choice(list(run.replicas))
-    _tell(run, [receiver], lambda each: each.phase in phases and each.value in values, rng)
+    _deliver_matching_lie(
+        run, [receiver], lambda each: each.phase in phases and each.value in values, rng
+    )
 
 
-def _tell(
+def _deliver_matching_lie(
     run: TimelyRun, receivers: Iterable[int], fits: Callable[[OwnStatement], bool], rng: Random
 ) -> None:
     """Deliver a random lie of the current round that satisfies `fits`, if there is one."""
@@ -65,7 +72,7 @@ def _find_leader_phases(run: TimelyRun) -> list[str]:
             earlier[each.round] += 1
     common = {phase for (phase, _), count in signers.items() if count > 1}
     phases = sorted((each for each in positions if each not in common), key=positions.__getitem__)
-    return [] if any((each, run.round) in signers for each in phases[:1]) else phases
+    return [] if any((phase, run.round) in signers for phase in phases[:1]) else phases
 
 
 def _list_recent(run: TimelyRun) -> list[list[OwnStatement]]:
@@ -73,9 +80,9 @@ def _list_recent(run: TimelyRun) -> list[list[OwnStatement]]:
     first = run.round - _RECENT_ROUNDS
     return [
         [
-            each.statement
-            for each in replica.signed
-            if each.round >= first and isinstance(each.statement, OwnStatement)
+            features.statement
+            for features in replica.signed
+            if features.round >= first and isinstance(features.statement, OwnStatement)
         ]
         for replica in run.replicas.values()
     ]

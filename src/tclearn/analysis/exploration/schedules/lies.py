@@ -75,8 +75,8 @@ class Lie:
     basis: Basis = Basis.LOWEST
     """For a new view: which of the honest hospitals' view changes it cites."""
     collects: frozenset[str] = frozenset()
-    """For a custom protocol: the phases of its round that are sent to a leader, who forwards them
-    with this statement."""
+    """For a custom protocol: the phases whose votes a leader collects and forwards with this
+    statement."""
 
 
 def collect_votes(lie: Lie, transcript: Transcript) -> list[Signed]:
@@ -111,7 +111,7 @@ class Lies:
         self._supporting: dict[tuple[int, Digest], dict[str, list[int]]] = {}
 
     def of_round(self, number: int) -> Sequence[Lie]:
-        """The lies of a round."""
+        """Return all lies of a round; a move refers to a lie by its position here."""
         if number not in self._rounds:
             lies = (lie for value in value_digests() for lie in self._for_value(number, value))
             self._rounds[number] = tuple(dict.fromkeys(lies))
@@ -131,7 +131,7 @@ class Lies:
         if number <= self._round_max:
             yield from self._make(self._slot, number, value)
         if number == 0:
-            yield from _judging(self._slot)
+            yield from _validation_lies(self._slot)
 
     def _variations(self, slot: int, number: int, value: Digest) -> Iterator[Lie]:
         """Adapt each sample message to this round and value.
@@ -152,7 +152,8 @@ class Lies:
                 yield Lie(varied, collects=lie.collects)
 
 
-def _judging(slot: int) -> Iterator[Lie]:
+def _validation_lies(slot: int) -> Iterator[Lie]:
+    """Yield the lies about validation: both proposals, and verdicts for and against each."""
     for proposal in proposals(slot):
         yield Lie(proposal)
         for accept in (True, False):
@@ -215,18 +216,18 @@ class Liars:
         """Return the statement once for each liar, signed by it."""
         if isinstance(statement, ScpStatement):
             claims = self.trust.digests
-            return [(each, replace(statement, quorum_set=claims[each])) for each in self.names]
-        return [(each, statement) for each in self.names]
+            return [(name, replace(statement, quorum_set=claims[name])) for name in self.names]
+        return [(name, statement) for name in self.names]
 
     def tell(self, lie: Lie, receiver: NodeId, transcript: Transcript) -> list[Signed]:
-        """A lie, preceded by the best evidence for it that exists."""
+        """Return the signed statements that deliver a lie: its best evidence, then the lie."""
         statement = lie.statement
         if not isinstance(statement, NewView) or lie.change is None:
             votes = collect_votes(lie, transcript)
             alike = dict.fromkeys(e for _, e in votes if values_of(e) <= values_of(statement))
             votes += [each for vote in alike for each in self.sign(vote)]
             return self._evidence(statement, transcript) + votes + self.sign(statement)
-        changes = self._basis(lie.basis, receiver, transcript(statement.view))
+        changes = self._select_view_changes(lie.basis, receiver, transcript(statement.view))
         changes += self.sign(lie.change)
         claims = dict.fromkeys(change for _, change in changes)
         proofs = [each for claim in claims for each in self._evidence(claim, transcript)]
@@ -252,7 +253,10 @@ class Liars:
             case _:
                 return []
 
-    def _basis(self, basis: Basis, receiver: NodeId, signed: Iterable[Signed]) -> list[Signed]:
+    def _select_view_changes(
+        self, basis: Basis, receiver: NodeId, signed: Iterable[Signed]
+    ) -> list[Signed]:
+        """Select the honest view changes that a forged NEW-VIEW cites."""
         changes = [(node, each) for node, each in signed if isinstance(each, ViewChange)]
         changes.sort(
             key=lambda each: -1 if each[1].prepared_view is None else each[1].prepared_view

@@ -1,6 +1,8 @@
 """Searches for a livelock: liars that keep a timely network from deciding.
 
-The search saves undecided states, and continues those that have survived the most rounds. It begins
+Each run begins with an *opening*, in which the attacker still controls the network. The network
+then becomes timely, and the liars try a *tactic* at each timer deadline (see `stalling`). The
+search saves undecided states, and continues those that have survived the most rounds. It begins
 anew when it is stuck. A livelock is a bound on rounds, not a proof that the attack lasts for ever.
 """
 
@@ -23,12 +25,12 @@ from .timely import SavedRun, TimelyRun, count_livelock_rounds, replay
 from .witness import minimise_error, minimise_schedule, shorten_livelock
 
 _NEW_OPENING_SHARE: Final = 0.7
-"""The fraction of runs that start from a new opening; it falls as the record of rounds grows."""
+"""The fraction of runs that start from a new opening; it falls as runs survive more rounds."""
 _INSTANTS_MAX: Final = 12
 """The maximum number of timer deadlines that one run plays."""
-_PATIENCE: Final = 60
-"""Runs without a new record, for each round survived, after which the search begins anew."""
-_KEPT_MAX: Final = 200
+_FRUITLESS_RUNS_MAX: Final = 60
+"""The search begins anew after this many runs without progress, for each round survived."""
+_SAVED_STATES_MAX: Final = 200
 """The maximum number of saved states of each rank."""
 _CONTESTED_BONUS: Final = 2
 """The rounds added to the rank of a state in which two values compete.
@@ -123,7 +125,7 @@ class LivelockSearch:
             PluginError: A custom protocol failed; with the shortest schedule in which it does.
         """
         record = max(0, max(self._levels, default=0) - _CONTESTED_BONUS)
-        if self.coverage.runs - self._improved_at > _PATIENCE * (1 + record):
+        if self.coverage.runs - self._improved_at > _FRUITLESS_RUNS_MAX * (1 + record):
             self._restart()
         is_fresh = not self._levels or self._rng.random() < _NEW_OPENING_SHARE / (1 + record)
         start = _Start(SavedRun(self._openings.choose()), ()) if is_fresh else self._choose_start()
@@ -155,20 +157,21 @@ class LivelockSearch:
             self.found = minimise_schedule(self._testbed, run.schedule(), run.violation, self._stop)
         elif is_livelocked:
             if run.decisions:
-                self._judge_livelock(attack)
+                self._record_livelock(attack)
             self._restart()
 
     def _stall(self, run: TimelyRun, tactics: tuple[Tactic, ...]) -> None:
+        """Let the liars delay the decision, deadline by deadline, and save the undecided states."""
         for _ in range(_INSTANTS_MAX):
             if run.violation or run.decisions:
                 return
             self.coverage.longest = max(self.coverage.longest, run.survived)
             if run.is_livelocked or run.is_deadlocked:
                 return
-            self._keep(run, tactics)
+            self._save_state(run, tactics)
             tactics = (*tactics, play_instant(run, tactics, self._rng))[-_TACTICS_KEPT:]
 
-    def _judge_livelock(self, first: Schedule) -> None:
+    def _record_livelock(self, first: Schedule) -> None:
         """Keep a livelock, unless its shortest form needs double votes that excuse it."""
         shortest = shorten_livelock(self._testbed, first, self._stop)
         run = replay(self._testbed, shortest)
@@ -200,10 +203,17 @@ class LivelockSearch:
         start.visits += 1
         return start
 
-    def _keep(self, run: TimelyRun, tactics: tuple[Tactic, ...]) -> None:
+    def _save_state(self, run: TimelyRun, tactics: tuple[Tactic, ...]) -> None:
         """Save a state, unless one with the same recent statements and timers is known."""
         recent = tuple(
-            (tuple(e.key for e in replica.signed if e.round >= replica.round - 1), replica.timers)
+            (
+                tuple(
+                    features.key
+                    for features in replica.signed
+                    if features.round >= replica.round - 1
+                ),
+                replica.timers,
+            )
             for replica in run.replicas.values()
         )
         key = (run.setup, run.survived, recent)
@@ -215,7 +225,7 @@ class LivelockSearch:
             self._improved_at = self.coverage.runs
         starts = self._levels.setdefault(rank, _Level()).starts
         starts.append(_Start(run.save(), tactics))
-        if len(starts) > _KEPT_MAX:
+        if len(starts) > _SAVED_STATES_MAX:
             starts.remove(max(starts, key=lambda each: each.visits))
 
 
@@ -224,6 +234,8 @@ def _is_contested(run: TimelyRun) -> bool:
     votes = Counter(
         vote
         for replica in run.replicas.values()
-        for vote in {(each.round, *stage) for each in replica.signed for stage in each.milestones}
+        for vote in {
+            (features.round, *stage) for features in replica.signed for stage in features.milestones
+        }
     )
     return len({value for (_, _, value), count in votes.items() if count > 1}) > 1

@@ -66,7 +66,9 @@ class Replica:
     """The microseconds left and the name of each running timer, the next one first."""
     decided: Digest | None = None
     accused: frozenset[NodeId] = frozenset()
+    """The hospitals that this one has accused of equivocation."""
     broken: str | None = None
+    """How the node itself violated the protocol, such as by deciding twice; None if it did not."""
 
     def take(self, events: Iterable[Input]) -> None:
         """Give the node some inputs."""
@@ -91,7 +93,7 @@ class Replica:
                 self._sign(self.table[output.statement])
             case Broadcast():
                 features = self.table[output.statement]
-                number = sum(each.features.round == features.round for each in self.sent)
+                number = sum(broadcast.features.round == features.round for broadcast in self.sent)
                 signed = (*output.supporting, (self.hospital, features.statement))
                 self.sent += (Sent(features, number, receipts(signed), output.to),)
             case Reject() | Persist():
@@ -99,7 +101,7 @@ class Replica:
             case Accuse():
                 self.accused |= {output.node}
             case SetTimer() | CancelTimer():
-                timers = [each for each in self.timers if each[1] != output.timer]
+                timers = [timer for timer in self.timers if timer[1] != output.timer]
                 if isinstance(output, SetTimer):
                     timers.append((output.delay_us, output.timer))
                 self.timers = tuple(sorted(timers))
@@ -129,6 +131,6 @@ def receipts(signed: Iterable[Signed]) -> tuple[Receive, ...]:
 def signed_in(replicas: Iterable[Replica], number: int) -> Iterator[Signed]:
     """The statements that some hospitals have signed in a round."""
     for replica in replicas:
-        for each in replica.signed:
-            if each.round == number:
-                yield replica.hospital, each.statement
+        for features in replica.signed:
+            if features.round == number:
+                yield replica.hospital, features.statement

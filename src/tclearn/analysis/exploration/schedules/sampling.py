@@ -1,4 +1,8 @@
-"""Prepares a testbed. For a custom protocol, it samples honest runs to learn what liars can say."""
+"""Prepares a testbed, which holds what all attacks on one system share.
+
+The messages of a custom protocol are not known in advance. So some runs without liars are played
+first, and the messages seen in them become the templates for lies.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -34,12 +38,17 @@ def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
     testbed = Testbed(system)
     runs = _sample_runs(testbed)
     if promises is None:
-        promises = any(e.has_set_timer for run in runs for e in run.plugins.values())
-    sent = [each for run in runs for replica in run.replicas.values() for each in replica.sent]
+        promises = any(plugin.has_set_timer for run in runs for plugin in run.plugins.values())
+    sent = [
+        broadcast for run in runs for replica in run.replicas.values() for broadcast in replica.sent
+    ]
     collects = _find_collected_phases(sent)
     statements = [each for each in testbed.table if isinstance(each, OwnStatement)]
     statements.sort(key=lambda each: (each.round, each.value is None))
-    kinds = {(each.phase, each.value is None, each.more): each for each in statements}
+    kinds = {
+        (statement.phase, statement.value is None, statement.more): statement
+        for statement in statements
+    }
     samples = [Lie(each, collects=frozenset(collects[each.phase])) for each in kinds.values()]
     return Testbed(system, samples, live=live or promises)
 
@@ -59,13 +68,15 @@ def _sample_runs(testbed: Testbed) -> list[Execution]:
 
 def _find_collected_phases(sent: Sequence[Sent]) -> defaultdict[str, set[str]]:
     """Map each phase to the same round's point-to-point phases whose messages it forwards."""
-    own = [
-        (e, e.features.statement) for e in sent if isinstance(e.features.statement, OwnStatement)
+    custom_messages = [
+        (broadcast, broadcast.features.statement)
+        for broadcast in sent
+        if isinstance(broadcast.features.statement, OwnStatement)
     ]
-    directed = {statement.phase for each, statement in own if each.to is not None}
+    directed = {statement.phase for each, statement in custom_messages if each.to is not None}
     collects: defaultdict[str, set[str]] = defaultdict(set)
-    for each, statement in own:
-        forwarded = (e.statement for e in each.events[:-1])
+    for each, statement in custom_messages:
+        forwarded = (event.statement for event in each.events[:-1])
         collects[statement.phase] |= directed & {
             e.phase for e in forwarded if isinstance(e, OwnStatement) and e.round == statement.round
         }

@@ -22,7 +22,7 @@ def slice_schedule(run: Execution) -> Schedule:
     for move, (events, signed) in zip(reversed(run.moves), reversed(run.log), strict=True):
         if move.receiver == run.moves[-1].receiver or signed < needed[move.receiver]:
             causal_moves.append(move)
-            for event in (each for each in events if isinstance(each, Receive)):
+            for event in (event for event in events if isinstance(event, Receive)):
                 if signer := signed_as.get((event.sender, event.statement)):
                     needed[signer[0]] = max(needed[signer[0]], signer[1])
     return Schedule(run.setup, tuple(reversed(causal_moves)))

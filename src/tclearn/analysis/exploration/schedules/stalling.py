@@ -24,15 +24,15 @@ _EXCHANGES: Final = (0, 0, None, None, 1, 1, 1, 2, 2, 2, 3)
 """The values from which `Tactic.before` and `Tactic.after` are drawn."""
 _OPENING_EXCHANGES: Final = (None, None, 2, 3, 3, 4, 5)
 """The numbers of exchanges for the first attack of an opening, which must reach a lock."""
-_RANKED: Final = 0.7
+_RANKED_GROUP_SHARE: Final = 0.7
 """The probability that the liars choose their group by its progress, and not at random."""
-_REPEATS: Final = 0.7
+_REPEAT_SHARE: Final = 0.7
 """The probability of repeating an earlier opening, or a tactic with which the run has survived."""
-_RIVAL_VALUES: Final = 0.5
+_RIVAL_VALUES_SHARE: Final = 0.5
 """The probability that the first leader prefers one value, and all other hospitals the other."""
-_SECOND_EPISODE: Final = 0.25
+_SECOND_EPISODE_SHARE: Final = 0.25
 """The probability that an opening gets one more episode."""
-_LEADS: Final = 0.5
+_LEADING_SHARE: Final = 0.5
 """The probability that a new tactic has `Tactic.leads` set."""
 
 
@@ -64,7 +64,7 @@ class Openings:
     def choose(self) -> Schedule:
         """A new setup, or an earlier attack that left some hospitals ahead of most others."""
         rng = self._rng
-        if not self._played or rng.random() >= _REPEATS:
+        if not self._played or rng.random() >= _REPEAT_SHARE:
             return Schedule(self._draw_setup())
         rivals = rng.choices(list(self._played), k=3)
         progress = max(rivals, key=lambda each: each[-1] - each[len(each) // 2])
@@ -78,10 +78,10 @@ class Openings:
             return
         if not start.moves:
             self._attack(run)
-        if rng.random() < _SECOND_EPISODE:
+        if rng.random() < _SECOND_EPISODE_SHARE:
             _play_episode(run, rng)
         top = run.round + rng.choice((0, 1, 1))
-        restarted = any(each.action is Action.RESTART for each in run.moves)
+        restarted = any(move.action is Action.RESTART for move in run.moves)
         if top > _OPENING_ROUND_MAX or run.decisions or restarted:
             return
         # Many protocols leave it to a pacemaker to bring all hospitals into the same round.
@@ -99,7 +99,7 @@ class Openings:
         leader = rng.randrange(count)
         values = rng.choices("AB", k=count)
         # A lock hinders only a later leader who proposes another value.
-        if rng.random() < _RIVAL_VALUES:
+        if rng.random() < _RIVAL_VALUES_SHARE:
             values = ["A" if index == leader else "B" for index in range(count)]
         roles = (LIAR if index in liars else value for index, value in enumerate(values))
         return Setup(leader, "".join(roles))
@@ -112,15 +112,18 @@ class Openings:
         replicas = run.replicas.values()
         if run.decisions or run.round > 1:
             return
-        reached = ({stage for e in each.signed for stage in e.milestones} for each in replicas)
+        reached = (
+            {stage for features in replica.signed for stage in features.milestones}
+            for replica in replicas
+        )
         progress = tuple(sorted(map(len, reached)))
         self._played.setdefault(progress, []).append(run.schedule())
 
 
 def play_instant(run: TimelyRun, earlier: Sequence[Tactic], rng: Random) -> Tactic:
     """Play up to the next deadline, mostly with one of the `earlier` tactics; return the tactic."""
-    tactic = Tactic(rng.choice(_EXCHANGES), rng.choice(_EXCHANGES), rng.random() < _LEADS)
-    if earlier and rng.random() < _REPEATS:
+    tactic = Tactic(rng.choice(_EXCHANGES), rng.choice(_EXCHANGES), rng.random() < _LEADING_SHARE)
+    if earlier and rng.random() < _REPEAT_SHARE:
         tactic = rng.choice(earlier)
     _interfere(run, tactic.before, _rank_frontrunners(run), rng)
     if tactic.leads:
@@ -145,7 +148,7 @@ def _rank_laggards(run: TimelyRun) -> dict[int, int]:
 
 
 def _count_signed(replica: Replica, number: int) -> int:
-    return sum(each.round == number for each in replica.signed)
+    return sum(features.round == number for features in replica.signed)
 
 
 def _play_episode(run: TimelyRun, rng: Random) -> None:
@@ -156,7 +159,9 @@ def _play_episode(run: TimelyRun, rng: Random) -> None:
 def _interfere(
     run: TimelyRun, exchanges: int | None, ranks: Mapping[int, int], rng: Random
 ) -> None:
-    """Agree with a group that is a quorum with the liars; the last exchange reaches only a part.
+    """Let the liars echo the statements of a group that is a quorum together with them.
+
+    The last exchange reaches only a part of the group, which leaves some hospitals ahead.
 
     The group mostly consists of the hospitals with the lowest `ranks`.
     """
@@ -166,7 +171,7 @@ def _interfere(
     if run.decisions:
         return
     order = rng.sample(list(run.replicas), len(run.replicas))
-    if rng.random() < _RANKED:
+    if rng.random() < _RANKED_GROUP_SHARE:
         order.sort(key=ranks.__getitem__)
     names = [run.replicas[index].hospital for index in order]
     group = order[: max(1, run.liars.quorum_with(names, names[0]))]

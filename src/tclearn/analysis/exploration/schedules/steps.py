@@ -51,17 +51,19 @@ class ProtocolStep:
 
     def message(self, sender: Replica) -> Sequence[Sent]:
         """The broadcasts that a hospital receives if it hears this sender."""
-        latest = [each for each in sender.sent if self.delivers and self.delivers(each.features)][
-            -1:
-        ]
+        latest = [
+            broadcast
+            for broadcast in sender.sent
+            if self.delivers and self.delivers(broadcast.features)
+        ][-1:]
         if not latest or not isinstance(latest[0].features.statement, ViewChange | NewView):
             return latest
         # Their evidence omits the sender's own statements, which the receiver may have missed.
         return [
-            each
-            for each in sender.sent[: sender.sent.index(latest[0]) + 1]
-            if each.features.round == self.round
-            or isinstance(each.features.statement, PrePrepare | NewView | ViewPrepare)
+            broadcast
+            for broadcast in sender.sent[: sender.sent.index(latest[0]) + 1]
+            if broadcast.features.round == self.round
+            or isinstance(broadcast.features.statement, PrePrepare | NewView | ViewPrepare)
         ]
 
 
@@ -106,15 +108,19 @@ def _pbft(views: int) -> Iterator[ProtocolStep]:
 def _pbft_summary(first: int, replica: Replica) -> Hashable:
     """Every commit, and the other statements from a view on, which a later step may deliver."""
     return frozenset(
-        each if isinstance(each.statement, ViewChange) else (each.round, each.milestones)
-        for each in replica.signed
-        if each.round >= first or isinstance(each.statement, ViewCommit)
+        features
+        if isinstance(features.statement, ViewChange)
+        else (features.round, features.milestones)
+        for features in replica.signed
+        if features.round >= first or isinstance(features.statement, ViewCommit)
     )
 
 
 def _commits_after(view: int, replica: Replica) -> Hashable:
     return tuple(
-        e for e in replica.signed if e.round > view and isinstance(e.statement, ViewCommit)
+        features
+        for features in replica.signed
+        if features.round > view and isinstance(features.statement, ViewCommit)
     )
 
 
@@ -155,7 +161,9 @@ def _latest_ballot(replica: Replica) -> Features | None:
 
 
 def _latest_nomination(replica: Replica) -> Features | None:
-    return next((each for each in reversed(replica.signed) if not _is_ballot(each)), None)
+    return next(
+        (features for features in reversed(replica.signed) if not _is_ballot(features)), None
+    )
 
 
 STEPS: Final[dict[str, Callable[[int], Iterator[ProtocolStep]]]] = {

@@ -1,10 +1,11 @@
-"""The systematic search: every run of the lockstep class of `steps`, breadth first.
+"""The systematic search: plays every run of the class that `steps` defines, breadth first.
 
-Within a step the hospitals are independent, so each one's outcomes are computed once and then
-combined. Cases that lead to the same summaries and decisions are merged, and the first of
-them is continued on the real nodes: every violation is a real run. Once no hospital has a role,
-the placements of leader and liars are merged too. Without symmetry, only cases with equal snapshots
-of all nodes are merged. A brute-force search in the tests checks the reductions.
+In that class, all hospitals advance in lockstep. Within a step they are independent, so each one's
+outcomes are computed once and then combined. Cases that lead to the same summaries and decisions
+are merged, and the first of them is continued on the real nodes: every violation is a real run. A
+*placement* says which hospitals lead and lie. Once no honest hospital has a special role, such as
+leader, the placements are merged too. Without symmetry, only cases with equal snapshots of all
+nodes are merged. A brute-force search in the tests checks the reductions.
 """
 
 from collections import Counter
@@ -88,7 +89,7 @@ class _State:
 
     @property
     def replicas(self) -> tuple[Replica, ...]:
-        return tuple(each.replica for each in self.hospitals)
+        return tuple(hospital.replica for hospital in self.hospitals)
 
 
 @dataclass(slots=True)
@@ -139,7 +140,9 @@ class SystematicSearch:
     def states(self) -> Iterator[tuple[int, tuple[Replica, ...]]]:
         """Run the search, yielding each state with its step count, until the first violation."""
         together = self._uniform and not self.testbed.system.in_turn
-        for placements in [self.placements] if together else [[e] for e in self.placements]:
+        for placements in (
+            [self.placements] if together else [[placement] for placement in self.placements]
+        ):
             steps_before = self.progress.steps_done
             yield from self._search_placements(placements)
             if self.progress.steps_done < steps_before + len(self.steps) * len(placements):
@@ -148,8 +151,10 @@ class SystematicSearch:
     def _search_placements(
         self, placements: Sequence[_Placement]
     ) -> Iterator[tuple[int, tuple[Replica, ...]]]:
-        runs = {each: list(self._openings(*each)) for each in placements}
-        states = [_State(each, _capture_locals(run), 1) for each in runs for run in runs[each]]
+        runs = {placement: list(self._openings(*placement)) for placement in placements}
+        states = [
+            _State(each, _capture_hospital_states(run), 1) for each in runs for run in runs[each]
+        ]
         for number, step in enumerate(self.steps):
             frontier = _Frontier()
             expansions = {
@@ -163,8 +168,8 @@ class SystematicSearch:
                     return
             states = list(frontier.states.values())
             self.progress.steps_done += len(placements)
-        self.progress.cases += sum(each.cases for each in states)
-        yield from ((len(self.steps), each.replicas) for each in states)
+        self.progress.cases += sum(state.cases for state in states)
+        yield from ((len(self.steps), state.replicas) for state in states)
 
     def _check(self, state: _State) -> None:
         self.progress.states += 1
@@ -240,7 +245,7 @@ class _Expansion:
 
     def expand(self, state: _State) -> Iterator[_State]:
         """Add the successors of a state to the frontier, and yield those that are new."""
-        offers = [self._offers(each, state) for each in state.hospitals]
+        offers = [self._offers(hospital, state) for hospital in state.hospitals]
         for outcomes in product(*map(self._compute_outcomes, state.hospitals, offers)):
             keys, choices, sizes = zip(*outcomes, strict=True)
             key = tuple(sorted(keys)) if self._anonymous else (state.placement, keys)
@@ -252,6 +257,7 @@ class _Expansion:
                 yield self._states[key]
 
     def _offers(self, local: _HospitalState, state: _State) -> _Offers:
+        """Return the lies and honest messages that a hospital may receive in this step."""
         step, receiver = self._step, local.index
         if step.delivers is None:
             return ()
@@ -263,8 +269,16 @@ class _Expansion:
         for sender in state.hospitals:
             if sender is not local and (sent := step.message(sender.replica)):
                 hear = partial(Move, receiver, Action.HEAR, sender.index)
-                number = self._register(tuple(event for each in sent for event in each.events))
-                offers.append({number: tuple(hear(e.features.round, e.number) for e in sent)})
+                number = self._register(
+                    tuple(event for broadcast in sent for event in broadcast.events)
+                )
+                offers.append(
+                    {
+                        number: tuple(
+                            hear(broadcast.features.round, broadcast.number) for broadcast in sent
+                        )
+                    }
+                )
         return tuple(offers)
 
     def _compute_outcomes(self, local: _HospitalState, offers: _Offers) -> list[_Outcome]:
@@ -278,10 +292,10 @@ class _Expansion:
             self._kinds[local] = self._number(identity)
         situation = self._kinds[local], *map(tuple, offers)
         if situation not in self._outcomes:
-            picks = product(*((0, *each) for each in offers))
+            picks = product(*((0, *offer) for offer in offers))
             choices = [tuple(filter(None, picked)) for picked in picks]
             # Longest first: playing a choice gives the results of its prefixes too.
-            results = [(*self._result(local, each), each) for each in reversed(choices)][::-1]
+            results = [(*self._result(local, choice), choice) for choice in reversed(choices)][::-1]
             # Of merged choices, continue one with the most timers: it can reach the next view.
             results.sort(key=lambda each: -each[1])
             first = {key: choice for key, _, choice in reversed(results)}
@@ -303,7 +317,9 @@ class _Expansion:
     def _successor(
         self, local: _HospitalState, offers: _Offers, choice: tuple[int, ...]
     ) -> _HospitalState:
-        moves = tuple(move for each in offers for number in choice for move in each.get(number, ()))
+        moves = tuple(
+            move for offer in offers for number in choice for move in offer.get(number, ())
+        )
         if self._step.delivers is None:
             moves = (Move(local.index, Action.TIMEOUT),)
         if (local, choice, moves) not in self._successors:
@@ -325,8 +341,9 @@ class _Expansion:
             yield replica
 
     def _key(self, local: _HospitalState, replica: Replica) -> Hashable:
-        wronged = replica.accused.difference(self._run.liars.names)
-        checked = replica.decided, replica.broken, wronged
+        """Return the key under which states of a hospital are merged."""
+        falsely_accused = replica.accused.difference(self._run.liars.names)
+        checked = replica.decided, replica.broken, falsely_accused
         if not self._merges:
             return checked, replica.signed, replica.timers
         first_value = local.first_value if local.index in self._proposers else None
@@ -342,7 +359,7 @@ def _snapshot(replica: Replica) -> Hashable:
     return cast(Restorable, replica.node).snapshot()
 
 
-def _capture_locals(run: Execution) -> tuple[_HospitalState, ...]:
+def _capture_hospital_states(run: Execution) -> tuple[_HospitalState, ...]:
     return tuple(
         _HospitalState(
             index=index,
@@ -357,8 +374,8 @@ def _capture_locals(run: Execution) -> tuple[_HospitalState, ...]:
 
 def _rebuild_schedule(state: _State) -> Schedule:
     leader, liars = state.placement
-    values = {each.index: each.first_value for each in state.hospitals}
+    values = {hospital.index: hospital.first_value for hospital in state.hospitals}
     roles = "".join(values.get(index, LIAR) for index in range(len(values) + len(liars)))
-    steps = zip(*(each.moves for each in state.hospitals), strict=True)
+    steps = zip(*(hospital.moves for hospital in state.hospitals), strict=True)
     moves = tuple(move for step in steps for received in step for move in received)
     return Schedule(Setup(leader, roles), moves)

@@ -83,7 +83,7 @@ class TimelyRun(Execution):
     @property
     def round(self) -> int:
         """The highest round of an honest hospital."""
-        return max(each.round for each in self._honest)
+        return max(replica.round for replica in self._honest)
 
     @property
     def is_livelocked(self) -> bool:
@@ -93,7 +93,7 @@ class TimelyRun(Execution):
     @property
     def is_deadlocked(self) -> bool:
         """Whether the run is undecided, and nothing will happen unless a liar sends a message."""
-        busy = any(each.timers for each in self._honest) or any(self.pending.values())
+        busy = any(replica.timers for replica in self._honest) or any(self.pending.values())
         return not busy and self._is_stalled()
 
     def apply(self, move: Move) -> bool:
@@ -141,7 +141,7 @@ class TimelyRun(Execution):
         if self.setup.judged or any(self.pending.values()):
             return SavedRun(self.schedule())
         try:
-            snapshots = tuple(each.snapshot() for each in self._agreements.values())
+            snapshots = tuple(agreement.snapshot() for agreement in self._agreements.values())
         except PluginError:  # a user's object need not be one that can be pickled
             return SavedRun(self.schedule())
         replicas = {index: copy(each) for index, each in self.replicas.items()}
@@ -191,7 +191,7 @@ class TimelyRun(Execution):
     def _end_instant(self) -> None:
         if not self.timely:
             self._become_timely()
-            self._lowest_round = min(each.round for each in self._honest)
+            self._lowest_round = min(replica.round for replica in self._honest)
             # A value that is justified for one hospital becomes justified for all.
             for index, number in product(self.replicas, (0, 1)):
                 self._play(Move(index, Action.JUSTIFY, number=number))
@@ -200,7 +200,7 @@ class TimelyRun(Execution):
         while self.violation is None and (due := self.due()):
             self._play(Move(due[0], Action.TIMEOUT))
             self._deliver_all()
-        lowest_round = min(each.round for each in self._honest)
+        lowest_round = min(replica.round for replica in self._honest)
         if lowest_round > self._lowest_round:
             self.survived += 1
         self._lowest_round = lowest_round
@@ -208,16 +208,18 @@ class TimelyRun(Execution):
     def _gossip(self) -> None:
         """Forward new lies to all: a custom protocol may rely on gossip, as Tendermint does."""
         if is_plugin(self.testbed.system.protocol):
-            told = [each for each in self._attacker_moves[self._gossiped :] if each.action in LIES]
+            told = [move for move in self._attacker_moves[self._gossiped :] if move.action in LIES]
             copies = (lie._replace(receiver=index) for lie in told for index in self.replicas)
             for move in dict.fromkeys(copies):
                 self._play(move)
         self._gossiped = len(self._attacker_moves)
 
     def _advance_clocks(self) -> None:
-        passed_us = min((each.timers[0][0] for each in self._honest if each.timers), default=0)
-        for each in self._honest:
-            each.timers = tuple((left_us - passed_us, name) for left_us, name in each.timers)
+        passed_us = min(
+            (replica.timers[0][0] for replica in self._honest if replica.timers), default=0
+        )
+        for replica in self._honest:
+            replica.timers = tuple((left_us - passed_us, name) for left_us, name in replica.timers)
 
 
 def replay(testbed: Testbed, schedule: Schedule) -> TimelyRun:

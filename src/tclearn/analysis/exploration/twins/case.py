@@ -236,14 +236,14 @@ def _without_twin(case: Case, index: int) -> Case:
     """Return the case with one twin removed, which makes its hospital honest."""
     removed_instance = len(case.values) - len(case.twins) + index
 
-    def kept(each: tuple[int, ...]) -> tuple[int, ...]:
+    def without_instance(each: tuple[int, ...]) -> tuple[int, ...]:
         return each[:removed_instance] + each[removed_instance + 1 :]
 
     return canonicalise_case(
         replace(
             case,
             twins=case.twins[:index] + case.twins[index + 1 :],
-            values=kept(case.values),
-            cuts=tuple(kept(cut) for cut in case.cuts),
+            values=without_instance(case.values),
+            cuts=tuple(without_instance(cut) for cut in case.cuts),
         )
     )

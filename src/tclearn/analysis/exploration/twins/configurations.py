@@ -1,4 +1,7 @@
-"""The state of a case between two rounds, and the parts of a round."""
+"""The state of a case between two rounds (a *configuration*), and the parts of a round.
+
+A round here is one step of `lockstep`, in which every instance processes its pending messages.
+"""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, field
@@ -68,7 +71,7 @@ class Configuration:
     @property
     def undecided(self) -> tuple[int, ...]:
         """The honest instances that have not decided."""
-        return tuple(each for each in self.roster.honest if self.states[each].decided is None)
+        return tuple(index for index in self.roster.honest if self.states[index].decided is None)
 
     @property
     def over(self) -> bool:

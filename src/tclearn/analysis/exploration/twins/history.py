@@ -57,6 +57,6 @@ def _list_arrivals(
     """The sender and the statements of each message that reaches an instance in a round."""
     cut = played.faults.cut
     for sender, parcel in before.mail[receiver] if played.arrived[receiver] else ():
-        statements = [each for each in parcel.events if isinstance(each, Receive)]
+        statements = [event for event in parcel.events if isinstance(event, Receive)]
         if statements and (not cut or cut[sender] == cut[receiver]):
             yield sender, statements

@@ -1,7 +1,9 @@
-"""One instance of a case: the simulation engine's host, stepped and restored on demand.
+"""Runs one instance (a hospital or its twin) of a case, one round at a time.
 
-No time passes within a step. Messages are kept for the next round, and timers expire when the round
-says so. The values to agree on are assigned.
+The node runs in the `Host` of the simulation engine, as it does in a real run. The classes here
+replace the host's surroundings: `AssignedValues` stands in for training and ledger, `StoppedClock`
+for the event queue, and `Outbox` for the network. No time passes within a step, and messages are
+kept for the next round.
 
 Nodes are pure, so a step depends only on the state, the time and the inputs. `States` computes each
 step once; the two instances of a hospital share their states.
@@ -401,7 +403,7 @@ class States:
         return len(self._states)
 
     def root(self, begin: Begin, hospital: NodeId, values: tuple[Digest, ...]) -> Step:
-        """Let an instance open the slot, with some values justified."""
+        """Return the first step of an instance, which opens the slot with some values justified."""
         key = (begin, hospital, values)
         step = self._roots.get(key)
         if step is None:

@@ -1,8 +1,8 @@
 """The values that an instance may decide, given the proposals that it has received.
 
-A case does not vary validation. Every hospital accepts the slot's one candidate, and a leader
-outside the case has proposed a record for each value. `consensus.validity` decides whether a
-received proposal justifies its value.
+The twins search tests agreement only, so validation always succeeds: every hospital accepts the
+slot's one candidate model, and a leader outside the case has proposed a block for each value. The
+real code in `consensus.validity` then decides whether a received proposal justifies its value.
 """
 
 from tclearn.consensus.messages import Begin, Input, Justified, Output, Receive, Validated

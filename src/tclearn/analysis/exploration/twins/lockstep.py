@@ -46,16 +46,16 @@ class Lockstep:
         self.values = value_digests()
         """The values that the letters of an id stand for."""
         self.properties = system.properties
-        self._pace = pace
+        self._timing = pace
         self._round_us = max(1, system.timeout_us // pace.patience)
         self._judges = Judges(system)
         self._rosters: dict[tuple[int | None, tuple[int, ...]], Roster] = {}
         self._begins: dict[int | None, Begin] = {}
-        self._forget()
+        self._clear_caches()
 
     def __reduce__(self) -> tuple[type["Lockstep"], tuple[System, RoundTiming]]:
         """Pickle the object without its caches."""
-        return Lockstep, (self.system, self._pace)
+        return Lockstep, (self.system, self._timing)
 
     def play(self, case: Case, watch: Watch | None = None) -> Configuration:
         """Play a case, and return its final configuration.
@@ -65,7 +65,7 @@ class Lockstep:
             watch: Called for the opening and each round.
         """
         if len(self._configurations) + len(self._states) > CACHE_SIZE_MAX:
-            self._forget()
+            self._clear_caches()
             gc.collect()  # states refer to each other, so that nothing else frees them
         configuration = self._open_slot(case, watch)
         script = case.script
@@ -77,7 +77,7 @@ class Lockstep:
             if configuration.over:
                 return configuration
         number = len(script) + 1
-        spread = () if self._pace.free else self._spread_values(case, configuration.roster)
+        spread = () if self._timing.free else self._spread_values(case, configuration.roster)
         configuration = self._play_round(
             configuration, RoundFaults((), _mutation_in(case, number), spread), watch
         )
@@ -90,7 +90,7 @@ class Lockstep:
 
     def _spread_values(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
         """The values justified at each instance once it has all proposals of honest ones."""
-        values = {case.values[each] for each in roster.honest}
+        values = {case.values[index] for index in roster.honest}
         decidable = (
             self._may_decide(hospital, value, values)
             for hospital, value in zip(roster.hospitals, case.values, strict=True)
@@ -101,9 +101,9 @@ class Lockstep:
     @property
     def free(self) -> bool:
         """Whether all values of a case are justified everywhere."""
-        return self._pace.free
+        return self._timing.free
 
-    def _forget(self) -> None:
+    def _clear_caches(self) -> None:
         self._states = States(self.system)
         self._configurations: dict[tuple[Hashable, ...], Configuration] = {}
         self._openings: dict[Hashable, Configuration] = {}
@@ -140,7 +140,7 @@ class Lockstep:
                 self._states.root(
                     roster.begin,
                     hospital,
-                    self._may_decide(hospital, value, case.values if self._pace.free else ()),
+                    self._may_decide(hospital, value, case.values if self._timing.free else ()),
                 )
                 for hospital, value in zip(roster.hospitals, case.values, strict=True)
             ]
@@ -196,8 +196,8 @@ class Lockstep:
                 break
             visited.append(configuration)
             configuration = self._play_round(configuration, NO_FAULTS, watch)
-        for each in visited:
-            each.end = configuration
+        for earlier in visited:
+            earlier.end = configuration
         return configuration
 
     def _route_mail(
@@ -216,7 +216,7 @@ class Lockstep:
         pending: list[list[tuple[int, Inputs]]] = []
         for waiting, side in zip(configuration.mail, cut, strict=True):
             passed.append(tuple(parcel for sender, parcel in waiting if cut[sender] == side))
-            stay = [] if self._pace.loses else [item for item in waiting if cut[item[0]] != side]
+            stay = [] if self._timing.loses else [item for item in waiting if cut[item[0]] != side]
             pending.append(stay)
         return tuple(passed), pending
 
@@ -275,7 +275,7 @@ class Lockstep:
         return configuration
 
     def _observe(self, honest: Sequence[State], marks: Marks) -> Marks:
-        if any(each.snapshot.uncertified for each in honest):
+        if any(state.snapshot.uncertified for state in honest):
             marks |= {UNCERTIFIED}
         if not self.properties.declared:
             return marks

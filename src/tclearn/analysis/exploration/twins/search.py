@@ -66,9 +66,11 @@ def find_case_violation(
     roster = configuration.roster
     who = range(len(case.values)) if lockstep.free else roster.honest
     justified = {lockstep.values[case.values[each]] for each in who}
-    wrong = find_invalid_decision([configuration.states[each] for each in roster.honest], justified)
+    wrong = find_invalid_decision(
+        [configuration.states[index] for index in roster.honest], justified
+    )
     if wrong is None and live and configuration.undecided:
-        late = ", ".join(roster.names[each] for each in configuration.undecided)
+        late = ", ".join(roster.names[index] for index in configuration.undecided)
         return Violation(Property.TERMINATION, f"{late} did not decide in a healed network")
     return wrong
 

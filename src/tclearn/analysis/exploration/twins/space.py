@@ -1,15 +1,14 @@
-"""All cases of a system, numbered: the case of a number is computed, never searched for.
+"""Numbers all cases of a system, so that the case with a given number can be computed directly.
 
-The *column* of an instance is its justified value and its side of each partition. A case is a
-choice of columns. Interchangeable hospitals (equal quorum sets, equal roles, both twinned or both
-not) are given their columns in ascending order only, and so are the two instances of a twinned
-hospital: what differs by an exchange of names is one case. One instance is on side 0 throughout,
-since the sides have no names.
+The *column* of an instance is its justified value and its side of each partition, packed into one
+integer. A case assigns a column to each instance. Cases that differ only by renaming hospitals
+count as one. So interchangeable hospitals (equal quorum sets, equal roles, both twinned or both
+not) get their columns in ascending order only, and so do the two instances of a twinned hospital.
+One instance is on side 0 throughout, since the two sides are interchangeable too.
 
-Exchanging names is exact except for two things, which `Bounds.symmetry` can switch on: the order in
-which the messages of a round are handed over, and the leaders that SCP draws in later rounds.
-
-Multisets are numbered as in Knuth, The Art of Computer Programming 4A, section 7.2.1.3.
+This reduction ignores two things: the order in which the messages of a round are delivered, and the
+leaders that SCP draws in later rounds. Set `Bounds.symmetry` to False to cover them. Multisets are
+numbered as in Knuth, The Art of Computer Programming 4A, section 7.2.1.3.
 """
 
 from collections.abc import Iterator, Sequence
@@ -113,7 +112,7 @@ class Space:
         self._bounds = bounds
         self._count = count
         self._columns = bounds.values << bounds.cuts
-        self._alike = (
+        self._interchangeable = (
             group_interchangeable(system.hospitals, system.quorum_sets)
             if bounds.symmetry
             else tuple((each,) for each in range(count))
@@ -143,14 +142,14 @@ class Space:
     def _leaders(self) -> Sequence[int | None]:
         if not self._system.led:
             return (None,)
-        if self._system.in_turn and len(self._alike) > 1:
+        if self._system.in_turn and len(self._interchangeable) > 1:
             return range(self._count)  # the rotation makes neighbours of the leader differ
-        return tuple(each[0] for each in self._alike)
+        return tuple(each[0] for each in self._interchangeable)
 
     def _classes(self, leader: int | None) -> tuple[tuple[int, ...], ...]:
         """The hospitals that can be exchanged once it is known who leads."""
         classes: list[tuple[int, ...]] = []
-        for alike in self._alike:
+        for alike in self._interchangeable:
             roles: dict[int, list[int]] = {}
             for hospital in alike:
                 roles.setdefault(self._role(hospital, leader), []).append(hospital)

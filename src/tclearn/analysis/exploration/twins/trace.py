@@ -41,7 +41,7 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
         folded=(*unfolded, *fold_lines(described[attack:], names)),
         history=record_rounds(rounds, lockstep.values, lockstep.system),
         violation=find_case_violation(end, case, lockstep, live=live),
-        undecided=tuple(end.roster.names[each] for each in end.undecided),
+        undecided=tuple(end.roster.names[index] for index in end.undecided),
         length=plural(end.round_number, "round"),
         culprits=find_culprits(lockstep.system, _collect_signed(rounds)),
     )
