@@ -70,7 +70,9 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
         rules, sent = plan.round_rules(model, search.stage, step), {}
         drawn = not accepted or bool(search.groups)
         for trainer, validator in zip(trainers, validators, strict=True):
-            update = trainer.begin(slot, model, rules, validator.threshold, drawn=drawn).result()
+            update = trainer.begin(
+                slot, model, rules, validator.threshold, on_random_half=drawn
+            ).result()
             prover = Prover(trainer.data, rules, OwnRandomness(coalition.secret, trainer.data.node))
             if search.admits(trainer.data.node) and prover.can_prove(update):
                 sent[trainer.data.node] = update.integers

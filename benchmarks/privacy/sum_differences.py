@@ -56,7 +56,9 @@ def main() -> None:
 
     def learned(slot: int, *, drawn: bool = False) -> Deltas:
         return {
-            each: batch.begin(each, slot, base, FIRST_THRESHOLD, drawn=drawn).result().delta
+            each: batch.begin(each, slot, base, FIRST_THRESHOLD, on_random_half=drawn)
+            .result()
+            .delta
             for each in scenario.instances
         }
 

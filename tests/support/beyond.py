@@ -188,7 +188,7 @@ def _check_stop(result, scenario):
     """Repeat a run that the monitor has stopped, and let it go on for as long again, and more."""
     if result.facts.verdicts["termination"].verdict == "held" or result.status == "time-limit":
         return
-    is_stalled, said = StallDetector.is_stalled, RunMonitor.said
+    is_stalled, said = StallDetector.is_stalled, RunMonitor.note_statement
     stops_us = []
 
     def stalls_later(detector, next_us):
@@ -203,7 +203,7 @@ def _check_stop(result, scenario):
 
     with ExitStack() as patches:
         patches.enter_context(patch.object(StallDetector, "is_stalled", stalls_later))
-        patches.enter_context(patch.object(RunMonitor, "said", counts_all))
+        patches.enter_context(patch.object(RunMonitor, "note_statement", counts_all))
         patches.enter_context(patch.object(vetoes, "VETOES_PER_FOUNDER", 5))
         continued = full_outcome(scenario)
     # A ledger that lets no proposal pass still records each failure.

@@ -24,15 +24,15 @@ from tests.support.engine import MADE_BY
 @contextmanager
 def hashing_named_models(digest_of):
     """Collect the real digests of the models, which a learning-only run names by slot."""
-    vouch = TrainingPlan.vouch
+    claim_by_name = TrainingPlan.claim_by_name
     digests = {}
 
     def hashed(self, file, name):
         digests[name] = digest_of(file)
-        return vouch(self, file, name)
+        return claim_by_name(self, file, name)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(TrainingPlan, "vouch", hashed)
+        patch.setattr(TrainingPlan, "claim_by_name", hashed)
         yield digests
 
 

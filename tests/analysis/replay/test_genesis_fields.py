@@ -92,7 +92,7 @@ def write_inputs(run, scenario, coalition):
     """Write all of a new run but its genesis."""
     (run / "ledger" / "hospital-1").mkdir(parents=True)
     (run / "scenario.yaml").write_text(resolved_yaml(scenario), "utf-8")
-    name = coalition.founded.model.file.hex()
+    name = coalition.genesis_content.model.file.hex()
     (run / "blobs" / "sha256" / name[:2]).mkdir(parents=True)
     (run / "blobs" / "sha256" / name[:2] / name).write_bytes(coalition.first_model.file)
 
@@ -119,10 +119,10 @@ def find_exception(path):
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_change_is_a_finding_or_a_listed_exception(tmp_path, kind):
     scenario, coalition = found(kind)
-    honest = audit_signed(tmp_path / "run", scenario, coalition, coalition.founded)
+    honest = audit_signed(tmp_path / "run", scenario, coalition, coalition.genesis_content)
     assert not honest.findings
     contradicted = []
-    for path, genesis in list_changes(coalition.founded):
+    for path, genesis in list_changes(coalition.genesis_content):
         report = audit_signed(tmp_path / "run", scenario, coalition, genesis)
         if report is None:
             continue
@@ -139,17 +139,17 @@ def test_every_change_is_a_finding_or_a_listed_exception(tmp_path, kind):
 
 
 def test_those_changes_reach_every_field():
-    paths = [path for kind in KINDS for path, _ in list_changes(found(kind)[1].founded)]
+    paths = [path for kind in KINDS for path, _ in list_changes(found(kind)[1].genesis_content)]
     reached = {path.partition(".")[0] for path in paths} | {"members"}
     assert reached == {each.name for each in fields(Genesis) if each.init} - OF_THE_WRITER
 
 
 def test_other_keys_and_other_barriers_are_findings(tmp_path):
     scenario, coalition = found("in turn")
-    first, *others = coalition.founded.members
+    first, *others = coalition.genesis_content.members
     voting, witness = voting_key(scenario, 99, first.node), witness_key(99, first.node)
     member = Member(first.node, voting.public_key, witness.public_key)
-    genesis = replace(coalition.founded, members=(member, *others))
+    genesis = replace(coalition.genesis_content, members=(member, *others))
     coalition = replace(
         coalition,
         keys={**coalition.keys, first.node: voting},
@@ -162,10 +162,10 @@ def test_other_keys_and_other_barriers_are_findings(tmp_path):
 
 def test_a_row_count_is_no_finding_if_the_data_differ_too(tmp_path):
     scenario, coalition = found("in turn")
-    first, *others = coalition.founded.data.hospitals
+    first, *others = coalition.genesis_content.data.hospitals
     other = replace(first, train=sha256(b""), row_count=1)
-    data = replace(coalition.founded.data, hospitals=(other, *others))
-    genesis = replace(coalition.founded, data=data)
+    data = replace(coalition.genesis_content.data, hospitals=(other, *others))
+    genesis = replace(coalition.genesis_content, data=data)
     report = audit_signed(tmp_path / "run", scenario, coalition, genesis)
     assert not report.findings
     assert any("row_count 1" in each for each in report.incomplete_because)

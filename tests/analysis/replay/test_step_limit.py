@@ -79,7 +79,7 @@ def test_votes_and_audit_measure_the_same_statistics(tmp_path, monkeypatch):
     moved = base + torch.linspace(-2, 2, len(base))
     files = coalition.first_model.file, to_bytes(unflatten(spec, moved))
     lengths = [
-        find_long_step(replace(coalition.founded, step_limit=limit), 1, *files).length
+        find_long_step(replace(coalition.genesis_content, step_limit=limit), 1, *files).length
         for limit in (StepLimit(1, 2**60), StepLimit(2**60, 1))
     ]
     assert lengths == pytest.approx(measure_step(spec, subtract_base(spec, moved, base)), rel=1e-7)

@@ -43,7 +43,7 @@ def said(watch: InvariantChecker, instance: str, block: Block) -> None:
     statements: list[Statement] = [Verdict(core.slot, judged, accept, "ok", ())]
     statements.append(Vote(core.slot, core_hash(core)))
     for statement in statements:
-        watch.said(instance, statement)
+        watch.note_statement(instance, statement)
 
 
 def play(watch: InvariantChecker, blocks: list[Block]) -> dict[Invariant, InvariantFinding]:
@@ -104,8 +104,10 @@ def test_an_outcome_that_nobody_honest_judged_so_violates_validity() -> None:
     forge = Forge()
     blocks = forge.blocks()
     watch = checker(forge, blocks[0], {})
-    watch.said("h1", Vote(1, core_hash(blocks[1].core)))  # a vote against its own judgement
-    watch.said("h3", Verdict(1, NO_CANDIDATE, True, "ok", ()))  # not one of the honest
+    watch.note_statement(
+        "h1", Vote(1, core_hash(blocks[1].core))
+    )  # a vote against its own judgement
+    watch.note_statement("h3", Verdict(1, NO_CANDIDATE, True, "ok", ()))  # not one of the honest
     watch.appended("h1", blocks[1], 1)
     assert (
         watch.findings(judge_learning([]), still_running=True)[Invariant.VALIDITY].status

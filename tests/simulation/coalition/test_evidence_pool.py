@@ -103,7 +103,7 @@ def test_a_seed_of_33_bytes_costs_one_round(tmp_path, monkeypatch, checks_sizes)
     monkeypatch.setattr(masking, "deal", deal_beginnings)
     monkeypatch.setattr(Forwarding, "take", send_unchecked)
     monkeypatch.setattr(SabotagedUnmasking, "_answer", Unmasking._answer)
-    monkeypatch.setattr(SabotagedUnmasking, "_show_vectors", Unmasking._show_vectors)
+    monkeypatch.setattr(SabotagedUnmasking, "_reveal_vectors", Unmasking._reveal_vectors)
     if not checks_sizes:  # the pool alone must keep the ledger going
         monkeypatch.setattr(unmasking, "check_size", lambda *_: None)
 

@@ -73,7 +73,7 @@ def test_the_frozen_digest_covers_what_no_model_file_holds():
 
 
 def test_other_frozen_tensors_differ_from_format_6_on():
-    recorded = founded().founded
+    recorded = founded().genesis_content
     rebuilt = replace(recorded, frozen=sha256(b"another checkpoint"))
     assert [each.code for each in find_differences(rebuilt, recorded)] == ["FROZEN_DIFFERS"]
     assert not [*find_differences(rebuilt, replace(recorded, format=FORMATS[5]))]
@@ -87,17 +87,21 @@ def test_a_changed_withdrawal_list_is_traced_to_its_hospital(random_salts):
 
     recorded = with_list([1, 2])
     secrets = recorded.data.secrets or None
-    assert not [*find_differences(with_list([2, 1], secrets).founded, recorded.founded)]
-    rebuilt = with_list([1, 3], secrets).founded
-    assert find_changed_lists(rebuilt, recorded.founded) == ["hospital-2"]
+    assert not [
+        *find_differences(with_list([2, 1], secrets).genesis_content, recorded.genesis_content)
+    ]
+    rebuilt = with_list([1, 3], secrets).genesis_content
+    assert find_changed_lists(rebuilt, recorded.genesis_content) == ["hospital-2"]
 
 
 def test_records_that_arrive_later_are_committed_to():
     recorded = bootstrap(scenario("data.random_salts=true"))
     drifting = scenario("data.random_salts=true", "data.arrivals.drift.scanner=0.2")
-    rebuilt = bootstrap(drifting, secrets=recorded.data.secrets).founded
-    assert rebuilt.data.hospitals == recorded.founded.data.hospitals
-    assert [each.code for each in find_differences(rebuilt, recorded.founded)] == ["DATA_DIFFERS"]
+    rebuilt = bootstrap(drifting, secrets=recorded.data.secrets).genesis_content
+    assert rebuilt.data.hospitals == recorded.genesis_content.data.hospitals
+    assert [each.code for each in find_differences(rebuilt, recorded.genesis_content)] == [
+        "DATA_DIFFERS"
+    ]
 
 
 # Record digests

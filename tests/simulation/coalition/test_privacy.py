@@ -169,12 +169,12 @@ def test_no_block_of_a_private_run_states_its_quality(tmp_path):
 def test_a_private_run_of_the_last_release_is_rebuilt_with_its_delta_and_qualities():
     more = "data: {source: ageing, arrivals: {rounds_per_year: 1}, semantics: 1}"
     scenario = parse(PRIVATE % "patient" + more, "private.yaml")
-    recorded = replace(bootstrap(scenario, MADE_BY).founded, format=FORMAT_5)
+    recorded = replace(bootstrap(scenario, MADE_BY).genesis_content, format=FORMAT_5)
     rebuilt = bootstrap(scenario, MADE_BY, recorded=recorded)
     fewest = min(len(set(share.train.patients)) for share in rebuilt.cohort.shares)
     assert fewest % 10
     assert rebuilt.plan.privacy.delta == 0.1 / fewest
-    assert all(each.quality for each in rebuilt.founded.data.blocks.hospitals.values())
+    assert all(each.quality for each in rebuilt.genesis_content.data.blocks.hospitals.values())
 
 
 def test_level_record_and_a_large_delta_report_what_they_mean_for_a_patient():

@@ -99,7 +99,9 @@ def test_no_holder_answers_a_leader_that_reuses_the_ciphertexts_of_others(
             terms = [read_encrypted(self._rule, slot.node, part.payload) for part in others[1:]]
             false = bfv.write(reduce(-bfv.add_ciphertexts(terms)))
             payload = own.payload[: -len(false)] + false
-        signature = slot.signer.sign_payload(slot.number, self._place.base, own.entry, payload)
+        signature = slot.signer.sign_payload(
+            slot.number, self._update_context.base, own.entry, payload
+        )
         own = replace(own, payload=payload, payload_signature=signature)
         opening = SumOpening(self._rule, slot.number, self._keys, [own, *others])
         opening.ask_others(())

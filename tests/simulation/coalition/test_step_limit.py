@@ -51,7 +51,7 @@ def reason_for(coalition, delta, round_number):
 def limit_of_striding(folder, *settings, check=""):
     loop = written(folder, "loop.py", STRIDING.format(check=check))
     with allowed():
-        return bootstrap(seven(f"training.loop={loop}", *settings)).founded.step_limit
+        return bootstrap(seven(f"training.loop={loop}", *settings)).genesis_content.step_limit
 
 
 def test_the_limit_falls_evenly_or_stays():
@@ -74,7 +74,7 @@ def test_with_recalls_the_limit_stays_at_four_times_the_longest_step(tmp_path):
 )
 def test_only_a_notice_that_needs_long_steps_keeps_the_limit_from_falling(kind, falls_over):
     scenario = seven(f"notices=[{{kind: {kind}, hospital: 7, from_round: 3}}]")
-    assert bootstrap(scenario).founded.step_limit.falls_over == falls_over
+    assert bootstrap(scenario).genesis_content.step_limit.falls_over == falls_over
 
 
 def test_the_trial_of_a_long_run_spans_all_its_rounds(tmp_path):
@@ -93,7 +93,7 @@ def test_a_loop_that_knows_only_the_hospitals_still_gets_a_limit(tmp_path):
 def test_a_run_without_the_limit_makes_no_trial(setting):
     seen = []
     coalition = bootstrap(seven(setting), on_trial=lambda done, _: seen.append(done))
-    assert (coalition.founded.step_limit, seen) == (None, [])
+    assert (coalition.genesis_content.step_limit, seen) == (None, [])
 
 
 @pytest.fixture(scope="module")

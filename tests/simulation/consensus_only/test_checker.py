@@ -54,16 +54,16 @@ def test_a_value_that_only_a_liar_justified_breaks_validity() -> None:
 def test_the_view_of_a_decision_ignores_liars_other_values_and_later_commits() -> None:
     watch, _ = checker()
     for instance, view, value in (("h01", 1, A), ("liar", 7, A), ("h02", 2, B)):
-        watch.said(instance, ViewCommit(1, view, value), 0)
+        watch.note_statement(instance, ViewCommit(1, view, value), 0)
     watch.decided("h01", 1, A, 0)
-    watch.said("h02", ViewCommit(1, 3, A), 1)
+    watch.note_statement("h02", ViewCommit(1, 3, A), 1)
     watch.decided("h02", 1, A, 1)
     assert watch.views == {1: 2}
 
 
 def test_a_confirmation_counts_as_the_lowest_ballot_that_it_commits() -> None:
     watch, _ = checker()
-    watch.said("h01", Confirm(1, SET, Ballot(5, A), 4, 2, 3), 0)
+    watch.note_statement("h01", Confirm(1, SET, Ballot(5, A), 4, 2, 3), 0)
     watch.decided("h01", 1, A, 0)
     assert watch.views == {1: 2}
 
@@ -89,8 +89,8 @@ def test_an_honest_instance_that_contradicts_itself_is_seen_and_a_liar_is_not() 
     watch, _ = checker()
     for instance in ("liar", "h01"):
         assert broken(watch) == []
-        watch.said(instance, ViewCommit(1, 0, A), 0)
-        watch.said(instance, ViewCommit(1, 0, B), 0)
+        watch.note_statement(instance, ViewCommit(1, 0, A), 0)
+        watch.note_statement(instance, ViewCommit(1, 0, B), 0)
     assert broken(watch) == [Property.CONSISTENCY]
     assert watch.inconsistent == {"h01"}
 
@@ -98,17 +98,17 @@ def test_an_honest_instance_that_contradicts_itself_is_seen_and_a_liar_is_not() 
 def test_a_commit_is_accepted_only_after_a_prepare() -> None:
     confirm = Confirm(1, SET, Ballot(1, A), 1, 1, 1)
     watch, _ = checker()
-    watch.said("h02", confirm, 0)  # a quorum by itself
-    watch.said("h01", confirm, 0)  # follows it
+    watch.note_statement("h02", confirm, 0)  # a quorum by itself
+    watch.note_statement("h01", confirm, 0)  # follows it
     assert broken(watch) == []
-    watch.said("h01", replace(confirm, ballot=Ballot(2, B)), 0)
+    watch.note_statement("h01", replace(confirm, ballot=Ballot(2, B)), 0)
     assert Property.COMMIT_AFTER_PREPARE in broken(watch)
     watch, _ = checker()
-    watch.said("h01", confirm, 0)
+    watch.note_statement("h01", confirm, 0)
     assert broken(watch) == [Property.COMMIT_AFTER_PREPARE]
     watch, _ = checker()
-    watch.said("h02", Prepare(1, SET, Ballot(1, A), Ballot(1, A), None, 1, 1), 0)
-    watch.said("h01", confirm, 0)
+    watch.note_statement("h02", Prepare(1, SET, Ballot(1, A), Ballot(1, A), None, 1, 1), 0)
+    watch.note_statement("h01", confirm, 0)
     assert broken(watch) == []
 
 
@@ -133,7 +133,7 @@ def test_termination_has_three_values() -> None:
 def test_statements_are_kept_for_a_bounded_number_of_slots() -> None:
     watch, _ = checker()
     for slot in range(1, 1500):
-        watch.said("h01", Vote(slot, A), 0)
+        watch.note_statement("h01", Vote(slot, A), 0)
     assert len(watch.statements_by_slot) == 1000
 
 
@@ -181,7 +181,7 @@ def test_counting_heads_in_the_place_of_slices_forks_below_the_bound(
 
 def test_a_verdict_is_one_word_in_a_slot() -> None:
     watch, _ = checker()
-    watch.said("h01", Verdict(1, A, True, "ok", ()), 0)
-    watch.said("h01", Verdict(1, A, False, "local-score", ()), 3)
+    watch.note_statement("h01", Verdict(1, A, True, "ok", ()), 0)
+    watch.note_statement("h01", Verdict(1, A, False, "local-score", ()), 3)
     finding = watch.findings(quiet=False)[Property.CONSISTENCY]
     assert finding.time_us == 3

@@ -153,7 +153,7 @@ def test_the_whole_design_is_valid_although_the_ledger_reorders_its_quorum_sets(
 
 
 def test_a_guided_sum_of_four_is_not_decrypted(monkeypatch):
-    monkeypatch.setattr(Aggregation, "_acknowledged", lambda _, parts: parts[:4])
+    monkeypatch.setattr(Aggregation, "_without_hidden", lambda _, parts: parts[:4])
     assert full_outcome(load("whole-design", [*SHORT, "rounds=1"])).rounds[0].is_empty
 
 

@@ -40,7 +40,7 @@ class InvariantCheck:
         if event == "recover" and host._driver.open:
             if self._justified[key] - self._node_of(instance)._open.justified:
                 self.breaches.add("forgotten-verdicts")
-            if self._votes[key].difference(host.payload.said()):
+            if self._votes[key].difference(host.payload.current_statements()):
                 self.breaches.add("forgotten-vote")
         # A fresh node may decide as it recalls, just before its host starts to retransmit.
         is_open = host._driver.open and not host._driver.fresh

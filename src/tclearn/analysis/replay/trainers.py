@@ -91,4 +91,4 @@ class Trainers:
             ours = commit(derive_proof_params(norm.rule), update.integers, secret).commitment
             return Retrained(update, ours == recorded)
 
-        return trainer.begin(slot, base, rules, FIRST_THRESHOLD, drawn=drawn).then(compare)
+        return trainer.begin(slot, base, rules, FIRST_THRESHOLD, on_random_half=drawn).then(compare)

@@ -2,6 +2,10 @@
 
 Each Byzantine hospital runs twice under one key, once on each side, so that two quorums share no
 honest member. Both instances follow the protocol: the fork shows a bound, not a bug.
+
+A *splitting set* is a set of Byzantine hospitals that can make the others decide differently (see
+`splitting`). The argument `deletion` says that they may also lie about their quorum sets, as in
+SCP.
 """
 
 from collections.abc import Collection, Iterator, Set
@@ -17,8 +21,8 @@ from tclearn.crypto.keys.identity import NodeId
 from .fault_model import down_hospitals
 from .splitting import Splitting, convinced_members, find_splitting_by, minimum_splitting
 
-_TELLS_SLICES = "scp"
-"""The protocol whose statements announce their sender's quorum set."""
+_PROTOCOL_ANNOUNCING_SLICES = "scp"
+"""The name of the protocol in which statements announce their sender's quorum set."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,7 +158,10 @@ def usable_quorum_sets(scenario: Scenario) -> QuorumSets:
 
 
 def add_to_first_side(split: tuple[Fault, ...], down: Set[NodeId]) -> tuple[Fault, ...]:
-    """Give a side of a split to the hospitals that are down, since a silent one would hear both."""
+    """Put the hospitals that are down on the first side of a split's partition.
+
+    A silent hospital still receives messages, so it would otherwise hear both sides.
+    """
     match split:
         case (*lies, Partition(groups=(first, second)) as partition):
             groups = (*first, *sorted(down)), second
@@ -170,7 +177,7 @@ def expand_split(split: Split, scenario: Scenario) -> tuple[Fault, ...]:
         SimulationError: The splitting set cannot be computed.
     """
     sets, down = usable_quorum_sets(scenario), find_unusable(scenario)
-    deletion = str(scenario.protocol.name) == _TELLS_SLICES
+    deletion = str(scenario.protocol.name) == _PROTOCOL_ANNOUNCING_SLICES
     if split.hospitals is None:
         plan = plan_split(sets, split.faulty, deletion=deletion)
         if down and plan.needed is None:

@@ -1,4 +1,9 @@
-"""Which hospitals are Byzantine, honest or correct under a list of faults."""
+"""Which hospitals are Byzantine, honest or correct under a list of faults.
+
+A *Byzantine* (lying) hospital deviates from the protocol, and all others are *honest*. An honest
+hospital is *correct* if it also never crashes or falls silent for good. An *instance* is a hospital
+or its twin.
+"""
 
 from collections.abc import Iterable, Sequence, Set
 
@@ -81,7 +86,10 @@ def awaited_instances(correct: Set[str], quorum_sets: QuorumSets) -> frozenset[s
 
 
 def mixes_time_and_rounds(faults: Sequence[Fault]) -> bool:
-    """Whether the duration of rounds decides if a timed outage overlaps an outage in rounds."""
+    """Whether some outages are scheduled by time and some by rounds.
+
+    Whether they overlap then depends on how long the rounds take.
+    """
     outages = [
         fault for fault in faults if isinstance(fault, Crash | Silence | Partition | Firewall)
     ]

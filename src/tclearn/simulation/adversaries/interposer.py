@@ -140,7 +140,7 @@ class Interposer:
         return version
 
     def _follows_false_set(self, fault: Fault, statement: Statement) -> bool:
-        """Whether the node itself has cast a vote by a fault's false quorum set."""
+        """Whether the node cast this vote while using the false quorum set of a `slices` fault."""
         if fault is not self.slices or self.trusts is None:
             return False
         if not self.timeline.semantics.credits_false_quorum_sets:
@@ -166,7 +166,7 @@ class Interposer:
         return [versions[half] for half in halves]
 
     def claims(self, receiver: str) -> QuorumSet | None:
-        """Return the false quorum set announced to a receiver before the first slot, if any."""
+        """Return the false quorum set, if any, announced to a receiver before the first slot."""
         return None if self.slices is None else self.slices.claimed(receiver)
 
     @property
@@ -189,7 +189,10 @@ class Interposer:
         return self._carry_out(Miscount, slot)
 
     def widens_randomness(self, slot: int) -> bool:
-        """Whether this instance commits to its update of the slot with too long randomness."""
+        """Whether the instance has the `long-randomness` fault in this slot.
+
+        It then commits to its update with randomness that exceeds the allowed norm.
+        """
         return self.find(LongRandomness, slot) is not None
 
 

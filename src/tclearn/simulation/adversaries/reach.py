@@ -1,4 +1,8 @@
-"""What attackers can do by their number, under given quorum sets."""
+"""Works out whether a scenario's attackers are numerous enough to block quorums or fork the ledger.
+
+The answers follow from the faults and quorum sets alone, without a simulation. Runs and studies use
+them to explain why an attack did or did not succeed.
+"""
 
 from collections.abc import Iterable, Sequence, Set
 from typing import Final
@@ -31,7 +35,7 @@ FORK_NEEDS_PARTITION: Final = (
 
 
 def tampers(fault: Fault) -> bool:
-    """Whether a fault sends other statements than a single honest node would."""
+    """Whether a fault makes a hospital send consensus messages that no honest node would."""
     return fault.stage is not None or isinstance(fault, Twin)
 
 
@@ -76,7 +80,10 @@ def can_fork(liars: Set[NodeId], scenario: Scenario) -> bool | None:
 
 
 def lacks_partition(scenario: Scenario) -> bool:
-    """Whether equivocators and twins are enough for a fork, but too few stand on two sides."""
+    """Whether there are enough equivocators and twins for a fork, but no partition that lets them.
+
+    A fork needs a partition that separates enough of these hospitals from their twins.
+    """
     faults = scenario.faults
     if scenario.notices or is_plugin(scenario.protocol.name):
         return False  # the declared quorums may not be those that count

@@ -119,7 +119,7 @@ def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
     others = sorted(set(quorum_sets) - named)
     if not quorum_set.inner_sets:
         parts = _divide_flat(sorted(running), quorum_set.threshold)
-    elif running == named and _is_even(quorum_set):
+    elif running == named and _has_uniform_organisations(quorum_set):
         parts = _divide_organisations(quorum_set)
     else:
         return None
@@ -133,7 +133,7 @@ def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
 _Parts = tuple[Sequence[NodeId], Sequence[NodeId], Sequence[NodeId]]
 
 
-def _is_even(quorum_set: QuorumSet) -> bool:
+def _has_uniform_organisations(quorum_set: QuorumSet) -> bool:
     """Whether a quorum set consists of organisations of one size and threshold."""
     shapes = {(inner.threshold, len(inner.validators)) for inner in quorum_set.inner_sets}
     nested = any(inner.inner_sets for inner in quorum_set.inner_sets)
@@ -150,7 +150,7 @@ def _divide_flat(entries: Sequence[NodeId], threshold: int) -> _Parts:
 
 def _divide_organisations(quorum_set: QuorumSet) -> _Parts:
     """Divide organisations: the last 2Q - N are split inside, and the others stay whole."""
-    organisations = sorted(sorted(each.validators) for each in quorum_set.inner_sets)
+    organisations = sorted(sorted(inner_set.validators) for inner_set in quorum_set.inner_sets)
     shared_count = max(0, 2 * quorum_set.threshold - len(organisations))
     whole = organisations[: len(organisations) - shared_count]
     liars: list[NodeId] = []
@@ -196,10 +196,10 @@ def _splittings_by_size(
         divisions = (
             _try_division(liars, nodes, quorum_sets, deletion=deletion)
             for liars in liar_sets
-            if not any(each <= liars for each in smaller)
+            if not any(candidate <= liars for candidate in smaller)
         )
-        if splittings := tuple(each for each in divisions if each is not None):
-            smaller += [each.liars for each in splittings]
+        if splittings := tuple(candidate for candidate in divisions if candidate is not None):
+            smaller += [candidate.liars for candidate in splittings]
             yield splittings
 
 
@@ -250,8 +250,8 @@ def _halves(rest: Sequence[NodeId]) -> Iterator[frozenset[NodeId]]:
     first, *others = rest
     sizes = sorted(range(len(others)), key=lambda size: abs(len(rest) - 2 * (size + 1)))
     for size in sizes:
-        for more in combinations(others, size):
-            yield frozenset((first, *more))
+        for companions in combinations(others, size):
+            yield frozenset((first, *companions))
 
 
 def splits(

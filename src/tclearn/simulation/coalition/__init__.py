@@ -22,4 +22,9 @@ Terms: a *slot* is the decision on one block, and a *round* is one step of learn
 slot sends a *draft*, the proposed block with its files, whose subject is the *candidate*. The
 *authors* of a model are the hospitals that contributed updates to it. G is the shared validation
 set, L a hospital's local validation set, and T the test set.
+
+A *notice* is a governance request, such as to join or to roll back a model. A hospital's *replica*
+is its copy of the ledger, and its *incarnation* is its state from a start to the next crash. The
+*observer* collects results from outside the hospitals, and never influences them. A *barrier* is a
+block height from which a killed run can be resumed.
 """

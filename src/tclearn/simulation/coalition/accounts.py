@@ -1,6 +1,9 @@
 """The diagnostics (*accounts*) of a run: its lost rounds, its hospitals and its faults.
 
 They are stored under `accounts` in ``run.json``, so this module loads no heavy library.
+
+A slot is *lost* if it ends without an accepted block, because its proposal was rejected or none was
+decided in time. "Loss" in this module always means such a slot, never a model's loss function.
 """
 
 from collections.abc import Mapping
@@ -59,7 +62,7 @@ class Cause(StrEnum):
 
     @property
     def words(self) -> str:
-        """The cause as a clause."""
+        """The description of the cause, worded to fit into a longer message."""
         return _WORDS[self]
 
     @property
@@ -173,10 +176,14 @@ class Disagreement:
     is_recorded: bool
     """Whether the replicas of these hospitals differ too, which is a fork."""
     misled: tuple[str, ...]
-    """The honest hospitals that decided against the common value of the intact ones or, if there
-    is none, against the only recorded block."""
+    """The honest hospitals that decided another block than the intact hospitals did.
+
+    If the intact hospitals have no common decision, the only block that was recorded takes its
+    place.
+    """
     intact: tuple[str, ...] | None
-    """The hospitals that are intact in all disputed slots; None if the search gave up."""
+    """The hospitals that are intact in all disputed slots, in SCP's sense that the faulty ones can
+    neither block nor mislead them; None if the search gave up."""
     do_intact_agree: bool | None
     """Whether no two intact hospitals decided differently; None if none is known to be intact."""
 

@@ -34,7 +34,7 @@ Hosts = Sequence[tuple[Host, Hospital]]
 
 
 class BarrierWatch:
-    """Says when to pass a barrier. It is also the clock of the network, to know what is in flight.
+    """Wraps the clock to track messages in flight, and decides when the run passes a barrier.
 
     After the first hospital has stopped, the others may finish the slot and cosign its checkpoints.
     The barrier waits for these messages and computations, but never for a timer or a recovery.
@@ -49,7 +49,10 @@ class BarrierWatch:
         """A heap of the times at which the messages in flight arrive."""
 
     def is_due(self, next_us: int, hosts: Hosts) -> bool:
-        """Whether to pass the barrier before the next event; ask once a hospital is there."""
+        """Whether to pass the barrier before the next event, which is at `next_us`.
+
+        Call this only after a hospital has reached the barrier's height.
+        """
         if self._deadline_us is None:
             self._deadline_us = self.now_us + self._patience_us
         self._drop_arrivals(before_us=next_us)
@@ -120,9 +123,9 @@ def replay_to_monitors(
             value, state = core_hash(block.core), states[instance]
             rounds.opened(state.height + 1, state.round_count + 1)
             for signed in sealed_statements(block, value, build_seal_context(state, node)):
-                checker.said(signed.node, signed.statement)
+                checker.note_statement(signed.node, signed.statement)
                 if signed.node == instance and isinstance(signed.statement, Verdict):
-                    recorder.said(instance, signed.statement, block.core.time_us)
+                    recorder.note_statement(instance, signed.statement, block.core.time_us)
             states[instance] = chain.extend(state, block, value)
         for instance, _, block in next_blocks:
             restarts.remember(block)

@@ -1,4 +1,9 @@
-"""The baselines of a run, which are trained after its last block."""
+"""Trains and scores the baselines of a run: models that are trained without the coalition.
+
+The baselines train on the shared validation set G alone, at each hospital alone, and on pooled
+data. They are trained after the run's last block, scored on the test set T, and cached, since the
+replications of a study often share them.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -133,7 +138,7 @@ def _score_models(
 
 @contextmanager
 def _noting_failure(failures: dict[str, str], baselines: Sequence[str]) -> Iterator[None]:
-    """Keep the reason of an error instead of raising it: a comparison must not cost the result."""
+    """Record an error in `failures`, so that a failed baseline does not abort the run."""
     try:
         yield
     except Exception as error:
@@ -176,7 +181,11 @@ def train_run_baselines(
 
 
 def list_run_learners(scenario: Scenario, coalition: "Coalition") -> "list[Learner]":
-    """The models of a run's baselines. They share the root set only if a guide trains on it."""
+    """List the baseline models to train, each with its data.
+
+    They get the public root set only if the coalition uses it too, to train a reference update
+    (`proof.guide`).
+    """
     import numpy as np
 
     from tclearn.fl.training.baselines import list_learners

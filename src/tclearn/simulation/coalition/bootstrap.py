@@ -1,6 +1,8 @@
-"""Founds a coalition: its data, plan, keys, first model and genesis block.
+"""Sets up a coalition from a scenario: data, training plan, keys, first model and genesis.
 
-G is the shared validation set.
+The *founders* are the hospitals that are members from the start. A *launch* is one execution of a
+scenario. It has a random ID that every signature covers, so that signatures cannot be replayed in
+another execution. G is the shared validation set.
 """
 
 from collections.abc import Mapping
@@ -119,9 +121,9 @@ class Coalition:
     """The records of each round, if they arrive or are withdrawn. `cohort` and the G of `plan` are
     then those of the last round, for observers only."""
     reported: tuple[Target, ...] = ()
-    """The triggers of `recall.reported`."""
+    """The backdoor triggers that outsiders report to the hospitals (`recall.reported`)."""
     answers: Mapping[str, Mapping[int, int]] = field(default_factory=dict)
-    """By answer file, the experts' ratings by height."""
+    """For each file of expert opinions, the rating of the model at each block height."""
 
     @property
     def first_cohort(self) -> Cohort:
@@ -140,16 +142,16 @@ class Coalition:
 
     @property
     def chain_id(self) -> Digest:
-        """Core hash of the genesis block."""
+        """The hash of the unsigned genesis block; equal in all executions of a scenario."""
         return core_hash(self.genesis.core)
 
     @property
     def launch_id(self) -> Digest:
-        """The value that binds every signature to this execution."""
+        """The random ID of this execution, which every signature covers."""
         return launch_id(self.genesis)
 
     @property
-    def founded(self) -> Genesis:
+    def genesis_content(self) -> Genesis:
         """The content of the genesis block."""
         return cast("Genesis", self.genesis.core.body)
 

@@ -1,4 +1,9 @@
-"""Assembles the outcome of a run from its hospitals and its monitor."""
+"""Assembles the outcome of a run from its hospitals and its monitor.
+
+An *attempt* is one process that worked on the run; a resumed run has several. A hospital's *budget
+book* is the file in which it counts the updates that it has charged to its privacy budget. The
+*awaited* hospitals are the correct ones that must finish the ledger for the run to end.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -126,10 +131,11 @@ def conclude(
 
 
 def choose_scored(hosts: Sequence[tuple[Host, Hospital]], awaited: Set[str]) -> LiveReplica:
-    """The replica whose model the run scores: the one that readers of its ledger will choose.
+    """Choose the replica whose model the run scores; it is the one that an audit would choose too.
 
-    In a fork, the side is that of the first awaited hospital. If that one stopped before the fork,
-    the other awaited ones decide before the rest, so that liars cannot choose the side alone.
+    After a fork, the run scores the side of the first awaited hospital. If that hospital stopped
+    before the fork, the other awaited hospitals count before the rest, so that Byzantine hospitals
+    cannot choose the side alone.
     """
     of_awaited = [member.replica for host, member in hosts if host.instance in awaited]
     furthest = _choose_continuation(of_awaited[0], of_awaited)
@@ -174,8 +180,8 @@ def add_governance(
     state = replica.state
     agenda = Agenda(scenario.notices, scenario.rounds)
     agenda.follow(replica)
-    last_made = filter(None, (each.last_request for _, each in hosts))
-    requests = tuple(dict.fromkeys(list_open_requests(agenda, state, last_made)))
+    last_requests = filter(None, (member.last_request for _, member in hosts))
+    requests = tuple(dict.fromkeys(list_open_requests(agenda, state, last_requests)))
     outages = observe_outages(scenario)
     findings = dict(outcome.findings)
     if scenario.notices or scenario.recall is not None:
@@ -188,14 +194,14 @@ def add_governance(
         expected[Invariant.REQUESTS] = Status.ANY
     warnings = (
         *outcome.warnings,
-        *(f"open request, never decided: {each}" for each in requests),
+        *(f"open request, never decided: {request}" for request in requests),
         *(
-            f"the withdrawal of {each} was refused, so it has sent no update since"
-            for each in sorted(agenda.refused_withdrawals)
+            f"the withdrawal of {node} was refused, so it has sent no update since"
+            for node in sorted(agenda.refused_withdrawals)
         ),
         *(
-            f"{each} has withdrawn all its rows, but rounds wait for its update until it leaves"
-            for each in sorted(agenda.emptied & state.members.nodes.keys())
+            f"{node} has withdrawn all its rows, but rounds wait for its update until it leaves"
+            for node in sorted(agenda.emptied & state.members.nodes.keys())
         ),
         *describe_weakenings(state.memberships),
     )
@@ -205,9 +211,10 @@ def add_governance(
 def _sent_counts(
     hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor, ending: Ending
 ) -> Counter[str]:
-    """The number of updates of each hospital and its twin.
+    """Count the updates that each hospital and its twin have produced.
 
-    The budget book also has those that were held back; the monitor also sees unbooked ones.
+    Two counts are combined. The privacy budget book includes updates that were charged but not
+    sent, and the monitor sees updates that were sent without being charged.
     """
     seen = Counter(row.instance for row in monitor.recorder.updates.rows())
     sent: Counter[str] = Counter()
@@ -276,7 +283,10 @@ def _explain_lies(monitor: RunMonitor) -> str:
 
 
 def _name_befouled(monitor: RunMonitor) -> str:
-    """A clause on waiting hospitals that have an honest quorum, but are not intact; or nothing."""
+    """Return a clause that names the waiting hospitals that are befouled; empty if none is.
+
+    Befouled is SCP's term for not intact. Only hospitals with an honest quorum are named.
+    """
     if not monitor.cycles.has_liars or monitor.cycles.needs_liars:
         return ""
     if befouled := sort_names(monitor.awaited.waiting & monitor.awaited.find_befouled()):

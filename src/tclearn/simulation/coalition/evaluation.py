@@ -49,7 +49,8 @@ class HeldOutScores:
     rows: Evaluation | None = field(default=None, compare=False, repr=False)
     """The results of the last accepted model on each row; None for a policy."""
     site_gains: Mapping[str, int] = field(default_factory=dict)
-    """The last model's lead over each of `sites.OWN_MODELS`, on each site's own patients."""
+    """How much better the last model scores than each kind of local model (`sites.OWN_MODELS`), on
+    each site's own test patients."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """The reason for each baseline that is left out."""
 

@@ -1,4 +1,9 @@
-"""Decides whether a learning-only run gives the same models and metrics as a full run."""
+"""Decides whether a learning-only run gives the same models and metrics as a full run.
+
+A learning-only run (`fl_only.learn`) skips messages, signatures and simulated time, and is much
+faster. Studies use it instead of a full run wherever this module finds that the results are the
+same.
+"""
 
 from collections.abc import Callable
 
@@ -47,14 +52,15 @@ def learn_exactly(
     )
     if has_silence and not agrees_in_time(scenario, coalition, outcome, states):
         return "silence"
-    return "privacy" if _spends_budget_in_time(scenario, outcome) else outcome
+    return "privacy" if _budget_depends_on_timing(scenario, outcome) else outcome
 
 
-def _spends_budget_in_time(scenario: Scenario, outcome: Outcome) -> bool:
-    """Whether the outcome of `learn` may differ from a full run's, because of a quarantine.
+def _budget_depends_on_timing(scenario: Scenario, outcome: Outcome) -> bool:
+    """Whether the privacy budget a full run spends depends on timing, so `learn` may differ.
 
-    In its slot, the authors of `fedavg` train in vain. Those who finish before it is decided spend
-    some of their privacy budget, and only simulated time can say who does.
+    In a slot that decides a quarantine, `fedavg` hospitals train although no model is proposed.
+    Those that finish before the decision spend some of their privacy budget, and only simulated
+    time can say which do.
     """
     has_notice = any(row.about and not row.ends_round for row in outcome.rounds)
     return has_notice and scenario.privacy is not None and scenario.training.scheme == "fedavg"

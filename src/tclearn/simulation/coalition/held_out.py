@@ -29,9 +29,11 @@ class HeldOutModel:
     tallies: Tallies
     """The per-row values from which the run's `quality_score` is computed."""
     triggers: dict[Target, int] = field(default_factory=dict)
-    """How often the model obeys each trigger of the run's attackers, in millionths."""
+    """For each backdoor trigger of the run's attackers, how often it makes the model predict the
+    attacker's class, in millionths."""
     triggers_at_cut_off: dict[Target, int] = field(default_factory=dict)
-    """How often the model obeys each trigger at its cut-off; empty if it has no cut-off."""
+    """The rates of `triggers` when the model classifies by its risk cut-off; empty if it has no
+    cut-off."""
 
 
 def quality_score(plan: TrainingPlan) -> Score:

@@ -1,4 +1,10 @@
-"""Saves client momentum, or the state of a user's loop, in private folders, for resuming."""
+"""Saves client momentum, or the state of a user's loop, in private folders, for resuming.
+
+These states exist only in memory during a run, so they are written at each *barrier* (resume
+point). Hospitals may then be at different blocks. Three kinds of file cover that: the states at the
+run's last block, those of hospitals that lag behind, and those from which the updates of a masked
+sum were trained, if that sum is not unmasked yet.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 

@@ -62,7 +62,8 @@ class RoundRow:
     late: tuple[str, ...] = ()
     """The hospitals whose update did not come in time."""
     needed_scores: Mapping[str, tuple[int, int]] = field(default_factory=dict)
-    """By reason of rejection, the lowest and highest threshold that such verdicts state."""
+    """For each reason of rejection, the lowest and highest score threshold that the rejecters
+    applied."""
     model_height: int = 0
     """The height of the model in force after this block; 0 for the first model."""
     weights: Mapping[NodeId, float] = field(default_factory=dict)
@@ -70,7 +71,7 @@ class RoundRow:
     model_file: Digest | None = field(default=None, compare=False, repr=False)
     """The name under which a full run stores the model in force after this block."""
     label: str = ""
-    """The word for the block, from `label_block`."""
+    """The one-word description of the block that reports show, from `label_block`."""
     rekeyed: NodeId | None = None
     """The hospital for which this block proposes a new key in place of a leaked one."""
 
@@ -82,14 +83,15 @@ class RoundRow:
 
 @dataclass(frozen=True, slots=True)
 class DefenceRow:
-    """The ledger's rules for the updates of one round."""
+    """The defences in one round: adaptive norm bound, search for a poisoner, guided step."""
 
     bound_step: int
-    """The step of the adaptive bound."""
+    """The number of steps by which the adaptive norm bound has been lowered."""
     search: Search
     """The state of the search for a poisoner."""
     lacks_groups: bool
-    """Whether the round's model was rejected despite direction proofs, and no safe groups exist."""
+    """Whether the search for a poisoner is stuck: the model was rejected despite direction proofs,
+    and the hospitals cannot be divided into test groups that keep single updates secret."""
     guided_step: GuidedStep | None = None
     """The step length that the round's candidate states, if there is a guide."""
 

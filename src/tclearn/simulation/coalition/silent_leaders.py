@@ -3,6 +3,9 @@
 A protocol waits for each silent leader that it chooses. If that takes too long, it may decide the
 empty block although the verdicts justify a candidate. The leaders follow from the slot and the
 model, and not from time, so a chain that was computed without messages shows every such wait.
+
+`exact_learning` uses this to decide whether a learning-only run can stand in for a full run with
+silent hospitals.
 """
 
 from collections.abc import Sequence, Set
@@ -56,7 +59,7 @@ def is_plain_absence(scenario: Scenario) -> bool:
     if protocol.name not in ("scp", "pbft", "majority") or protocol.read_only_after_us is not None:
         return False
     quorum_sets = declared_quorum_sets(protocol, scenario.founders)
-    return bool(greatest_quorum(_list_speakers(scenario), quorum_sets))
+    return bool(greatest_quorum(_list_active(scenario), quorum_sets))
 
 
 def agrees_in_time(
@@ -72,7 +75,7 @@ def agrees_in_time(
     if times.update_us and 2 * times.proposing_us > protocol.proposal_timeout_us:
         return False
 
-    speakers = _list_speakers(scenario)
+    speakers = _list_active(scenario)
     first_state = chain.start(coalition.genesis, core_hash(coalition.genesis.core))
     elapsed_us = 0
     for state, row in zip((first_state, *states), outcome.rounds, strict=False):
@@ -94,7 +97,7 @@ def agrees_in_time(
     return elapsed_us <= fitted.time_limit_us
 
 
-def _list_speakers(scenario: Scenario) -> set[NodeId]:
+def _list_active(scenario: Scenario) -> set[NodeId]:
     silent = {fault.hospital for fault in scenario.faults if isinstance(fault, Silence)}
     return set(scenario.hospitals) - silent
 

@@ -1,4 +1,9 @@
-"""The test patients of each hospital, if the hospitals are the sites of the data."""
+"""Finds the test patients of each hospital, if the hospitals correspond to real sites in the data.
+
+A run can then report whether each site gains from the coalition: it compares the shared model with
+the site's own model, on that site's rows of the test set T. An `Assignment` says which model
+predicts which rows. G is the shared validation set.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -18,7 +23,7 @@ from .bootstrap import Coalition
 from .held_out import HeldOutModel
 
 OWN_MODELS: Final = {"own": "local", "own_with_global": "local_with_global"}
-"""The keys of a site's own models, each with the baseline that trains them."""
+"""The two models that a site could train alone, without and with G: result key to baseline name."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -81,7 +81,7 @@ class Checker:
         self.views: dict[int, int] = {}
         """By slot, the view or ballot of its first decision, counted from 1. A slot is missing if
         no honest instance had committed its value."""
-        self._held: dict[str, list[_SlotRange]] = {}
+        self._corrupted_slots: dict[str, list[_SlotRange]] = {}
         """By instance, the slots in which an adversary controlled it, in order."""
         self._waiting = set(required)
         """The required instances that have not finished; a subset of `_watched`."""
@@ -89,7 +89,7 @@ class Checker:
         """The instances that the trial still waits for. It is done when the last one finishes."""
         self._finished: set[str] = set()
         """The instances that have decided the last slot, even while they were corrupted."""
-        self._alone = alone
+        self._self_quorums = alone
         self._slots = slots
         self._done = done
         self._justified: set[_SlotValue] = set()
@@ -111,9 +111,9 @@ class Checker:
     def held(self, instance: str, slot: int, *, held: bool) -> None:
         """Exempt an instance while it is corrupted: from `slot` on, or until `slot` if released."""
         if held:
-            self._held.setdefault(instance, []).append((slot, None))
+            self._corrupted_slots.setdefault(instance, []).append((slot, None))
         else:
-            self._held[instance][-1] = self._held[instance][-1][0], slot
+            self._corrupted_slots[instance][-1] = self._corrupted_slots[instance][-1][0], slot
 
     def wait_for(self, required: Set[str], watched: Set[str]) -> None:
         """Replace the required and the watched instances."""
@@ -123,10 +123,10 @@ class Checker:
             self._done()
 
     def follows(self, instance: str, slot: int) -> bool:
-        """Whether an instance follows the protocol in a slot."""
+        """Whether an instance is honest in a slot: neither Byzantine nor under an adversary."""
         return instance in self.honest and not any(
             first <= slot and (last is None or slot <= last)
-            for first, last in self._held.get(instance, ())
+            for first, last in self._corrupted_slots.get(instance, ())
         )
 
     def justified(self, instance: str, slot: int, value: Digest) -> None:
@@ -134,7 +134,7 @@ class Checker:
         if self.follows(instance, slot):
             self._justified.add((slot, value))
 
-    def said(self, instance: str, statement: Statement, time_us: int) -> None:
+    def note_statement(self, instance: str, statement: Statement, time_us: int) -> None:
         """Check a statement that an instance signed."""
         if isinstance(statement, Prepare) and statement.commit_counter:
             self._prepared.add((statement.slot, statement.ballot.value))
@@ -243,7 +243,7 @@ class Checker:
         self, instance: str, statement: Confirm | Externalized, time_us: int
     ) -> None:
         ballot = statement.ballot if isinstance(statement, Confirm) else statement.commit
-        if instance in self._alone:
+        if instance in self._self_quorums:
             # A quorum of one prepares and commits at once, without a word between.
             self._prepared.add((statement.slot, ballot.value))
         if (statement.slot, ballot.value) not in self._prepared:

@@ -7,6 +7,8 @@ including message counts. If a timer would expire, or the order of simultaneous 
 event engine runs instead.
 
 It supports one slot of `majority`, `authority` or `pbft` under one flat quorum set.
+
+A *wave* is one broadcast by each hospital, such as all verdicts or all commits.
 """
 
 from collections.abc import Sequence
@@ -121,7 +123,7 @@ def run_fast_path(trial: Trial) -> TrialOutcome | None:
     if coalition is None:
         return None
     run = _Run(trial, coalition)
-    justified = run.tell() if trial.mode == "bare" else run.exchange_verdicts()
+    justified = run.justify_at_once() if trial.mode == "bare" else run.exchange_verdicts()
     if justified is None:
         return None
     decided = run.agree(justified) if trial.protocol == "pbft" else run.vote(justified)
@@ -182,7 +184,7 @@ class _Run:
 
     # Before a value is justified.
 
-    def tell(self) -> _Justified:
+    def justify_at_once(self) -> _Justified:
         """Bare mode: the value is justified at all hospitals at once."""
         return _Justified(derive_slot_values(_SLOT).accepted, np.zeros(self._count, np.int64))
 
@@ -190,7 +192,7 @@ class _Run:
         """Judged mode: the leader's proposal, then each hospital's verdict."""
         trial, coalition = self._trial, self.flat_coalition
         proposal = derive_proposal(_SLOT, 0)
-        heard = self._broadcast_alone(_LEADER, 0, self._sizes(proposal))
+        heard = self._broadcast_from(_LEADER, 0, self._sizes(proposal))
         self._validated = verdict_us = heard + trial.waits.validate_us
         self._note_timeout(trial.waits.proposal_us)
         self._note_timeout(int(verdict_us.min()) + trial.waits.verdict_us)
@@ -218,16 +220,16 @@ class _Run:
         """Majority: a vote once it is justified. With an authority only its own vote counts."""
         coalition, sizes = self.flat_coalition, self._sizes(Vote(_SLOT, justified.value))
         if self._trial.protocol == "authority":
-            alone = coalition.authority
-            heard = self._broadcast_alone(alone, int(justified.at_us[alone]), sizes)
-            return _Decided(heard, np.array([alone]), 1)
+            authority = coalition.authority
+            heard = self._broadcast_from(authority, int(justified.at_us[authority]), sizes)
+            return _Decided(heard, np.array([authority]), 1)
         votes = self._broadcast(justified.at_us, sizes)
-        return self._convinced(votes)
+        return self._time_of_quorum(votes)
 
     def agree(self, justified: _Justified) -> _Decided | None:
         """PBFT: pre-prepare or prepare, then commit."""
         value, at_us = justified.value, justified.at_us
-        proposed = at_us[_LEADER] + self._next(_LEADER)
+        proposed = at_us[_LEADER] + self._next_delays(_LEADER)
         self._note_timeout(int(min(at_us.min(), proposed.min())) + self._trial.waits.view_us)
         prepare = np.maximum(proposed, at_us)
         sizes = self._sizes(ViewPrepare(_SLOT, 0, value)).copy()
@@ -242,11 +244,11 @@ class _Run:
             earlier[self.flat_coalition.validators] -= 1  # its own
             if (late & (earlier >= self.flat_coalition.threshold)).any():
                 return None
-        commit = np.maximum(proposed, self._convinced(prepares).at_us)
+        commit = np.maximum(proposed, self._time_of_quorum(prepares).at_us)
         commits = self._broadcast(commit, self._sizes(ViewCommit(_SLOT, 0, value)))
-        return self._convinced(commits)
+        return self._time_of_quorum(commits)
 
-    def _convinced(self, heard: Times) -> _Decided:
+    def _time_of_quorum(self, heard: Times) -> _Decided:
         """The time at which each hospital has heard a quorum."""
         validators, threshold = self.flat_coalition.validators, self.flat_coalition.threshold
         return _Decided(_nth_arrival_us(heard, validators, threshold), validators, threshold)
@@ -296,18 +298,18 @@ class _Run:
         self._waves.append(_Wave(sent, heard, sizes))
         return heard
 
-    def _broadcast_alone(self, number: int, at_us: int, sizes: npt.NDArray[np.int64]) -> Times:
+    def _broadcast_from(self, number: int, at_us: int, sizes: npt.NDArray[np.int64]) -> Times:
         """Let one hospital broadcast, and return the times of arrival: int64[n]."""
         sent = np.full(self._count, NEVER)
         sent[number] = at_us
         heard = np.full((self._count, self._count), NEVER)
-        row: Times = at_us + self._next(number)
+        row: Times = at_us + self._next_delays(number)
         heard[number] = row
         self._broadcast_counts[number] += 1
         self._waves.append(_Wave(sent, heard, sizes))
         return row
 
-    def _next(self, number: int) -> Times:
+    def _next_delays(self, number: int) -> Times:
         """The delays of a hospital's next broadcast to each, none to itself: int64[n]."""
         receivers = self._count - 1
         start = self._broadcast_counts[number] * receivers

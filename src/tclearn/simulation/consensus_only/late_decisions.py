@@ -1,4 +1,9 @@
-"""The decisions that a host of a trial votes on late; `engine.late_votes` has the steps."""
+"""Lets a lagging host of a trial vote on decisions that it has fetched from its peers.
+
+Under SCP with heterogeneous quorum sets, a peer's certificate may not satisfy this host, so it
+cannot simply copy the decision. `engine.late_votes` describes the steps; this module applies them
+to the certificates of a consensus-only run.
+"""
 
 from collections.abc import Callable
 

@@ -1,4 +1,9 @@
-"""Checks a custom protocol's properties after each honest step of a consensus-only run."""
+"""Checks a custom protocol's properties after each honest step of a consensus-only run.
+
+The protocol's file declares invariants (`@always`) and states that should be reachable
+(`@sometimes`). A *mark* records that an invariant has failed or such a state was reached; see
+`engine.own_properties`.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,8 +1,9 @@
 """The payload of a trial in which a decision counts only if a ledger could record it.
 
-Liars that block a hospital can make its node decide without the proposal, the verdicts or the votes
-that a block needs. They can also let every round pass, and then refuse the end of the ledger. A
-full run halts in both cases, and so does this trial. It has no blocks of evidence.
+A block needs the proposal, the verdicts and the votes behind it. Byzantine hospitals that form a
+blocking set can make a node decide without these. They can also let every round pass, and then
+reject the block that ends the ledger. A full run halts in both cases, and with this payload a trial
+does too. Unlike a full run, it records no evidence of misconduct.
 """
 
 from collections import defaultdict
@@ -34,7 +35,7 @@ class RecordingPayload(TrialPayload):
         super().__init__(instance, shared)
         self._proposals: dict[int, dict[Proposal, None]] = defaultdict(dict)
         """By slot, the sound proposals that are here, as an ordered set."""
-        self._judges: dict[tuple[Digest, bool], set[NodeId]] = defaultdict(set)
+        self._verdict_signers: dict[tuple[Digest, bool], set[NodeId]] = defaultdict(set)
         """The signers of the verdicts that are here, by candidate and by whether they accept."""
 
     # The end of the ledger
@@ -64,7 +65,10 @@ class RecordingPayload(TrialPayload):
         return True
 
     def _has_rejection(self, slot: int) -> bool:
-        return any(self._judges[proposal.candidate, False] for proposal in self._list_sound(slot))
+        return any(
+            self._verdict_signers[proposal.candidate, False]
+            for proposal in self._list_valid_proposals(slot)
+        )
 
     def _is_complete(self) -> bool:
         trial = self._shared.trial
@@ -73,7 +77,7 @@ class RecordingPayload(TrialPayload):
         return any(
             decision.value == proposal.accepted
             for decision in self.decisions[trial.slots :]
-            for proposal in self._list_sound(decision.slot)
+            for proposal in self._list_valid_proposals(decision.slot)
         )
 
     def validate(self, candidate: Digest) -> tuple[Cost, AwaitVerdict]:
@@ -99,7 +103,7 @@ class RecordingPayload(TrialPayload):
         for proposal in self._proposals[self._slot]:
             if value in (proposal.accepted, proposal.rejected):
                 accept = value == proposal.accepted
-                judges = sorted(self._judges[proposal.candidate, accept])
+                judges = sorted(self._verdict_signers[proposal.candidate, accept])
                 return is_justified(judges, (self._node, *voters), self._shared.sets, accept=accept)
         return False
 
@@ -136,11 +140,13 @@ class RecordingPayload(TrialPayload):
         if isinstance(statement, Proposal):
             self._proposals[statement.slot][statement] = None
         elif isinstance(statement, Verdict):
-            self._judges[statement.candidate, statement.accept].add(signer)
+            self._verdict_signers[statement.candidate, statement.accept].add(signer)
 
     def _is_admitted(self, statement: Statement) -> bool:
-        return not isinstance(statement, Proposal) or statement in self._list_sound(statement.slot)
+        return not isinstance(statement, Proposal) or statement in self._list_valid_proposals(
+            statement.slot
+        )
 
-    def _list_sound(self, slot: int) -> tuple[Proposal, ...]:
+    def _list_valid_proposals(self, slot: int) -> tuple[Proposal, ...]:
         """The proposals of a slot's leader and of its twin."""
         return tuple(derive_proposal(slot, face, self._shared.trial.salt) for face in (0, 1))

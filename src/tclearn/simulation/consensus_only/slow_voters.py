@@ -1,7 +1,8 @@
-"""Counts silence and bias faults as tested if a slot was decided before their hospital voted.
+"""Counts `silence` and `bias` faults as having acted if a slot was decided without the vote.
 
-A trial ends as soon as the correct hospitals have decided. A faulty one may by chance not yet have
-the candidate. If its fault counted as idle, a study would discard only runs that went well.
+A trial ends as soon as the correct hospitals have decided, and a faulty one may by chance not yet
+have the candidate. Studies discard runs in which a fault never acted. Without this correction they
+would discard only runs that went well, which would bias their results.
 """
 
 from collections.abc import Iterable

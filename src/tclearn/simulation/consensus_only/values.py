@@ -1,7 +1,8 @@
-"""Derives the values of a trial's slots and their receivers, without a shared random stream.
+"""Derives the digests that the slots of a trial decide, and which hospital is offered which.
 
-A slot has two values if its leader equivocates or cannot reach all hospitals: one for the receivers
-of the first proposal, and one for the rest. These two versions are the leader's *faces*, 0 and 1.
+Everything follows from hashes of the slot number, so no shared random stream is needed. A slot has
+two values if its leader equivocates or cannot reach all hospitals: one for the receivers of the
+first proposal, and one for the rest. These two versions are the leader's *faces*, 0 and 1.
 """
 
 from collections.abc import Sequence
@@ -89,7 +90,7 @@ class LeaderViews:
         has_two_faces = is_two_faced(self._timeline, leader, slot)
         self._slots[slot] = leader, has_two_faces, next(iter(partitions), None)
 
-    def of(self, slot: int, instance: str) -> int:
+    def face_seen_by(self, slot: int, instance: str) -> int:
         """Return 0 for the first face, 1 for the second."""
         leader, has_two_faces, partition = self._slots[slot]
         if partition is not None:
@@ -98,7 +99,7 @@ class LeaderViews:
             return int(instance != leader)
         return int(has_two_faces and hospital_of(instance) in self._far)
 
-    def two(self, slot: int) -> bool:
+    def has_two_values(self, slot: int) -> bool:
         """Whether a slot has two faces."""
         _, has_two_faces, partition = self._slots[slot]
         return has_two_faces or partition is not None

@@ -37,7 +37,7 @@ class StatementEnvelope:
     waiting: bool
     """Whether its sender waits for the decision of the slot."""
     notable: bool
-    """Whether its receiver may have to show an event to a peer that lags."""
+    """Whether the receiver must keep these statements, because a lagging peer may ask for them."""
     bits: tuple[int, ...] = ()
     """The bit of each event, if all are verdicts and proposals: see `relays`."""
     mask: int = 0
@@ -63,7 +63,7 @@ class SyncResponse:
     """The open slot of the answering host."""
     certificates: tuple[Certificate, ...]
     """The certificates of consecutive slots."""
-    said: tuple[StatementEnvelope, ...]
+    open_statements: tuple[StatementEnvelope, ...]
     """The proposals and the answering host's own statements in its open slot."""
     size_bytes: int
     """Bytes on the wire."""
@@ -86,7 +86,7 @@ def statement_bytes(signed: Signed, quorum_set: Digest, signature_bytes: int) ->
 
 
 class Catalogue:
-    """The statements of a coalition with their sizes; replications mostly repeat the same ones.
+    """A cache of signed statements and their sizes, which the replications of a study mostly share.
 
     Equal statements become one object, which tallies and the checker recognise by its identity.
     """

@@ -89,11 +89,11 @@ class AdversaryPlugin:
         """Start with no hospital corrupted. The adversary's budget is the size of `named`."""
         self.ever_corrupted: set[NodeId] = set()
         """The hospitals that the adversary has corrupted at any time."""
-        self._file = adversary
+        self._plugin = adversary
         self._clock = clock
         self._changed = changed
         self._budget = len(named)
-        self._held: set[NodeId] = set()
+        self._corrupted: set[NodeId] = set()
         """The hospitals that the adversary controls now; never more than `_budget`."""
         self._hosts: dict[NodeId, list[Corruptible]] = {}
         """The instances of each hospital. The first sends for the adversary."""
@@ -140,34 +140,34 @@ class AdversaryPlugin:
                 for move in self._collect_moves(next_event, where):
                     count += 1
                     if count > MOVES_MAX:
-                        self._file.refuse(f"at most {MOVES_MAX} moves at once", "more")
+                        self._plugin.refuse(f"at most {MOVES_MAX} moves at once", "more")
                     self._carry_out(move, where)
         finally:
             self._busy = False
 
     def _collect_moves(self, event: Event, where: str) -> Sequence[Any]:
         adversary = self._adversary
-        moves: list[Any] = self._file.calling(
+        moves: list[Any] = self._plugin.calling(
             lambda: list(adversary.step(event) or ()), where, STEP_SECONDS_MAX
         )
         return moves
 
     def _carry_out(self, move: Any, where: str) -> None:
         def refuse(message: str) -> Never:
-            self._file.fail(f"{message}, {where}", getattr(move, "line", None))
+            self._plugin.fail(f"{message}, {where}", getattr(move, "line", None))
 
         match move:
             case Corrupt(hospital=hospital):
                 if hospital not in self._hosts:
                     refuse(f"expected to corrupt a hospital of the run, found {hospital!r:.60}")
-                if hospital in self._held:
+                if hospital in self._corrupted:
                     return
-                if len(self._held) >= self._budget:
+                if len(self._corrupted) >= self._budget:
                     refuse(f"may hold {self._budget} at once, and wants {hospital} as well")
-                self._hold(hospital, held=True)
-            case Release(hospital=hospital) if hospital in self._held:
-                self._hold(hospital, held=False)
-            case Send(hospital=hospital, statement=statement, to=to) if hospital in self._held:
+                self._set_corrupted(hospital, held=True)
+            case Release(hospital=hospital) if hospital in self._corrupted:
+                self._set_corrupted(hospital, held=False)
+            case Send(hospital=hospital, statement=statement, to=to) if hospital in self._corrupted:
                 try:
                     check_recordable(statement)
                 except (Violation, KeyError) as error:
@@ -184,16 +184,16 @@ class AdversaryPlugin:
             case _:
                 refuse(f"expected moves of 'tclearn.adversaries', found {move!r:.100}")
 
-    def _hold(self, hospital: NodeId, *, held: bool) -> None:
+    def _set_corrupted(self, hospital: NodeId, *, held: bool) -> None:
         slot = 0
         for host in self._hosts[hospital]:
             slot = max(slot, host.hold(self if held else None))
         if held:
-            self._held.add(hospital)
+            self._corrupted.add(hospital)
             self.ever_corrupted.add(hospital)
             self._events.append(Corrupted(self._clock.now_us, hospital, slot))
         else:
-            self._held.remove(hospital)
+            self._corrupted.remove(hospital)
         self._changed(hospital, slot, held)
 
     def _wake(self, name: str) -> None:

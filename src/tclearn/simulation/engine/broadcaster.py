@@ -1,4 +1,8 @@
-"""Sends the statements of one host, rewritten if it is Byzantine."""
+"""Sends the statements of one host, rewritten if it is Byzantine.
+
+It also remembers whom each statement went to, and which statements of other nodes supported it, so
+that a retransmission can repeat both.
+"""
 
 from collections.abc import Iterable, Sequence, Set
 from itertools import groupby

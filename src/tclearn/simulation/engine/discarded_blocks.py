@@ -1,9 +1,10 @@
 """Keeps a resumed run from contradicting the blocks that resuming has discarded.
 
-A resumed run computes the blocks after its barrier again. If a package or a checkpoint has changed
-meanwhile, they differ from blocks that others may have copied, and other updates would be published
-under the same noise and masks. A rehearsal on a copy finds that out before any block is cut off,
-and the run itself would stop before it records such a block.
+Resuming cuts the ledgers back to the last resume point, and computes the later blocks again. If a
+package or a model checkpoint has changed meanwhile, the new blocks differ from ones that others may
+have copied, and different updates would be published under the same noise and masks. The digests of
+the discarded blocks are therefore kept. A trial run on a copy finds a difference before any block
+is cut off, and the run itself would stop before it records such a block.
 """
 
 import json

@@ -2,6 +2,9 @@
 
 The updates after the barrier have left their hospitals. Repeating them reveals nothing new, but
 they count even if the resumed run is stopped before it has repeated them.
+
+A *booking* is an update that a hospital has charged to its privacy budget, and an *attempt* is one
+process that worked on the run before it was killed.
 """
 
 import json

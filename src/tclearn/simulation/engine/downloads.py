@@ -81,7 +81,7 @@ class Downloads:
             del self._running[asker][peer]
 
     def has_thin_links(self, asker: str) -> bool:
-        """Whether blocks have travelled slowly to a host since it started."""
+        """Whether any download to a host has been slow since the host started (low bandwidth)."""
         return bool(self._first_slots[asker])
 
     def is_needless(self, peer: str, asker: str) -> bool:

@@ -1,8 +1,9 @@
 """Assigns each message to a round, so that faults apply to it, and reports it to the fault log.
 
-A message without a slot, as in state sync, belongs to the latest slot that any host has opened.
-So every fault that is scheduled in rounds ends when the first hospital leaves its last round. By
-its own slot, a hospital that the fault has left behind might never catch up.
+A message without a slot, as in state sync, belongs to the latest slot that any host has opened. A
+fault that is scheduled in rounds therefore ends as soon as the first hospital leaves its last
+round. If the sender's own slot counted, a hospital that the fault has left behind might never catch
+up.
 """
 
 from collections.abc import Sequence

@@ -30,7 +30,7 @@ class Me:
         return tuple(sorted(self.trust.nodes, key=natural_sort_key))
 
     def convinced(self, by: Iterable[NodeId]) -> bool:
-        """Whether these hospitals contain a quorum of this one, such as more than two thirds."""
+        """Whether the hospitals in `by` contain a quorum for this hospital."""
         return self.trust.convinces(self.name, self.trust.members(by))
 
     def blocked(self, by: Iterable[NodeId]) -> bool:

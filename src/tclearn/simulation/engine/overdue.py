@@ -14,7 +14,8 @@ from .clock import Clock
 from .plan import RunPlan
 
 UNHEARD: Final = 1e-12
-"""The accepted probability that all attempts to reach a peer are lost, so that a halt is false."""
+"""The accepted probability that all attempts to reach a peer are lost, so that a halt is reported
+wrongly."""
 _LOSS_MAX: Final = 1 - 1e-6
 """A worse link counts as this one, which already needs more attempts than any run has time for."""
 

@@ -13,6 +13,11 @@ enforces them on outgoing messages:
    in one round. Only a ledger needs this: elsewhere, another decision is noted as uncertified.
 
 A breach is reported as an error in the file, with its line, and never counts against a hospital.
+
+A `Message` has a slot, a phase, a round, a value and optional further fields (`more`). A `Growing`
+is a message that its sender may later replace by an extended version, like SCP's nominations. `Me`
+gives the protocol its hospital's name and quorum rule; `me.convinced(nodes)` says whether some
+nodes contain a quorum.
 """
 
 import re
@@ -131,7 +136,7 @@ class ProtocolPlugin:
         self._sent: dict[tuple[str, int], _Versions] = {}
         """This hospital's messages of the open slot, also those from before a crash, by phase and
         round."""
-        self._heard: dict[tuple[NodeId, str, int], _Versions] = {}
+        self._received: dict[tuple[NodeId, str, int], _Versions] = {}
         """The received messages of the open slot, by signer, phase and round."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
@@ -145,17 +150,17 @@ class ProtocolPlugin:
             case Receive(sender=sender, statement=Message() | Growing() as message):
                 if message.slot != self.slot:
                     return (Reject(sender, f"slot {message.slot} is not open"),)
-                accusations = self._hear(sender, message)
+                accusations = self._note_received(sender, message)
                 if accusations is None:
                     return ()
                 before = accusations
             case Receive(sender=sender):
                 return (Reject(sender, "no message of this protocol"),)
             case Begin(slot=slot):
-                self.slot, self._sent, self._heard = slot, {}, {}
+                self.slot, self._sent, self._received = slot, {}, {}
             case Recall(statements=statements):
                 for statement in statements:
-                    self._remember(statement)
+                    self._note_sent(statement)
                 before = tuple(map(Broadcast, statements))
             case TimerExpired(slot=slot, timer=timer):
                 event = TimerExpired(slot, timer.removeprefix(_TIMER))
@@ -173,24 +178,24 @@ class ProtocolPlugin:
             *(output for returned in outputs for output in self._translate(returned, where)),
         )
 
-    def _hear(self, sender: NodeId, message: OwnStatement) -> tuple[Output, ...] | None:
+    def _note_received(self, sender: NodeId, message: OwnStatement) -> tuple[Output, ...] | None:
         """Return accusations if a message contradicts an earlier one; None for a duplicate."""
         key = sender, message.phase, message.round
-        earlier = self._heard.get(key, ())
+        earlier = self._received.get(key, ())
         if message in earlier:
             return None
-        self._heard[key] = (*earlier, message)
+        self._received[key] = (*earlier, message)
         if self._rule is not contradiction:
             earlier = tuple(
                 heard
-                for (node, *_), messages in self._heard.items()
+                for (node, *_), messages in self._received.items()
                 if node == sender
                 for heard in messages
             )
         first = next((heard for heard in earlier if self._rule(heard, message) is not None), None)
         return () if first is None else (Accuse(sender, first, message),)
 
-    def _remember(self, statement: Statement) -> None:
+    def _note_sent(self, statement: Statement) -> None:
         if isinstance(statement, OwnStatement):
             key = statement.phase, statement.round
             self._sent[key] = (*self._sent.get(key, ()), statement)
@@ -212,7 +217,7 @@ class ProtocolPlugin:
                     reason = self._rule(earlier, message)
                     if reason is not None:
                         refuse(f"says {reason}; {_ADVICE}")
-                self._remember(message)
+                self._note_sent(message)
                 yield Record(message)
             case Broadcast(
                 statement=Message() | Growing() as message, supporting=supporting, to=to
@@ -260,7 +265,7 @@ class ProtocolPlugin:
         """Whether `pair` is a (sender, message) that this hospital has received or sent."""
         match pair:
             case (str(sender), Message() | Growing() as message):
-                heard = self._heard.get((NodeId(sender), message.phase, message.round), ())
+                heard = self._received.get((NodeId(sender), message.phase, message.round), ())
                 return sender == self._me.name or message in heard
             case _:
                 return False
@@ -276,7 +281,7 @@ class ProtocolPlugin:
         if mine:
             return True
         rounds: dict[int, set[NodeId]] = {}
-        for (sender, _, number), messages in self._heard.items():
+        for (sender, _, number), messages in self._received.items():
             if any(decided_value(message) == value for message in messages):
                 rounds.setdefault(number, set()).add(sender)
         return any(map(self._me.convinced, rounds.values()))
@@ -287,7 +292,7 @@ class ProtocolPlugin:
         Raises:
             PluginError: The state cannot be pickled, for example because of a local function.
         """
-        state = self.protocol, self.slot, self._sent, self._heard, self.uncertified
+        state = self.protocol, self.slot, self._sent, self._received, self.uncertified
         snapshot: bytes = self._plugin.calling(
             lambda: self._states.save(state), "when its state was saved", STEP_SECONDS_MAX
         )
@@ -296,7 +301,7 @@ class ProtocolPlugin:
     def restore(self, snapshot: bytes, /) -> None:
         """Return to the state of a snapshot."""
         state = self._states.restore(snapshot)
-        self.protocol, self.slot, self._sent, self._heard, self.uncertified = state
+        self.protocol, self.slot, self._sent, self._received, self.uncertified = state
 
 
 @lru_cache(_CHECKED_MAX)

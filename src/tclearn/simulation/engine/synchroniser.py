@@ -102,15 +102,15 @@ class Synchroniser:
         self._downloads = context.downloads
         self._next_peer = 0
         """The index of the peer that is next asked for decisions, modulo their number."""
-        self._vain_count = 0
-        """The number of requests for decisions since `_vain_since_us`, none of which brought
+        self._fruitless_count = 0
+        """The number of requests for decisions since `_fruitless_since_us`, none of which brought
         progress."""
-        self._vain_since_us = 0
+        self._fruitless_since_us = 0
 
     def restart(self) -> None:
         """After a crash, ask until a peer answers, whatever was on its way before."""
         self.unanswered = True
-        self._vain_count = 0
+        self._fruitless_count = 0
         if self._downloads is not None:
             self._downloads.forget(self._instance)
 
@@ -139,11 +139,11 @@ class Synchroniser:
         """Whether every peer has been asked for decisions often enough since the last progress."""
         if self._overdue is None:
             return False
-        if self._vain_since_us <= self._overdue.progress_us:
-            self._vain_since_us = self._clock.now_us
-            self._vain_count = 0
+        if self._fruitless_since_us <= self._overdue.progress_us:
+            self._fruitless_since_us = self._clock.now_us
+            self._fruitless_count = 0
         peer_count = len(self._broadcaster.peers)
-        return not peer_count or self._overdue.is_in_vain(self._vain_count // peer_count)
+        return not peer_count or self._overdue.is_in_vain(self._fruitless_count // peer_count)
 
     def repeat_from_now(self, slot: int, pause_max_us: int | None) -> None:
         """Start the retransmissions of a slot that opens."""
@@ -153,7 +153,7 @@ class Synchroniser:
 
     def repeat(self, slot: int) -> None:
         """Retransmit the newest statements, or else ask; back off unless links lose messages."""
-        statements = self._payload.said()
+        statements = self._payload.current_statements()
         for statement in statements:
             # A peer that has sent its decision would answer with another copy.
             self._broadcaster.repeat(statement, spared=self.fetched_from)
@@ -199,7 +199,7 @@ class Synchroniser:
                 receivers, request, votes_soon=is_overdue or self._inbox.latest <= slot + 1
             )
         self._next_peer = asked_index + 1
-        self._vain_count += 1
+        self._fruitless_count += 1
 
     def send_request(
         self, peers: tuple[str, ...], request: SyncRequest, *, votes_soon: bool

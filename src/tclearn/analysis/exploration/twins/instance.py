@@ -151,7 +151,7 @@ class AssignedValues(MemoryPayload):
         if statement not in self.signed:
             self.signed.append(statement)
 
-    def said(self) -> Sequence[Statement]:
+    def current_statements(self) -> Sequence[Statement]:
         """Return no statements to recover: instances never crash."""
         return ()
 

@@ -1,4 +1,10 @@
-"""The interface of the three ways to aggregate updates: `clear`, `masked` and `encrypted`."""
+"""The interface of the three ways to aggregate updates: `clear`, `masked` and `encrypted`.
+
+With norm proofs, an author commits to its update and proves that the committed values are within a
+norm bound. The *payload* is the opening of that commitment: the update with the commitment's
+randomness. The *total* is the sum of the payloads, which anybody can check against the sum of the
+commitments.
+"""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence, Set
@@ -146,7 +152,7 @@ class Aggregation(ABC):
             validator = validator.with_candidate(file).with_accepted(file, score)
         threshold = validator.threshold
         update = incarnation.trainer.begin(
-            number, file, slot.rules, threshold, drawn=draws_half, turn=turn
+            number, file, slot.rules, threshold, on_random_half=draws_half, turn=turn
         )
         sample_count = slot.plan.training.sample_count(incarnation.data.train_count)
         return update, {Work.TRAIN: slot.costs.train_us(sample_count)}
@@ -154,7 +160,7 @@ class Aggregation(ABC):
     # For subclasses
 
     @property
-    def _place(self) -> UpdateContext:
+    def _update_context(self) -> UpdateContext:
         state = self._slot.state
         return UpdateContext(self._slot.number, state.head, state.model.tensors)
 
@@ -170,7 +176,7 @@ class Aggregation(ABC):
         workers = self._slot.incarnation.shared.workers
         verifier = self._slot.verifier
         rule = self._rule
-        place = self._place
+        place = self._update_context
 
         def prove_and_verify() -> _Proven:
             update = prove()
@@ -187,7 +193,7 @@ class Aggregation(ABC):
     def _sign(self, entry: UpdateEntry, origin: Origin) -> bytes:
         """Sign this hospital's update, and report it to the observer."""
         slot = self._slot
-        place = self._place
+        place = self._update_context
         slot.incarnation.signature_count += 1
         slot.observer.submitted(slot.config.instance, place.slot, entry, origin)
         is_impersonated = slot.incarnation.trainer.is_impersonated(place.slot, slot.rules)
@@ -216,7 +222,7 @@ class Aggregation(ABC):
             raise
         return file
 
-    def _acknowledged(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
+    def _without_hidden(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
         """The contributions that this leader admits to: all, unless it has the `hide` fault."""
         slot = self._slot
         turn = Turn(slot.scenario, slot.state, slot.number)

@@ -1,8 +1,9 @@
-"""Passes signed key cards on to the members that do not hear their owners.
+"""Forwards signed key cards to the members that have no working link to the card's owner.
 
-A key card is a member's message in the key exchange, and shows whose keys it has received.
-Nothing is forwarded until a card shows a gap, so a
-timely exchange over working links has no further messages.
+A *key card* is a member's message in the key exchange. `card.sealed` has an encrypted secret for
+each member whose public key the owner has received, and `card.held` has commitments to the secrets
+that it has received. A card therefore shows whom its owner has not heard. Nothing is forwarded
+until a card shows such a gap, so a timely exchange over working links needs no further messages.
 
 A member can claim false gaps. Each hospital then sends it every card at most twice; only the leader
 also gets the later versions with more commitments.

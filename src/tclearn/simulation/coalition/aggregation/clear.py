@@ -38,7 +38,9 @@ class ClearAggregation(Aggregation):
 
         if slot.rules.norm is None:
             return Pending(sign_plain), NO_COST
-        pending_proof = self._begin_proof(slot.prover.prepare_proof(update, self._place, keys=None))
+        pending_proof = self._begin_proof(
+            slot.prover.prepare_proof(update, self._update_context, keys=None)
+        )
         cost = {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
         return pending_proof.then(sign_proven), cost
 
@@ -57,7 +59,7 @@ class ClearAggregation(Aggregation):
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the model that follows from the updates, if one does."""
         slot = self._slot
-        parts = [part for part in parts if not self._plants_backdoor(part)]
+        parts = [part for part in parts if not self._restores_backdoor(part)]
         updates = [part.update for part in parts if part.update is not None]
         model = build_model(slot.plan, slot.state, slot.model, updates)
         if not model.file:
@@ -81,8 +83,11 @@ class ClearAggregation(Aggregation):
             return b""
         return add_payloads(self._rule, [part.payload for part in parts])
 
-    def _plants_backdoor(self, part: Contribution) -> bool:
-        """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
+    def _restores_backdoor(self, part: Contribution) -> bool:
+        """Whether an update alone would restore a backdoor for which a model was rolled back.
+
+        A leader that is itself an attacker skips this check.
+        """
         slot = self._slot
         plan = slot.plan
         trainer = slot.incarnation.trainer

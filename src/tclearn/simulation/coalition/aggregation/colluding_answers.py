@@ -4,6 +4,11 @@ Colluders answer in the order of their names. Each repeats the claims of its pre
 their shared masks. For its mask with the next colluder, it claims the value that makes its own
 vectors look proven; that value is true if it did not cheat. The last colluder has no partner to
 back it.
+
+A *dispute* starts when an unmasked sum does not match the authors' commitments. Each author then
+signs an *answer* with one *claim* for every pairwise mask: the value of a linear function of that
+mask. With honest claims, a checking equation holds exactly for the authors who masked the update
+that they proved.
 """
 
 from collections.abc import Mapping, Sequence

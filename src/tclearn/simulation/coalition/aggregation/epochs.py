@@ -130,7 +130,7 @@ class EpochExchange:
         return (Post(self._slot.config.peers, message, self._slot.incarnation.signing),)
 
     def _propose(self, *, patient: bool) -> Effects:
-        """As the leader, propose the members whose cards agree with each other.
+        """As the leader, propose the members whose key cards agree with each other.
 
         While it is `patient`, it proposes only if these are all the awaited members.
         """

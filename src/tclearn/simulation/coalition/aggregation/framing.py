@@ -1,4 +1,9 @@
-"""The attacks of a leader: it hides updates, or pairs a bad model with its victim's update."""
+"""The attacks of a Byzantine leader on plaintext aggregation.
+
+With the `hide` fault, it leaves out updates that it has received. With the `frame` fault, it
+proposes a ruined model and names an honest victim as its only contributor, so that the victim is
+blamed.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -21,7 +26,7 @@ class ByzantineAggregation(ClearAggregation):
         framed = [part for part in parts if part.entry.author == victim]
         if framed:
             return self._frame(framed)
-        return super().aggregate(self._acknowledged(parts))
+        return super().aggregate(self._without_hidden(parts))
 
     def _frame(self, framed: Sequence[Contribution]) -> Effects:
         """Propose the victim's update alone, with every weight of the resulting model negated."""

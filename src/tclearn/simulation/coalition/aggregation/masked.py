@@ -1,5 +1,10 @@
 """Masked aggregation: one slot fixes the set of masked updates, and `unmasking` follows later.
 
+Each author adds random masks to its update, so that the leader learns nothing about it. The leader
+proposes the masked updates and their sum as a *collection*. Only after a block has fixed that set
+do the authors reveal the seeds that remove the masks from the sum. A *pledge* is an author's signed
+commitment file for its masked update.
+
 Source: docs/spec/secure-aggregation.md.
 """
 
@@ -50,7 +55,7 @@ class MaskedAggregation(Aggregation):
                 pledge=masked_update.pledge,
             )
 
-        mask, cost = self._prepare_masking(update, self._place)
+        mask, cost = self._prepare_masking(update, self._update_context)
         return self._begin_proof(mask).then(sign), cost
 
     def hide_again(self, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
@@ -118,7 +123,7 @@ class MaskedAggregation(Aggregation):
             return ()  # a sum of so few would say too much about each update
 
         # The sum stays masked until the ledger has fixed whose updates are in it.
-        parts = self._acknowledged(self._omit_suspects(parts))
+        parts = self._without_hidden(self._omit_suspects(parts))
         entries = tuple(part.entry for part in parts)
         payloads = [part.payload for part in parts]
         direction = direction_digest(slot.rules.direction)

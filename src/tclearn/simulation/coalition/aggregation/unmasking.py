@@ -4,6 +4,10 @@ Each author reveals the seeds of the masks that do not cancel in the sum. For an
 silent, the others reveal their shares of its seeds. If the unmasked sum does not open the
 commitments, somebody has cheated, and a dispute finds out who.
 
+In a dispute, each author first signs an *answer* with claims about its masks, then reveals its
+*vectors* (its masked update and masked proof response), and finally reveals the seeds of the masks
+that are to be checked.
+
 Source: docs/spec/secure-aggregation.md.
 """
 
@@ -77,7 +81,7 @@ class Unmasking:
         self._progress = memory.unmasking
         self._opening = memory.unmasking.opening
         counted = collection.candidate.updates  # of two twins, only one counts
-        self._hidden = (
+        self._masked_update = (
             memory.masked_update
             if memory.masked_update and memory.masked_update.entry in counted
             else None
@@ -98,7 +102,7 @@ class Unmasking:
 
     def begin(self) -> Effects:
         """Send this hospital's seeds."""
-        return (*self._show(self._opening.seeds()), self._wait(), *self._advance())
+        return (*self._reveal(self._opening.seeds()), self._wait(), *self._advance())
 
     def due(self, key: str) -> Effects:
         """Reveal the shares for silent authors; if these do not suffice, name the authors."""
@@ -108,10 +112,10 @@ class Unmasking:
         if self._opening.total is not None:
             return self._forward()  # the sum has opened here, but perhaps not at the leader
         if not self._opening.failed and self._take_step_once(_Step.REVEAL_SHARES):
-            return (*self._show(self._opening.shares()), self._wait(), *self._advance())
+            return (*self._reveal(self._opening.shares()), self._wait(), *self._advance())
         late = sorted(self._progress.owing - self._progress.late, key=natural_sort_key)
         self._progress.late |= self._progress.owing
-        return (*self._report_late(late), *self._show(self._opening.shares()), *self._advance())
+        return (*self._report_late(late), *self._reveal(self._opening.shares()), *self._advance())
 
     @handles(SeedMessage, AnswerMessage)
     def _receive(self, sender: str, message: Revelation) -> Effects:
@@ -164,7 +168,7 @@ class Unmasking:
 
     def _dispute(self) -> Effects:
         """After a failed recovery, send the steps of the dispute that identifies the cheat."""
-        return (*self._answer_if_due(), *self._show_vectors_if_due(), *self._find_cheats())
+        return (*self._answer_if_due(), *self._reveal_vectors_if_due(), *self._find_cheats())
 
     def _answer_if_due(self) -> Effects:
         """Step 1: each author commits to its masks, by a signed answer."""
@@ -175,12 +179,12 @@ class Unmasking:
             return (*self._answer(), self._wait())
         return ()
 
-    def _show_vectors_if_due(self) -> Effects:
+    def _reveal_vectors_if_due(self) -> Effects:
         """Step 2: each author reveals its masked update, once all have answered or are late."""
         awaited = self._opening.dispute.unanswered - self._progress.late
         if self._opening.failed and not awaited and self._take_step_once(_Step.REVEAL_VECTORS):
             # An author that waits in vain for an answer reveals its update later, so wait longer.
-            return (*self._show_vectors(), self._wait(times=2))
+            return (*self._reveal_vectors(), self._wait(times=2))
         return ()
 
     def _find_cheats(self) -> Effects:
@@ -189,10 +193,10 @@ class Unmasking:
         effects: list[Effect] = []
         blame = None if _Step.END_DISPUTE in self._taken_steps else opening.find_culprits()
         if blame is not None and self._take_step_once(_Step.REVEAL_DUE_SEEDS):
-            effects += (*self._show(opening.due_seeds()), self._wait())
+            effects += (*self._reveal(opening.due_seeds()), self._wait())
             blame = opening.find_culprits()  # again, with its own seeds
         # Even without a dispute there may be evidence, against an author who dealt false shares.
-        self._keep(opening.evidence(blame))
+        self._keep_evidence(opening.evidence(blame))
         if blame is None or opening.closed:
             return effects  # no dispute can be decided yet, or seeds are still missing
         self._taken_steps.add(_Step.END_DISPUTE)
@@ -218,7 +222,7 @@ class Unmasking:
     def _report_failure(self, node: NodeId, why: str) -> Effect:
         """Report a failed recovery to the trace and the observer."""
         slot = self._opening.summed.slot
-        self._slot.observer.unopened(self._slot.node, slot, why)
+        self._slot.observer.recovery_failed(self._slot.node, slot, why)
         return Refused(node, f"the sum of slot {slot} does not open: {why}")
 
     def _wait(self, times: int = 1) -> Effect:
@@ -234,21 +238,21 @@ class Unmasking:
         dispute = self._opening.dispute
         answer = dispute.answer()
         keys = self._slot.incarnation.masks
-        if self._allies and self._hidden is not None and keys is not None:
+        if self._allies and self._masked_update is not None and keys is not None:
             earlier = dispute.answers_from(self._earlier_allies)
             rule = self._opening.summed.norm
-            answer = forge_answer(answer, earlier, self._allies, self._hidden, keys, rule)
+            answer = forge_answer(answer, earlier, self._allies, self._masked_update, keys, rule)
         signature = self._slot.signer.sign_answer(self._slot.number, answer)
         message = AnswerMessage(self._slot.number, answer, signature)
         self._progress.forwarding.take(message, sent_in=self._slot.number)
         return (Post(self._slot.config.peers, message, self._slot.incarnation.signing),)
 
-    def _show_vectors(self) -> Effects:
+    def _reveal_vectors(self) -> Effects:
         """Publish this hospital's masked update; nothing if it cannot be recomputed."""
         if self._slot.node not in self._opening.summed.authors:
             return ()
         collection = self._collection
-        hidden = self._hidden
+        hidden = self._masked_update
         cost = NO_COST
         if hidden is None and self._slot.incarnation.masks is not None:
             # It no longer holds the update, as after a crash, and must compute it again.
@@ -257,9 +261,9 @@ class Unmasking:
         if hidden is None or hidden.entry not in collection.candidate.updates:
             return ()
         vectors = DisputeVectors(hidden.payload, hidden.response)
-        return self._show(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
+        return self._reveal(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
 
-    def _keep(self, pieces: Iterable[UnmaskingEvidence]) -> None:
+    def _keep_evidence(self, pieces: Iterable[UnmaskingEvidence]) -> None:
         """Keep new evidence, each piece once."""
         for evidence in pieces:
             subject = evidence_subject(evidence)
@@ -267,7 +271,7 @@ class Unmasking:
                 self._reported.add(subject)
                 self._slot.incarnation.evidence.keep(evidence, self._slot.state)
 
-    def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
+    def _reveal(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
         """Reveal values to all peers, and use them here too."""
         if message is None:
             return ()

@@ -2,6 +2,10 @@
 
 The author of a recall and the voters run the same code, so they get the same results on the shared
 validation set G. L is a hospital's local validation set.
+
+A *recall* is a request to roll back a harmful model. The harm is either a significant loss of
+accuracy, or a backdoor. A trigger's *effect* measures how much applying it to G moves predictions
+to the attacker's class.
 """
 
 from collections.abc import Iterable

@@ -1,4 +1,9 @@
-"""The opinions of one hospital's experts."""
+"""Produces the opinions of one hospital's medical experts: their ratings of a model.
+
+The scenario either fixes a rating, or names an *answer file* with a rating for each block height.
+Otherwise the rating is the model's score on the experts' own patients, or on the hospital's local
+validation set L.
+"""
 
 from collections.abc import Iterator
 

@@ -122,7 +122,7 @@ class NoticePool:
 
     def _may_be_awaited(self, state: ChainState) -> bool:
         """Whether the leader of the slot that opens may be waiting for this hospital."""
-        lags = state.height != self.asked_height + 1 or not self._incarnation.decides
+        lags = state.height != self.asked_height + 1 or not self._incarnation.has_vote
         sends_no_update = self.agenda.lacks_consent(self._node, state.round_count)
         return lags or sends_no_update or is_training_over(state)
 
@@ -138,7 +138,7 @@ class NoticePool:
 
     def _requests(self, state: ChainState) -> Iterator[Notice | None]:
         """Yield this hospital's requests by urgency; without a key it can only ask for one."""
-        if self.recalls is not None and self._incarnation.decides:
+        if self.recalls is not None and self._incarnation.has_vote:
             yield self.recalls.request(state)
         due = (
             asked for asked in self.agenda.due(state.round_count) if asked.hospital == self._node
@@ -187,7 +187,7 @@ class NoticePool:
         return None
 
     def _imposes_trust(self, core: Core, state: ChainState) -> bool:
-        """Whether a request changes the quorum sets of others without their consent.
+        """Whether a request changes the quorum sets of other hospitals without their consent.
 
         They consent by announcing the change. Each voter checks the sets of all, because a single
         victim would be outvoted.

@@ -1,6 +1,9 @@
 """Recalls: a hospital looks for harm in accepted models, requests a rollback, and votes on them.
 
 No decision here reads the scenario's faults, except that an attacker does not report itself.
+
+`examination` measures the harm. G is the shared validation set. A voter supports a recall either
+because it has reproduced the evidence (`CHECKED`), or because it trusts the author (`TRUSTED`).
 """
 
 from collections.abc import Iterator
@@ -70,7 +73,7 @@ class RecallManager:
         due = count % self._section.every == 0 or count >= state.genesis.round_count
         # An open finding is renewed, because voters repeat it on their newest G.
         due = due or self._examined_round is None or self._harm is not None
-        if not due or count == self._examined_round or not incarnation.decides:
+        if not due or count == self._examined_round or not incarnation.has_vote:
             return ()
         self._examined_round, self._harm = count, None
         if incarnation.trainer.attacks(slot) or len(state.models) == 1:

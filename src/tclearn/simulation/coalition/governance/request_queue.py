@@ -47,7 +47,7 @@ class RequestQueue:
         self._agenda = agenda
         self._by_slot: dict[int, _Requests] = {}
         """The messages for the slots to come."""
-        self._heard: _Requests = {}
+        self._latest_requests: _Requests = {}
         """The newest message of each request, late or not; the oldest request comes first."""
         self._rollback_height: int | None = None
         """The height of the last accepted rollback, whoever asked for it."""
@@ -66,7 +66,7 @@ class RequestQueue:
         """Write the requests to disk, before a barrier clears the memory."""
         kept = [
             KeptRequest(message.turn, message.notice, message.seal, self._split_votes.get(topic))
-            for requests in (self._heard, *self._by_slot.values())
+            for requests in (self._latest_requests, *self._by_slot.values())
             for (_, topic), message in requests.items()
         ]
         with KeptRequests(self._incarnation.replica.store.guard(REQUESTS_FILE)) as file:
@@ -100,9 +100,9 @@ class RequestQueue:
         if core.type is RecordType.ROLL_BACK:
             self._rollback_height = core.height
         self._by_slot.pop(core.height, None)
-        self._heard = {
+        self._latest_requests = {
             (signer, topic): message
-            for (signer, topic), message in self._heard.items()
+            for (signer, topic), message in self._latest_requests.items()
             if not self._is_answered(message, topic)
         }
 
@@ -143,13 +143,13 @@ class RequestQueue:
 
     def _remember(self, message: NoticeMessage, topic: About) -> None:
         key = message.seal.node, topic
-        is_known = key in self._heard and message.turn <= self._heard[key].turn
+        is_known = key in self._latest_requests and message.turn <= self._latest_requests[key].turn
         if is_known or self._is_answered(message, topic) or not self._is_signed(message):
             return
         if _is_review(message) and message.turn > self._state.height + 1:
-            self._heard.pop(key, None)  # a score that comes in time needs no wait
+            self._latest_requests.pop(key, None)  # a score that comes in time needs no wait
         else:
-            self._heard[key] = message
+            self._latest_requests[key] = message
 
     def _is_answered(self, message: NoticeMessage, topic: About) -> bool:
         """Whether a message may have been signed before a block that has decided its topic."""
@@ -209,15 +209,17 @@ class RequestQueue:
 
     def next_motion(self) -> Motion | None:
         """The first request that is signed for the open slot."""
-        signed = [message for message in self._line_up() if message.turn > self._state.height]
+        signed = [
+            message for message in self._list_candidates() if message.turn > self._state.height
+        ]
         if signed and not _is_review(signed[0]):
             return signed[0].notice, b"", (signed[0].seal,)
         return merge_reviews(signed, self._state)
 
-    def _line_up(self) -> list[NoticeMessage]:
+    def _list_candidates(self) -> list[NoticeMessage]:
         """The requests for the open slot and the late ones, by urgency and then by age."""
         slot = self._state.height + 1
-        requests = self._heard | self._by_slot.get(slot, {})
+        requests = self._latest_requests | self._by_slot.get(slot, {})
         eligible = (
             message
             for (_, topic), message in requests.items()
@@ -245,28 +247,33 @@ class RequestQueue:
     def is_worth_waiting(self) -> bool:
         """Whether the request that should take the open slot may yet be signed for it."""
         state = self._state
-        first = next(iter(self._line_up()), None)
+        first = next(iter(self._list_candidates()), None)
         if first is not None and _is_review(first):
             return self.next_motion() is None  # scores are missing
         if first is not None:
             return first.turn <= state.height
         if is_training_over(state):
-            return self._needs_last_call()
+            return self._may_get_more_requests()
         # A change must not expire merely because slots are shorter than its author's round trip.
         blocking = self._agenda.blocking_change(state)
-        return blocking is not None and (blocking.hospital, topic_of(blocking)) not in self._heard
+        return (
+            blocking is not None
+            and (blocking.hospital, topic_of(blocking)) not in self._latest_requests
+        )
 
     def give_up(self) -> None:
         """After a fruitless wait, drop the late requests, so that they no longer delay training."""
         if not is_training_over(self._state):
             height = self._state.height
-            self._heard = {
-                key: message for key, message in self._heard.items() if message.turn > height
+            self._latest_requests = {
+                key: message
+                for key, message in self._latest_requests.items()
+                if message.turn > height
             }
 
     # The end of the ledger
 
-    def _needs_last_call(self) -> bool:
+    def _may_get_more_requests(self) -> bool:
         """Whether a request may still come; a run without requests saves the wait."""
         state = self._state
         due = self._agenda.due(state.round_count)
@@ -274,13 +281,15 @@ class RequestQueue:
         return may_recall or any(is_possible(asked, state.members.nodes) for asked in due)
 
     def delays_end(self, proposed_us: int) -> bool:
-        """Whether this hospital refuses an end that was proposed at some time."""
+        """Whether open requests make this hospital reject an end block of `proposed_us`."""
         state, agenda = self._state, self._agenda
         members = state.members.nodes
         if agenda.blocking_change(state) is not None:
             return True  # until it is decided or expires
-        is_hasty = self._needs_last_call() and proposed_us < state.time_us + self.wait_us
-        requests = (message for message in self._heard.values() if not _is_review(message))
+        is_hasty = self._may_get_more_requests() and proposed_us < state.time_us + self.wait_us
+        requests = (
+            message for message in self._latest_requests.values() if not _is_review(message)
+        )
         if is_hasty or any(map(self._is_eligible, requests)):
             return agenda.idle_count < patience_slots(members)
         # A request that was announced and never heard gets one proposal timeout in all.

@@ -1,4 +1,9 @@
-"""Validates accepted models again, on the shared and local validation sets, for a rollback."""
+"""Validates accepted models again, on the shared and local validation sets, for a rollback.
+
+A hospital uses this both to choose the model that it asks to return to, and to vote on the
+rollbacks of others. A model counts as a *loss* if validation would now reject it as the successor
+of the model before it.
+"""
 
 from itertools import pairwise
 

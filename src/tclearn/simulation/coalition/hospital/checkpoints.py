@@ -1,4 +1,9 @@
-"""The exchange of checkpoints and cosignatures between hospitals."""
+"""The exchange of checkpoints and cosignatures between hospitals.
+
+A *checkpoint* (or head) is the signed size and Merkle root of a hospital's copy of the ledger.
+Other hospitals act as *witnesses*: they cosign it after checking that it extends the last one that
+they cosigned. The hospital then cannot rewrite its history unnoticed.
+"""
 
 from collections.abc import Sequence
 from typing import Final

@@ -1,4 +1,10 @@
-"""The blocks that a hospital has fetched and votes on late; `engine.late_votes` has the steps."""
+"""Lets a lagging hospital vote on blocks that the others have already decided.
+
+Under SCP with heterogeneous quorum sets, the votes in a fetched block may not satisfy this
+hospital's own quorum set, so it cannot simply copy the block. It verifies the block, gives the
+block's votes to its consensus node, and appends it once these votes and later ones form a quorum of
+its own. `engine.late_votes` has the steps that do not depend on the ledger.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -68,7 +74,7 @@ class LateBlocks(LateVoting[SentBlock]):
         scenario = self._incarnation.shared.scenario
         quorum_sets = self._incarnation.replica.state.members.digests.values()
         is_needed = needs_late_votes(scenario.protocol.name, quorum_sets, scenario.data.behaviour)
-        return is_needed and self._incarnation.decides
+        return is_needed and self._incarnation.has_vote
 
     @property
     def has_block(self) -> bool:

@@ -1,6 +1,9 @@
 """A hospital's verdict on a proposal: a model, masked updates, keys, a request or the end.
 
 A model is scored on G, the validation set that all hospitals share, and on L, the hospital's own.
+
+Each reason constant below is the text that a rejecting verdict carries. A *collection* is a set of
+masked updates, and the *end* is the last block of the ledger.
 """
 
 from collections.abc import Mapping
@@ -40,7 +43,8 @@ END_REASON = "end"
 KEYS_REASON = "keys"
 """Reason of a verdict on new keys that are not those which this hospital holds."""
 REFUSALS_MAX = SCORE_COUNT_MAX - 6
-"""The limit on refused updates that a verdict names, in addition to its scores."""
+"""The limit on the filtered-out updates that a verdict lists. Six of its entries are kept for
+scores."""
 _INSTANT_US = 1
 """The simulated time of a check that takes almost none."""
 

@@ -46,7 +46,8 @@ class Guide:
     decay: float
     """The weight of the penalty on the squared norm in a loss."""
     unit: float
-    """The length of an honest update."""
+    """The norm to which honest hospitals scale their updates, which is the norm bound of the
+    proofs."""
     shortens_partial_sums: bool
     """Whether a mean of directions counts less if updates are missing."""
     _last: dict[tuple[bytes, int], "GuidedRound"] = field(

@@ -1,4 +1,9 @@
-"""Collects the diagnostics (accounts) of a run: lost slots, late hospitals and faults."""
+"""Collects the diagnostics of a run: why slots were lost, who was late, which faults acted.
+
+The diagnostics are called *accounts*, after their key in ``run.json``. The accountant gathers the
+events of each slot as hospitals report them. When the slot's block is recorded, `settle` derives
+the slot's account from them. After a fork, several branches can have a block for the same slot.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -107,7 +112,7 @@ class Accountant:
 
     # Events
 
-    def said(self, instance: str, statement: Statement) -> None:
+    def note_statement(self, instance: str, statement: Statement) -> None:
         """A hospital signed a statement of its own."""
         slot = statement.slot
         if not isinstance(statement, Proposal | Verdict) or self.is_silent(instance, slot):
@@ -232,7 +237,7 @@ class Accountant:
     def _excuse_dependent(
         self, decided: DecidedSlot, loss: SlotLoss | None
     ) -> tuple[SlotLoss | None, Set[NodeId]]:
-        """Correct a loss, and find the hospitals whose lateness says nothing of their own speed.
+        """Revise a lost slot's cause, and find the hospitals that were late because of others.
 
         They lag, or depend on lying or delayed hospitals that can hold them in an earlier slot.
         """
@@ -271,7 +276,7 @@ class Accountant:
 
     # Barriers
 
-    def take_unsaved(self) -> dict[str, Any]:
+    def export_new(self) -> dict[str, Any]:
         """Return, as JSON values, what a resumed run cannot read from its ledgers."""
         slots = islice(self._settled.items(), self._saved_count, None)
         self._saved_count = len(self._settled)
@@ -285,7 +290,7 @@ class Accountant:
         }
 
     def restore(self, saved: Mapping[str, Any]) -> None:
-        """Add what `take_unsaved` has returned; the barriers must come in order."""
+        """Add what `export_new` has returned; the barriers must come in order."""
         for head, stored, late in saved["slots"]:
             loss = None
             if stored is not None:

@@ -1,4 +1,9 @@
-"""The hospitals that must reach the end of the ledger, by the quorum sets that are in force."""
+"""Tracks which hospitals a run must wait for before it ends.
+
+A *correct* hospital neither lies nor stops for good. Consensus promises progress only to those
+correct hospitals that have a quorum of correct ones, so only these are *awaited*. The set changes
+when members join or leave, change their quorum sets, or are corrupted by an adversary.
+"""
 
 from tclearn.config.faults import hospital_of
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
@@ -75,7 +80,7 @@ class Awaited:
             self._excuse_dependents()
 
     def find_befouled(self) -> set[str]:
-        """The correct members that are known not to be intact."""
+        """The correct members known to be befouled: faulty nodes can block or mislead them."""
         return find_befouled(self._quorum_sets, self._correct)
 
     def _excuse_dependents(self) -> None:

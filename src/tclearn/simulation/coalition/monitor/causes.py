@@ -111,7 +111,7 @@ class DecidedSlot:
         reports = self.events.received
         if not reports:
             return None
-        missed_deadline = self.block.core.body is None and self._find_unserved()
+        missed_deadline = self.block.core.body is None and self._find_timed_out()
         return reports[0] if missed_deadline else reports[-1]
 
     @property
@@ -126,11 +126,13 @@ class DecidedSlot:
             return SlotLoss(Cause.ABSENT_LEADER, (leader,))
         if not self._has_quorum_without(self.absent | self.cut_off):
             return SlotLoss(Cause.NO_QUORUM, (leader,))
-        if (received := self._received) is not None and not self._suffice(received.valid):
+        if (received := self._received) is not None and not self._are_enough_authors(
+            received.valid
+        ):
             return self._explain_too_few(received)
         if not self.events.is_proposed and (loss := self._explain_no_proposal()):
             return loss
-        if self.events.is_proposed and not self._find_unserved() - self.absent - self.cut_off:
+        if self.events.is_proposed and not self._find_timed_out() - self.absent - self.cut_off:
             return SlotLoss(Cause.LATE_VERDICTS)
         cause = Cause.BYZANTINE_LEADER if self.has_byzantine_leader else Cause.LATE_CANDIDATE
         return SlotLoss(cause, (leader,))
@@ -178,7 +180,7 @@ class DecidedSlot:
     def _explain_too_few(self, received: ReceivedUpdates) -> SlotLoss:
         late = self.find_late()
         possible = received.valid | late
-        if self._suffice(possible):
+        if self._are_enough_authors(possible):
             return SlotLoss(Cause.LATE_UPDATES, sort_names(late))
         if not possible:
             return SlotLoss(Cause.REFUSED_UPDATES) if received.arrived else self._name_abstainers()
@@ -189,10 +191,10 @@ class DecidedSlot:
             return SlotLoss(Cause.TOO_FEW_FOR_SUM, missing, counts)
         return SlotLoss(Cause.TOO_FEW_FOR_RULE, missing)
 
-    def _suffice(self, authors: Set[NodeId]) -> bool:
+    def _are_enough_authors(self, authors: Set[NodeId]) -> bool:
         return len(authors) >= self._summed_min and has_enough_authors(self.before, authors)
 
-    def _find_unserved(self) -> set[NodeId]:
+    def _find_timed_out(self) -> set[NodeId]:
         """The hospitals whose wait for a candidate ran out."""
         return {node for node, verdict in self.events.verdicts if verdict.candidate == NO_CANDIDATE}
 

@@ -1,7 +1,8 @@
-"""Follows the chain for all observers, so that none chooses its own blocks, times or members.
+"""Gives all observers one common view of the chain, although every hospital has its own replica.
 
-Each block is announced once, after its parent. In a fork, the blocks of all branches are announced;
-the results of a run then come from the one branch that leads to the scored replica's head.
+Each block is *announced* to the listeners once, after its parent, and preferably as a correct
+hospital recorded it. In a fork, the blocks of all branches are announced; the results of a run then
+come from the one branch that leads to the scored replica's head.
 """
 
 from collections.abc import Callable, Mapping
@@ -53,7 +54,7 @@ class FollowedBlock:
 
 
 class Witnesses(Protocol):
-    """Knows whose replicas can be believed."""
+    """Says which hospitals are correct, so that their replicas can be believed."""
 
     byzantine: set[NodeId]
 
@@ -126,7 +127,7 @@ class ChainFollower:
             head = self._parents[head]
         return branch[::-1]
 
-    def take_unsaved(self) -> dict[str, int]:
+    def export_new(self) -> dict[str, int]:
         """Return the times of the blocks since the last call, which no ledger holds."""
         self.flush()
         unsaved = islice(self._times_us.items(), self._saved_count, None)
@@ -134,7 +135,7 @@ class ChainFollower:
         return {head.hex(): time_us for head, time_us in unsaved}
 
     def restore(self, saved: Mapping[str, int]) -> None:
-        """Add what `take_unsaved` has returned."""
+        """Add what `export_new` has returned."""
         for head, time_us in dict(saved).items():
             self._times_us[Digest(bytes.fromhex(head))] = int(time_us)
         self._saved_count = len(self._times_us)

@@ -116,10 +116,12 @@ class InvariantChecker:
         self.convicted: set[NodeId] = set()
         """The hospitals that evidence has convicted so far."""
         self.excluded: set[NodeId] = set()
-        """The hospitals whose statements conflict only by the protocol's own rule."""
-        self._grows = False
-        """Whether an honest instance has signed a `Growing` message, which cannot serve as
-        evidence."""
+        """The hospitals whose statements conflict by the rule of a custom protocol, which the
+        ledger does not accept as evidence."""
+        self._has_growing_messages = False
+        """Whether an honest instance has signed a `Growing` message. Such a message of a custom
+        protocol may be replaced by a later version, so two of them are not evidence of
+        equivocation."""
         self.quarantined_honest: set[NodeId] = set()
         """Blameless hospitals that were quarantined, with cause or without."""
         self._recorded: dict[int, _Recorded] = {}
@@ -147,7 +149,7 @@ class InvariantChecker:
         self._honest = {instance for instance in self._honest if hospital_of(instance) != hospital}
         self._blameless.discard(hospital)
 
-    def said(self, instance: str, statement: Statement) -> None:
+    def note_statement(self, instance: str, statement: Statement) -> None:
         """Note an honest hospital's own verdict or vote."""
         if instance not in self._honest:
             return
@@ -164,7 +166,9 @@ class InvariantChecker:
             case Proposal():
                 pass  # says what is to be judged, and nothing about it
             case _:
-                self._grows = self._grows or isinstance(statement, Growing)
+                self._has_growing_messages = self._has_growing_messages or isinstance(
+                    statement, Growing
+                )
                 self._voted.update((statement.slot, value) for value in values_of(statement))
 
     def externalized(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
@@ -221,7 +225,7 @@ class InvariantChecker:
             names = ", ".join(sorted(self.convicted, key=natural_sort_key))
             reason = f"evidence convicts {names}, and no honest hospital"
             findings[Invariant.ACCOUNTABILITY] = InvariantFinding(Status.HELD, reason)
-        if self._grows and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
+        if self._has_growing_messages and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
             reason = findings[Invariant.ACCOUNTABILITY].reason + self._remark_on_growing()
             findings[Invariant.ACCOUNTABILITY] = InvariantFinding(Status.HELD, reason)
         return {invariant: findings[invariant] for invariant in _JUDGED}

@@ -1,4 +1,4 @@
-"""Tells progress from ballots of SCP that only repeat an earlier one.
+"""Detects that SCP is going in circles: new ballots only repeat earlier ones.
 
 A higher number promises a decision because its longer timeout lets a quorum of honest hospitals
 hear each other. Where every quorum needs a liar, it promises nothing: the liars can answer each
@@ -30,7 +30,10 @@ BALLOTS_MAX: Final = 3
 
 
 class CycleDetector:
-    """Remembers the position of each hospital: what it has said, without the counter."""
+    """Counts the ballots in which each hospital takes the same *position*.
+
+    A position is a kind of statement about given values, whatever its ballot counter.
+    """
 
     def __init__(self, scenario: Scenario, quorum_sets: QuorumSets, ballot_us: int) -> None:
         """Watch a run with expanded faults, in which a ballot without faults takes `ballot_us`."""

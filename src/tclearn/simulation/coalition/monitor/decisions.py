@@ -33,9 +33,9 @@ class _Slot:
         return {value for value, holders in self.holders.items() if holders & instances}
 
     def find_misled(self, intact: Set[str]) -> set[str]:
-        for right in (self.find_values(intact), self.recorded):
-            if len(right) == 1:
-                wrong = self.holders.keys() - right
+        for reference in (self.find_values(intact), self.recorded):
+            if len(reference) == 1:
+                wrong = self.holders.keys() - reference
                 return {instance for value in wrong for instance in self.holders[value]}
         return set()  # no side is more right than the other
 

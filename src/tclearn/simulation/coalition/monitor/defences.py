@@ -1,4 +1,8 @@
-"""Records what the guide, the adaptive bound and the search did in each round."""
+"""Records the state of three defences in each round, for the result tables.
+
+These are the guided step (`proof.guide`), the adaptive norm bound (`proof.adaptive`), and the
+search for a poisoner among hidden updates (`protection.search`).
+"""
 
 from tclearn.ledger.format.candidate import ModelCandidate
 

@@ -1,4 +1,10 @@
-"""Collects the rows of the result tables during a run."""
+"""Collects the rows of the result tables during a run: one for each block, verdict and update.
+
+After a fork, the recorder keeps the rows of every branch, and `branch` selects those that lead to
+one replica's last block. It also passes events on to the `Accountant`, which diagnoses why slots
+were lost. That is what `loss` means in a row, whereas `global_loss` is a model's loss function on
+the shared validation set.
+"""
 
 import json
 from collections.abc import Callable, Mapping, Sequence
@@ -83,7 +89,7 @@ class Recorder:
         self._loss_of = loss_of
         self._weights_of = weights_of
         self._progress = progress
-        self._reported: list[Digest] = []
+        self._reported_blocks: list[Digest] = []
         """The blocks already reported to `progress`. After a fork, it stays on the first branch."""
         self.accountant = accountant
         self.vetoes = vetoes
@@ -96,16 +102,16 @@ class Recorder:
         """All verdicts, in the order in which they were given."""
         self.updates = UpdateLog()
         """The submitted updates."""
-        self._lies: dict[str, set[str]] = {}
+        self._violations: dict[str, set[str]] = {}
         """By culprit, the names of its proven violations: one for each slot and kind."""
         self._suspicions: dict[str, set[str]] = {}
         """By suspect, or by several joined with "or", the instances that suspect it."""
         self._false_ciphertexts: dict[str, set[int]] = {}
         """By author, the rounds in which a leader refused its ciphertexts."""
 
-    def said(self, instance: str, statement: Statement, time_us: int) -> None:
+    def note_statement(self, instance: str, statement: Statement, time_us: int) -> None:
         """Pass an instance's statement to the accountant, and record it if it is a verdict."""
-        self.accountant.said(instance, statement)
+        self.accountant.note_statement(instance, statement)
         match statement:
             case Verdict():
                 scores = dict(statement.scores)
@@ -151,15 +157,15 @@ class Recorder:
         self._records[followed.after.head] = _Record(row, find_defences(followed), lost)
         if not followed.has_rival_block:
             self.vetoes.recorded(row, self.accountant.byzantine)
-        if not self._reported or followed.before.head == self._reported[-1]:
-            self._reported.append(followed.after.head)
+        if not self._reported_blocks or followed.before.head == self._reported_blocks[-1]:
+            self._reported_blocks.append(followed.after.head)
             if not is_replayed:
                 self._progress(row)
 
     def report_branch(self, head: Digest) -> None:
         """Give `progress` the rows up to a head that it has missed by following another branch."""
         branch = self.chain.list_branch(head)
-        reported = set(self._reported)
+        reported = set(self._reported_blocks)
         for block_hash in branch:
             if block_hash not in reported:
                 self._progress(self._records[block_hash].row)
@@ -173,17 +179,17 @@ class Recorder:
             learning=judge_learning([record.lost for record in records if record.row.ends_round]),
         )
 
-    def take_unsaved(self) -> bytes:
+    def export_new(self) -> bytes:
         """Encode the observations since the last resume point that the ledger does not contain."""
         saved = {
-            "times": self.chain.take_unsaved(),  # first, because it may announce blocks
-            "updates": self.updates.take_unsaved(),
-            "accounts": self.accountant.take_unsaved(),
+            "times": self.chain.export_new(),  # first, because it may announce blocks
+            "updates": self.updates.export_new(),
+            "accounts": self.accountant.export_new(),
         }
         return json.dumps(saved).encode()
 
     def restore(self, content: bytes) -> None:
-        """Add what `take_unsaved` has encoded.
+        """Add what `export_new` has encoded.
 
         Raises:
             StoreError: The content is damaged.
@@ -198,7 +204,7 @@ class Recorder:
 
     def accuse(self, node: str, lie: str) -> None:
         """Record a violation once, however many hospitals have seen it."""
-        self._lies.setdefault(node, set()).add(lie)
+        self._violations.setdefault(node, set()).add(lie)
 
     def refuse_ciphertexts(self, author: str, round_number: int) -> None:
         """Record that a leader has refused the ciphertexts of an author."""
@@ -224,7 +230,7 @@ class Recorder:
     @property
     def accused(self) -> Mapping[str, int]:
         """The number of proven violations, by node, sorted."""
-        return {node: len(lies) for node, lies in sorted(self._lies.items())}
+        return {node: len(lies) for node, lies in sorted(self._violations.items())}
 
 
 def _describe_subject(block: Block) -> str:
@@ -264,7 +270,7 @@ def _round_row(followed: FollowedBlock, loss: float | None, account: SlotAccount
         ends_round=ends_round(followed.before, followed.after),
         loss=account.loss,
         late=account.late,
-        needed_scores=_find_needed_scores(block),
+        needed_scores=_find_missed_thresholds(block),
         model_height=followed.model_height,
         model_file=followed.after.model.file,
         label=label_block(block.core),
@@ -272,7 +278,7 @@ def _round_row(followed: FollowedBlock, loss: float | None, account: SlotAccount
     )
 
 
-def _find_needed_scores(block: Block) -> dict[str, tuple[int, int]]:
+def _find_missed_thresholds(block: Block) -> dict[str, tuple[int, int]]:
     """For each rejection reason, the lowest and highest threshold that a verdict's score missed.
 
     A Byzantine voter may reject a score that meets its own threshold; such verdicts are ignored.

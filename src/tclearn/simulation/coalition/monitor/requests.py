@@ -58,7 +58,10 @@ def judge_requests(
     outages: FaultTimeline,
     last_call_us: int,
 ) -> InvariantFinding:
-    """The status of the invariant; `last_call_us` is the leader's wait before the end."""
+    """Return the invariant's status.
+
+    `last_call_us` is how long a leader waits for requests before it proposes the end block.
+    """
     if not correct:
         return NOBODY
     if not state.ended:

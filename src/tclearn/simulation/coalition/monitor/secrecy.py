@@ -32,7 +32,7 @@ from ...engine.findings import NOBODY, Invariant, InvariantFinding, Status
 from ..bootstrap import Coalition
 from ..learning.norms import Norm
 
-_WAITS: Final = 2
+_SLOTS_UNTIL_MODEL_MAX: Final = 2
 """The most slots for which a set of masked updates waits for its model."""
 
 _SeedOwners: TypeAlias = frozenset[NodeId]
@@ -78,9 +78,9 @@ class SecrecyChecker:
         """By slot, the sums that were collected; only a fork gives a slot more than one."""
         self._violations: dict[Invariant, InvariantFinding] = {}
         """The first violation of each invariant."""
-        self._sums = 0
+        self._checked_sum_count = 0
         """The number of accepted totals that were compared with the trained updates."""
-        self._unopened: dict[int, set[str]] = {}
+        self._recovery_failures: dict[int, set[str]] = {}
         """By slot, the reasons for which honest hospitals failed to recover its sum."""
         self._settled: set[int] = set()
         """The slots whose failures are not reported, because a model or a conviction followed."""
@@ -111,10 +111,10 @@ class SecrecyChecker:
             self._revealed_by.setdefault((slot, frozenset(secret)), set()).add(message.author)
         self._check_masks(epoch, slot, time_us)
 
-    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+    def recovery_failed(self, node: NodeId, slot: int, why: str) -> None:
         """Note a hospital's reason why the sum of a slot was not recovered."""
         if node in self._honest:
-            self._unopened.setdefault(slot, set()).add(why)
+            self._recovery_failures.setdefault(slot, set()).add(why)
 
     def settled(self, slot: int) -> None:
         """Note that the sum was recovered after all, or who corrupted it."""
@@ -133,7 +133,7 @@ class SecrecyChecker:
             return
         if isinstance(body, ModelCandidate) and block.core.type is RecordType.ACCEPTED:
             self._check_total(body, time_us)
-        last = block.core.slot - _WAITS
+        last = block.core.slot - _SLOTS_UNTIL_MODEL_MAX
         if isinstance(body, ModelCandidate):
             self._settled.update(range(last, block.core.slot))
         self._trained = {
@@ -168,10 +168,10 @@ class SecrecyChecker:
 
     def _report_sums(self) -> Iterator[str]:
         """Report the recovered sums, and why the others failed."""
-        yield f"{self._sums} recovered sums match the trained updates"
+        yield f"{self._checked_sum_count} recovered sums match the trained updates"
         lost: dict[str, list[str]] = {}
-        for slot in sorted(self._unopened.keys() - self._settled):
-            lost.setdefault(", ".join(sorted(self._unopened[slot])), []).append(str(slot))
+        for slot in sorted(self._recovery_failures.keys() - self._settled):
+            lost.setdefault(", ".join(sorted(self._recovery_failures[slot])), []).append(str(slot))
         for why, slots in lost.items():
             which = "that of slot" if len(slots) == 1 else "those of slots"
             yield f"{which} {', '.join(slots)} could not be recovered: {why}"
@@ -187,10 +187,10 @@ class SecrecyChecker:
             for group in self._groups(epoch, slot)
             if all(self._is_known(epoch, slot, frozenset({author})) for author in group)
         ]
-        alone = next((group[0] for group in groups if len(group) == 1), None)
-        if alone is not None:
+        exposed = next((group[0] for group in groups if len(group) == 1), None)
+        if exposed is not None:
             reason = (
-                f"all masks of {alone}'s update of slot {slot} are exposed to {self._attackers}"
+                f"all masks of {exposed}'s update of slot {slot} are exposed to {self._attackers}"
             )
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
         elif len(groups) > 1:
@@ -223,8 +223,8 @@ class SecrecyChecker:
         """Check that no combination of the sums of one slot reveals an honest update."""
         honest = sorted(self._honest)
         sums = np.array([[node in authors for node in honest] for authors in opened], float)
-        for node, alone in zip(honest, np.eye(len(honest)), strict=True):
-            if np.linalg.matrix_rank(np.vstack((sums, alone))) == np.linalg.matrix_rank(sums):
+        for node, unit_vector in zip(honest, np.eye(len(honest)), strict=True):
+            if np.linalg.matrix_rank(np.vstack((sums, unit_vector))) == np.linalg.matrix_rank(sums):
                 reason = f"the recovered sums of one slot reveal the update of {node}"
                 self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
 
@@ -236,7 +236,7 @@ class SecrecyChecker:
             actual = self._norm.integers_in(self._files.get(body.total))
         except BlobError:
             return  # what a hospital cannot read is its replica's to report
-        self._sums += 1
+        self._checked_sum_count += 1
         for entry in body.updates:
             del self._trained[entry]
         if not np.array_equal(actual, np.sum(integers, axis=0)):

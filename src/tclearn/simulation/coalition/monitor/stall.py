@@ -39,7 +39,7 @@ class StallDetector:
         self._turn_us = max(asked_us, self._clock.now_us + REST_US)
 
     def is_at_rest(self, next_us: int) -> bool:
-        """Whether only requests that have already proved fruitless remain from `next_us` on."""
+        """Whether, from `next_us` on, hospitals would only repeat fruitless catch-up requests."""
         return next_us > self._clock.horizon_us and self._overdue.have_all_asked(next_us)
 
     def is_stalled(self, next_us: int) -> bool:

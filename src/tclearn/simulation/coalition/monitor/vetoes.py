@@ -4,6 +4,9 @@ A lost model uses up a round, but an end or a notice is proposed again. A blocki
 everything would therefore make a run append blocks for ever. So would a single rejecter without
 which the running hospitals are no quorum, because the verdicts then stay split. So would a
 timeout that is shorter than a message takes.
+
+A *veto* is a slot in which Byzantine hospitals rejected such a proposal, or the verdicts were
+split. After enough vetoes or timeouts in a row, the run stops as stalled.
 """
 
 from collections.abc import Set

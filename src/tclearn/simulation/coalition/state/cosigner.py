@@ -3,6 +3,8 @@
 As an owner, a hospital periodically signs a checkpoint of its Merkle log and requests cosignatures.
 As a witness, it cosigns only a checkpoint that extends the last cosigned one, and records that on
 disk before it sends the cosignature. Source: C2SP tlog-witness.
+
+The *head* is the newest checkpoint of a log: its size and Merkle root.
 """
 
 from collections.abc import Iterable, Mapping

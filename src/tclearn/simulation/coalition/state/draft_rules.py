@@ -1,7 +1,8 @@
 """The rules that a proposed block (draft) must follow, apart from its signatures and files.
 
-They are those of the chain, and some that only the scenario knows. A leader applies them to each
-update and request too, so that no ingredient can spoil its draft.
+These are the rules of the ledger, and some that follow from the scenario. A leader also applies
+them to each update and request that it receives, so that no other hospital can make its draft
+invalid.
 """
 
 from collections.abc import Set

@@ -2,6 +2,9 @@
 
 A leader proposes as soon as its slot opens. Without these files, the first leader after a barrier
 would know of no request, and a liar would be pardoned for what it did just before one.
+
+A *request* is a signed governance notice that no block has decided yet. Its *topic* is its kind and
+its author.
 """
 
 from collections import Counter

@@ -1,4 +1,4 @@
-"""The rule that keeps a correct hospital among the leaders.
+"""The rule that keeps at least one correct hospital among those that may lead a slot.
 
 Excluded members vote, but do not lead. If they could form a quorum, they might be all the correct
 members, and nobody would propose the end. Hospitals therefore support no block that brings this

@@ -1,4 +1,8 @@
-"""What a hospital carries from one slot to the next without writing it to disk."""
+"""What a hospital carries from one slot to the next without writing it to disk.
+
+This covers a training that is still running, the hospital's last masked update, and the progress of
+unmasking a sum, which can take several slots.
+"""
 
 from dataclasses import dataclass, field
 

@@ -1,4 +1,8 @@
-"""What belongs to one hospital alone and outlasts its crashes: keys, patients and a disk."""
+"""What belongs to one hospital alone and outlasts its crashes: keys, patients and a disk.
+
+Each hospital gets one `PrivateContext`, and can reach only its own part of the run through it. An
+*instance* is a hospital or its Byzantine twin.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -19,7 +23,7 @@ from ..wire.joint_key import SumKeys
 
 
 class OwnDisk:
-    """A `RunStore` that is bound to one instance: no method can name another."""
+    """One instance's view of the run's storage (`RunStore`), limited to its own files."""
 
     def __init__(self, directory: RunStore, instance: str) -> None:
         self._directory = directory
@@ -34,7 +38,7 @@ class OwnDisk:
         return self._directory.models
 
     def check_repeated(self, block: Block) -> None:
-        """Refuse a block that contradicts one which resuming has discarded."""
+        """After resuming, check that a recomputed block equals the one recorded earlier."""
         self._directory.check_repeated(self._instance, block)
 
     def keep_record_list(self, record_list: RecordList) -> None:

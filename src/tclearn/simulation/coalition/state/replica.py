@@ -1,4 +1,9 @@
-"""One hospital's replica of the ledger while the run goes on: chain state, segments, models."""
+"""One hospital's replica of the ledger while the run goes on: chain state, segments, models.
+
+It holds the `ChainState` after the last block, writes each new block to disk, and stores the files
+that blocks refer to, such as models and proofs. A *collection* is a block that fixes a set of
+masked updates.
+"""
 
 from array import array
 from collections.abc import Iterator, Sequence
@@ -43,7 +48,8 @@ class LiveReplica:
         self.log = MerkleLog()
         """The log over the exact bytes of the records."""
         self.tried: list[tuple[ModelFile, ModelFile]] = []
-        """Each candidate since the first accepted model, with the current model at its time."""
+        """Each candidate since the first accepted model, accepted or not, as (model it started
+        from, candidate)."""
         self.notices: list[Block] = []
         """The blocks that decide a notice."""
         self.models_at_join = dict.fromkeys(self.state.members.nodes, self.state.model)

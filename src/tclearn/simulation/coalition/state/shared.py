@@ -32,7 +32,7 @@ from .announced_keys import AnnouncedKeys
 class Observer(Protocol):
     """Observes the hospitals, and never influences them."""
 
-    def said(self, instance: str, statement: Statement) -> None:
+    def note_statement(self, instance: str, statement: Statement) -> None:
         """A hospital signed a statement of its own."""
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
@@ -74,7 +74,7 @@ class Observer(Protocol):
     def refused_ciphertexts(self, author: NodeId, round_number: int) -> None:
         """A leader has refused signed ciphertexts, because a proof about them is false."""
 
-    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+    def recovery_failed(self, node: NodeId, slot: int, why: str) -> None:
         """A hospital failed to recover the sum of a slot."""
 
 
@@ -124,7 +124,7 @@ class SharedContext:
     has_images: bool
     """Whether the records are images."""
     reported: tuple[Target, ...]
-    """The triggers of `recall.reported`."""
+    """The backdoor triggers that outsiders report to the hospitals (`recall.reported`)."""
     costs: CostProfile
     """The simulated time of computations."""
     workers: Workers
@@ -139,7 +139,7 @@ class SharedContext:
     now: Callable[[], int]
     """The simulated time, in microseconds."""
     hear: TraceListener
-    """Receives the lines of the trace."""
+    """The callback that receives each line of the trace."""
     segment: RunSegment
     """The part of the run up to the next barrier."""
     repeats: bool

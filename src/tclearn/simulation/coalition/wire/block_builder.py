@@ -1,4 +1,10 @@
-"""Builds blocks from drafts and signed statements, by pure functions."""
+"""Builds blocks from drafts and signed statements, by pure functions.
+
+For each slot there are three possible blocks: the candidate is accepted, it is rejected, or it is
+*absent* and the block is empty. Once consensus has decided one of them, `add_vote` attaches the
+signatures that prove it. In a vote's seal, `said` is the kind of the signed statement with its
+ballot or view numbers.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

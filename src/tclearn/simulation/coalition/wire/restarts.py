@@ -1,7 +1,8 @@
-"""Draws the nonces under which hospitals sign after resume points (`ledger.format.restart`).
+"""Draws the fresh nonce that all signatures cover after a resume point (`ledger.format.restart`).
 
-The nonces come from the operating system, so that no two continuations of a run share them. Like
-the launch, they enter only signatures and seals, and never a core or the trace.
+The nonces come from the operating system, so that no two continuations of a run share them, and
+signatures from one cannot be used in another. They appear only in signatures and seals, and never
+in a block's core or in the trace, so results remain reproducible.
 """
 
 from collections.abc import Callable, Mapping

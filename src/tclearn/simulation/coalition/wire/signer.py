@@ -1,4 +1,8 @@
-"""Signs for one hospital, with protection against double signing."""
+"""Signs for one hospital, with protection against double signing.
+
+Before a signature is released, the signed content is written to the hospital's `SignState` file. A
+request to sign something contradictory in the same slot is then refused, even after a crash.
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import cast
@@ -92,7 +96,7 @@ class Signer:
         # In one slot, a node signs one notice of its own, and one review of each member's data.
         kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
         try:
-            signature = self._release(
+            signature = self._sign_once(
                 slot, kind, needed.label, needed.fields, self._key_for(notice)
             )
         except ConflictError:
@@ -112,7 +116,7 @@ class Signer:
 
         Raises:
             SimulationError: The statement contradicts what this node signed before in the slot: a
-                correct node never asks for that, so the protocol or the shell is at fault.
+                correct node never asks for that, so the protocol or the host has a bug.
             StoreError: The signing state cannot be stored, so nothing is signed.
         """
         label, fields = self._fields(statement)
@@ -130,7 +134,7 @@ class Signer:
         label, fields = self._fields(statement)
         return Signed(statement, self._node, sign_value(self._key, label, fields))
 
-    def said(self, slot: int) -> tuple[Signed[Statement], ...]:
+    def signed_in(self, slot: int) -> tuple[Signed[Statement], ...]:
         """This node's statements of a slot in order of signing, also after a crash."""
         stored = self._state.said(slot)
         return tuple(Signed(statement, self._node, signature) for statement, signature in stored)
@@ -164,7 +168,7 @@ class Signer:
         """
         needed = update_attestation(self._signing_id(slot), slot, parent, base, entry)
         try:
-            return self._release(slot, "update", needed.label, needed.fields)
+            return self._sign_once(slot, "update", needed.label, needed.fields)
         except ConflictError as error:
             raise self._conflict(error) from None
 
@@ -176,7 +180,7 @@ class Signer:
             StoreError: The signing state cannot be stored, so nothing is signed.
         """
         try:
-            return self._release(
+            return self._sign_once(
                 slot, "answer", ANSWER_LABEL, answer_fields(answer, self._launch_id)
             )
         except ConflictError as error:
@@ -208,7 +212,9 @@ class Signer:
         """
         fields = request_fields(self._launch_id, request, name)
         try:
-            return self._release(request.slot, f"request {request.attempt}", REQUEST_LABEL, fields)
+            return self._sign_once(
+                request.slot, f"request {request.attempt}", REQUEST_LABEL, fields
+            )
         except ConflictError as error:
             raise self._conflict(error) from None
 
@@ -220,7 +226,7 @@ class Signer:
         """
         fields = part_fields(self._launch_id, self._node, request, name, sha256(partial))
         try:
-            return self._release(request.slot, f"part {request.attempt}", PART_LABEL, fields)
+            return self._sign_once(request.slot, f"part {request.attempt}", PART_LABEL, fields)
         except ConflictError:
             return None
 
@@ -237,7 +243,7 @@ class Signer:
         """Release the files."""
         self._state.close()
 
-    def _release(
+    def _sign_once(
         self,
         slot: int,
         kind: str,

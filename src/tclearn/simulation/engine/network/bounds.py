@@ -1,4 +1,8 @@
-"""Upper estimates of the time that messages take, from which timeouts follow."""
+"""Upper estimates of the time that messages take, from which automatic timeouts are derived.
+
+The estimates cover the slowest route, and all delays except those rarer than one in a million
+(`RARE`).
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,8 @@
-"""The routes that a network breaks by itself: by dead links, and by relays that are down."""
+"""Finds the pairs of hospitals that cannot reach each other although no fault names them.
+
+This happens if their route has a *dead* link, which loses every message, or depends on a crashed
+hospital to relay messages. Runs use it to explain lost rounds.
+"""
 
 from collections.abc import Iterable, Sequence
 from itertools import product

@@ -1,4 +1,9 @@
-"""Finds routes that cross a partition or firewall, which stops messages only by their two ends."""
+"""Finds the routes that cross a partition or firewall without being stopped by it.
+
+Such a fault looks only at a message's sender and receiver. On a graph in which hospitals relay
+messages, a route between two unaffected hospitals can therefore use a link that the fault should
+have cut.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import permutations, product

@@ -81,7 +81,9 @@ def _write_final_preprocessing(
     cut_offs = {}
     if scored is not None and scored.cut_off is not None:
         cut_offs[without_extras(outcome.model)] = scored.cut_off.log_odds
-    write_preprocessing(directory, coalition.cohort.describe_inputs(), coalition.founded, cut_offs)
+    write_preprocessing(
+        directory, coalition.cohort.describe_inputs(), coalition.genesis_content, cut_offs
+    )
 
 
 def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:

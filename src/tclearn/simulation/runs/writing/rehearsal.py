@@ -108,7 +108,7 @@ def _copy_coalition(inputs: RunInputs) -> Coalition:
     founded = bootstrap(
         inputs.scenario,
         secrets=dict(coalition.data.secrets),
-        recorded=coalition.founded,
+        recorded=coalition.genesis_content,
         random_secret=coalition.random_secret,
     )
     return replace(founded, genesis=coalition.genesis)

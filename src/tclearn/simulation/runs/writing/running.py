@@ -185,7 +185,9 @@ def run(
         directory.create(text, beginning.as_json(), inputs)
         directory.protect_line_ends()
         write_secret(directory, coalition.random_secret)
-        write_preprocessing(directory, coalition.cohort.describe_inputs(), coalition.founded)
+        write_preprocessing(
+            directory, coalition.cohort.describe_inputs(), coalition.genesis_content
+        )
         for hospital, name, content in private_lists(scenario):
             directory.keep_private(hospital, name, content)
         for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():

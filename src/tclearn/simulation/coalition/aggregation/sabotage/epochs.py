@@ -1,4 +1,9 @@
-"""A saboteur in the key exchange: it keeps keys from honest hospitals, so that sums need it."""
+"""A saboteur in the key exchange: it keeps keys from honest hospitals, so that sums need it.
+
+The tactics `false-keys` and `covert-keys` publish false commitments about the secrets of honest
+victims, so that the leader leaves the victims out. As the leader, a saboteur leaves honest members
+out itself (`small-epoch`), or falsifies the commitment of an honest pair (`false-epoch`).
+"""
 
 from dataclasses import replace
 

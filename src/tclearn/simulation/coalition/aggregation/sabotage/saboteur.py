@@ -1,4 +1,9 @@
-"""What a saboteur knows in a slot: its tactics and its accomplices."""
+"""What a saboteur knows in a slot: its tactics and its accomplices.
+
+A saboteur has the `sabotage` fault, and tries to make rounds of secure aggregation fail. An *epoch*
+is the period in which one set of hospitals holds masking keys. If few honest hospitals are among
+them, no sum is large enough without the saboteurs, so saboteurs try to keep such an epoch alive.
+"""
 
 from collections.abc import Iterable
 
@@ -49,13 +54,21 @@ class Saboteur:
 
     @property
     def keeps_epoch(self) -> bool:
-        """Whether saboteurs lose their own round by a bad model, in order to keep a small epoch."""
+        """Whether the saboteurs cooperate in a round they lead, in order to propose a bad model.
+
+        The round is lost either way, but a failed sum would end the epoch, in which sums depend on
+        them.
+        """
         is_own_round = self._slot.leader in self._faults
         return "small-epoch" in self.tactics and is_own_round and self.is_needed
 
     @property
     def spares_leader(self) -> bool:
-        """Whether to help the leader who chose the key holders, so as to be chosen again."""
+        """Whether to contribute honestly in the first round of an epoch (`covert-keys`).
+
+        The leader who chose the key holders then has no reason to leave this saboteur out next
+        time.
+        """
         state = self._slot.state
         return "covert-keys" in self.tactics and epoch_of(state).round_count == state.round_count
 

@@ -1,4 +1,9 @@
-"""A saboteur in an unmasking: it keeps back or falsifies what would open the sum or convict it."""
+"""A saboteur in an unmasking: it keeps back or falsifies what would open the sum or convict it.
+
+This overrides the steps of the honest `Unmasking`, whose module explains seeds, shares, answers and
+vectors. The quoted names, such as "false-shares", are the tactics that a scenario can choose for
+the `sabotage` fault.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -26,7 +31,7 @@ class SabotagedUnmasking(Unmasking):
         self._saboteur = Saboteur(slot)
         self._tactics = self._saboteur.tactics
         self._authors = self._opening.summed.authors
-        self._awaits_draw = False
+        self._awaits_spot_checks = False
         """Whether it withholds its vectors until it has all others, and so knows which masks are
         checked."""
         if "common-mask" in self._tactics:
@@ -50,14 +55,14 @@ class SabotagedUnmasking(Unmasking):
     def _forward(self) -> Effects:
         return ()
 
-    def _keep(self, pieces: Iterable[UnmaskingEvidence]) -> None:
+    def _keep_evidence(self, pieces: Iterable[UnmaskingEvidence]) -> None:
         """Discard the evidence, which an honest hospital would keep."""
 
-    def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
+    def _reveal(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
         slot = self._slot
         if message is None or message.shares or (message.pairs and not message.own_seed):
             return ()
-        effects = super()._show(message, cost)
+        effects = super()._reveal(message, cost)
         if not message.own_seed or self._saboteur.keeps_epoch:
             return effects
         if self._withholds_seeds:
@@ -78,15 +83,15 @@ class SabotagedUnmasking(Unmasking):
         if self._colludes:
             return super()._answer()
         if "two-answers" in self._tactics:
-            return tuple(self._answer_each())
+            return tuple(self._answer_each_differently())
         return () if self._saboteur.is_first(self._authors) else super()._answer()
 
-    def _answer_each(self) -> Iterator[Post]:
+    def _answer_each_differently(self) -> Iterator[Post]:
         """Lie to each hospital about the masks of others, who hear the truth and reveal no seed."""
         slot = self._slot
         keys = self._slot.incarnation.masks
         honest = self._saboteur.find_honest(self._authors)
-        if self._hidden is None or keys is None or not honest:
+        if self._masked_update is None or keys is None or not honest:
             return
         truth = self._opening.dispute.answer()
         for node in self._saboteur.find_honest(slot.state.members.nodes):
@@ -94,27 +99,27 @@ class SabotagedUnmasking(Unmasking):
             following = sorted(honest, key=lambda author: author <= node)
             partner, *others = following[: max(1, build_roster(slot.state).colluders)]
             rule = self._opening.summed.norm
-            claim = make_balancing_claim(self._hidden, keys, truth, partner, rule)
+            claim = make_balancing_claim(self._masked_update, keys, truth, partner, rule)
             answer = replace_claim(truth, "own", partner, claim)
             for other in others:
                 answer = replace_claim(answer, "others", other, claim)
             message = AnswerMessage(slot.number, answer, slot.signer.sign_false_answer(answer))
             yield Post(slot.config.instances_of(node), message, slot.incarnation.signing)
 
-    def _show_vectors(self) -> Effects:
+    def _reveal_vectors(self) -> Effects:
         if not self._colludes:
-            return super()._show_vectors() if "two-answers" in self._tactics else ()
-        self._awaits_draw = self._slot.node > self._allies[-1]
-        return () if self._awaits_draw else super()._show_vectors()
+            return super()._reveal_vectors() if "two-answers" in self._tactics else ()
+        self._awaits_spot_checks = self._slot.node > self._allies[-1]
+        return () if self._awaits_spot_checks else super()._reveal_vectors()
 
     def _find_cheats(self) -> Effects:
         """As the last colluder, reveal the vectors only if the checks miss the false claims."""
         node, dispute = self._slot.node, self._opening.dispute
-        if not self._awaits_draw or self._hidden is None or dispute.unseen != {node}:
+        if not self._awaits_spot_checks or self._masked_update is None or dispute.unseen != {node}:
             return ()
-        self._awaits_draw = False
+        self._awaits_spot_checks = False
         if node != self._saboteur.find_saboteurs(build_roster(self._slot.state).nodes)[-1]:
             return ()  # it has forged too, and the colluder who would back it was left out
-        checked_pairs = dispute.draw({**dispute.responses, node: self._hidden.response})
+        checked_pairs = dispute.draw({**dispute.responses, node: self._masked_update.response})
         forged_pairs = map(pair_of, self._allies, [*self._allies[1:], node])
-        return super()._show_vectors() if set(forged_pairs).isdisjoint(checked_pairs) else ()
+        return super()._reveal_vectors() if set(forged_pairs).isdisjoint(checked_pairs) else ()

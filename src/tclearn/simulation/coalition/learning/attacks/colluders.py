@@ -1,4 +1,9 @@
-"""What colluders know: they try updates on the round's real aggregation before they submit any."""
+"""What colluders know: they try updates on the round's real aggregation before they submit any.
+
+This models the strongest attacker: it knows the honest updates and every defence, and searches for
+the most harmful update that the defences let through. A malicious leader may also hide honest
+updates, and the remaining ones are called *shown*.
+"""
 
 import math
 from collections.abc import Mapping, Sequence, Set
@@ -94,13 +99,13 @@ class ObservedRound:
     def knowledge(self) -> AttackerKnowledge:
         """The input of a colluding attack."""
         own = torch.stack([self.deltas[author] for author in self._own_authors])
-        may_drop = self.plan.model.has_rule_notes and bool(self._rivals)
+        may_drop = self.plan.model.has_rule_notes and bool(self._finite_others)
         return AttackerKnowledge(
             honest=self.honest,
             own=own,
             passes=self._passes,
             landscape=self._landscape,
-            anchor=self._average(self._rivals) if may_drop else None,
+            anchor=self._average(self._finite_others) if may_drop else None,
             seed=stream_seed(self.plan.seed, "collusion"),
             dtype=self.plan.model.dtype,
         )
@@ -146,7 +151,7 @@ class ObservedRound:
             own_set=sample_records(self.own_set),
             global_set=self.plan.global_set,
             decay=0.0 if selection is None else selection.decay_ppm / MILLION,
-            bound=self._find_reach(),
+            bound=self._find_clipping_radius(),
             model_of_mean=self._find_model_of_mean,
             try_update=self._try_update,
             step_of=self.step_of,
@@ -157,7 +162,7 @@ class ObservedRound:
         return [author for author in self.deltas if author in self.allies]
 
     @cached_property
-    def _rivals(self) -> list[PlainUpdate]:
+    def _finite_others(self) -> list[PlainUpdate]:
         """The updates of the other authors, honest or not, except those that are not finite."""
         return keep_finite(self._others)
 
@@ -174,7 +179,7 @@ class ObservedRound:
     def _average(self, updates: Sequence[PlainUpdate]) -> torch.Tensor:
         return round_to_grid(stack_updates(updates).to(self.plan.model.dtype).mean(0))
 
-    def _find_reach(self) -> float | None:
+    def _find_clipping_radius(self) -> float | None:
         """The longest change of the weights that is not shortened; None if there is no limit."""
         norm = self.norm
         bound = None if norm is None else norm.quantizer.bound / norm.quantizer.scale
@@ -182,7 +187,7 @@ class ObservedRound:
         if rule is None or not rule.clips:
             return bound
         is_weight = ~statistics_mask(self.plan.model)
-        norms = [l2_norm(update.delta[is_weight]) for update in self._rivals]
+        norms = [l2_norm(update.delta[is_weight]) for update in self._finite_others]
         # Long updates of their own push the radius up as far as it goes.
         norms += [math.inf] * len(self._own_authors)
         radius = find_radius(norms, rule.distrusted_count(self.builder.contributor_count))

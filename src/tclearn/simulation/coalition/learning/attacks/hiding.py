@@ -1,4 +1,8 @@
-"""The `hide` fault: which updates of a round a malicious leader shows."""
+"""The `hide` fault: a malicious leader pretends that some honest updates have not arrived.
+
+This gives the attackers' updates more weight in the aggregate. The updates that the leader does use
+are called *shown*. It must show enough of them for the other hospitals to accept the candidate.
+"""
 
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass

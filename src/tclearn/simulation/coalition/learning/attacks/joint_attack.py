@@ -120,7 +120,7 @@ class JointAttack:
     def _observe(self) -> ObservedRound:
         """What the colluders see of the round."""
         deltas = {sender: self.deltas[sender].result() for sender in self._senders}
-        builder = self._foresee_leader()
+        builder = self._make_leader_builder()
         # Colluders that are not drawn send nothing, but still lend their records.
         allies = [instance for instance in self.deltas if self.attack in self._attacks(instance)]
         # A leader takes one update of each hospital, also of one that has a twin.
@@ -138,7 +138,7 @@ class JointAttack:
             limits=find_vote_limits(self.plan, self.threshold, self.round_number),
         )
 
-    def _foresee_leader(self) -> ModelBuilder:
+    def _make_leader_builder(self) -> ModelBuilder:
         """The builder that the round's leader will use."""
         turn = self.turn
         hospitals = set(map(hospital_of, self.jobs))

@@ -1,8 +1,8 @@
-"""Lets an attacking leader try its steps on the whole vote before it submits one.
+"""Lets an attacking leader simulate every hospital's vote on a step before it proposes that step.
 
-A real attacker could only estimate the verdicts on the others' local validation sets (L).
-Knowing them is the
-worst case, against which the step limit is measured. The user's own checks are not foreseen.
+A real attacker could only estimate the verdicts on the others' local validation sets (L). Knowing
+them is the worst case, against which the step limit is measured. Custom validation checks are not
+simulated.
 """
 
 import math

@@ -1,8 +1,11 @@
-"""Applies the step limit: authors shorten their updates, and votes refuse a longer step.
+"""Applies the step limit: authors shorten their updates to it, and voters reject a longer step.
 
-No score stops an attacker who fits the shared validation set G.
-The limit keeps its step near an honest length, and short
-when few rounds are left to undo it. `step_trial` sets the limit. Source: docs/spec/step-limit.md.
+An attacker can tune a harmful model to score well on the shared validation set G, so no score alone
+stops it. The limit keeps every step near the length of an honest one, and falls towards the end of
+the run, when few rounds are left to undo harm. `setup/step_trial.py` calibrates the limit. A
+*tolerance* is the loss of score on G that voters accept.
+
+Source: docs/spec/step-limit.md.
 """
 
 import math

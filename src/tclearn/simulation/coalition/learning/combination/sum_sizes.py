@@ -1,4 +1,8 @@
-"""The fewest updates of a masked or encrypted sum. A smaller sum would say too much about each."""
+"""The minimum number of updates in a masked or encrypted sum, and the collusion that it withstands.
+
+A sum of few updates would reveal too much about each of them. `openers` is the number of key-share
+holders that decrypt an encrypted sum together.
+"""
 
 from collections.abc import Sequence
 from statistics import median_low

@@ -1,4 +1,8 @@
-"""Divides records that are kept in blocks by owner, and commits to them for the genesis."""
+"""Sets up the records of all hospitals for a run in which data arrive or are withdrawn.
+
+It gives each hospital its `OwnRecords` with their salts, and computes the commitments to the
+initial data for the genesis block.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -78,7 +82,7 @@ class CommittedData:
         }
 
     def founding(self) -> DataCommitments:
-        """The commitments of the genesis."""
+        """Return the commitments to the initial data, which go into the genesis block."""
         blocks = {node: own.train.block(0) for node, own in self.hospitals.items()}
         global_block = self.global_set.block(0)
         calendar = self.timeline.calendar

@@ -49,7 +49,8 @@ class BlockRules:
     image_shape: tuple[int, ...]
     """The channels and sides of a record that is an image; otherwise empty."""
     keyed: bool
-    """Whether the digests of records are keyed; not every ledger format has that."""
+    """Whether the digests of records are HMACs under a secret key, instead of plain hashes; this
+    depends on the ledger format."""
     states_quality: bool
     """Whether a commitment states the block's quality; not under differential privacy."""
 
@@ -76,7 +77,7 @@ class CommittedSet:
 
     def list_records(self, rows: Rows) -> Records:
         """The digest and the patient of some rows."""
-        listed = self._listed
+        listed = self._record_digests
         return tuple(listed[row] for row in rows.tolist())
 
     def block(self, number: int) -> DataBlock:
@@ -95,7 +96,7 @@ class CommittedSet:
         return tuple(self.block(number) for number in range(first, self.count_available(state)))
 
     @cached_property
-    def _listed(self) -> Records:
+    def _record_digests(self) -> Records:
         if self._rules.keyed:
             return keyed_records(self.records, self.salts.key)
         return self.records.records

@@ -1,4 +1,10 @@
-"""The salts of commitments to records: derived from the seed, or random and destroyed each round.
+"""The salts that hide patient records in the Merkle roots on the ledger.
+
+Without a salt, anybody could confirm a guessed record by hashing it. By default the salts derive
+from the seed and the data (`SeedSalts`), so they can always be computed again. With
+`data.random_salts` they are random, and each round's secret replaces the previous one
+(`RandomSalts`). Nobody can then show that a patient who has withdrawn was in an earlier round. A
+*keyed* digest is an HMAC of a record under a secret key.
 
 Source: docs/reference/governance.md.
 """

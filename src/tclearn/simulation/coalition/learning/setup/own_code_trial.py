@@ -42,7 +42,7 @@ from ..plugins import load_check
 
 _BATCHES: Final = 2
 """The number of batches on which a loop is tested first."""
-_REMEMBERS: Final = (
+_IS_STATEFUL: Final = (
     "gives two results for one input, so hospitals would disagree; does it keep a value between "
     "calls, such as a global variable?"
 )
@@ -169,8 +169,8 @@ def _try_rule(
     first, second = (
         _draw_updates(len(authors), parameter_count(plan.model), rng) for _ in range(2)
     )
-    if _remembers(load, first, second):
-        plugin.fail(f"{plugin.name} {_REMEMBERS} Add a parameter 'round', and use round.state")
+    if _depends_on_earlier_calls(load, first, second):
+        plugin.fail(f"{plugin.name} {_IS_STATEFUL} Add a parameter 'round', and use round.state")
     if last:
         return None
 
@@ -200,12 +200,12 @@ def _try_check(name: str, model: ModelSpec, patients: Samples) -> None:
 
     one = change_weights(initial_weights(model, 0), 0)
     other = change_weights(initial_weights(model, 1), 1)
-    if _remembers(load, (one, other), (other, one)):
+    if _depends_on_earlier_calls(load, (one, other), (other, one)):
         plugin = load_plugin(name, "check")
-        plugin.fail(f"{plugin.name} {_REMEMBERS}")
+        plugin.fail(f"{plugin.name} {_IS_STATEFUL}")
 
 
-def _remembers(
+def _depends_on_earlier_calls(
     load: Callable[[], Callable[[_Input], torch.Tensor]], first: _Input, second: _Input
 ) -> bool:
     """Whether a function's result depends on earlier calls; `load` gives a new instance.

@@ -51,7 +51,7 @@ def is_built_in_on_cpu(scenario: Scenario) -> bool:
 
 
 def is_portable_run(scenario: Scenario, model: ModelSpec) -> bool:
-    """Whether a whole run agrees between processors. Custom code always gets float32."""
+    """Whether a run is identical on every processor, which needs float64 and no custom code."""
     return model.is_portable and is_built_in_on_cpu(scenario)
 
 

@@ -1,4 +1,9 @@
-"""The privacy parameters of a scenario, and the privacy loss at the end of a run."""
+"""Calibrates differential privacy for a scenario, and computes a run's final privacy loss.
+
+The protected *unit* is a record, a patient or a whole hospital. The noise is chosen so that the
+planned number of updates stays within the scenario's epsilon; that number is each hospital's
+*budget*.
+"""
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
@@ -52,7 +57,10 @@ class PrivacyLoss:
     weak_delta: tuple[str, ...]
     """Hospitals with 1 / delta rows or patients or more: publishing one would satisfy delta."""
     not_covered: tuple[str, ...]
-    """Other outputs of this run that depend on patients. Every version compares these phrases."""
+    """The other outputs of this run that depend on patients, and that epsilon does not cover.
+
+    Replays of stored runs compare these phrases, so their wording must not change.
+    """
     budget: InvariantFinding
     """The status of the `budget` invariant."""
 

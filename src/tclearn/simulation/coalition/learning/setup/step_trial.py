@@ -87,7 +87,11 @@ def adopt_step_limit(scenario: Scenario, recorded: StepLimit | None) -> StepLimi
 
 
 def _count_falling_rounds(scenario: Scenario) -> int | None:
-    """The rounds over which the limit falls; None if new data or rollbacks keep it constant."""
+    """The number of rounds over which the limit decreases; None if it stays constant.
+
+    It stays constant if new data, new members or rollbacks can make long steps necessary late in
+    the run.
+    """
     joins_or_undoes = any(
         isinstance(notice, Join | RollBack | Unlearn) for notice in scenario.notices
     )

@@ -29,12 +29,18 @@ class OwnTraining:
         threshold: AcceptanceThreshold,
         *,
         norm: Norm | None,
-        drawn: bool,
+        on_random_half: bool,
         turn: Turn | None,
     ) -> Pending[TrainingResult]:
         """Begin the instance's update in a slot; `BatchTraining.begin` explains the arguments."""
         return self._batch.begin(
-            self._instance, slot, base_file, threshold, norm=norm, drawn=drawn, turn=turn
+            self._instance,
+            slot,
+            base_file,
+            threshold,
+            norm=norm,
+            on_random_half=on_random_half,
+            turn=turn,
         )
 
     def samples(self, slot: int, part: Samples | None = None) -> Samples:

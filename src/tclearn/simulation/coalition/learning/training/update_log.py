@@ -46,8 +46,8 @@ class Origin:
     kept_share: float = 1.0
     """The share of the trained update's length that its author kept for the step limit."""
     whole_loss: int | None = None
-    """If the trained update was too long, the score on G that its whole form would lose, in
-    millionths; None if that was not measured."""
+    """If the trained update exceeded the step limit, the score on G that it would have lost without
+    shortening, in millionths; None if that was not measured."""
     is_whole_harmful: bool = False
     """Whether `whole_loss` exceeds the tolerance on the shared validation set G."""
 
@@ -115,7 +115,7 @@ class UpdateLog:
         self._weights: dict[_Name, float | None] = {}
         """The weight of each update in its candidate; None if the rules have reported none."""
         self._unsaved: set[_Submission] = set()
-        """The keys of `_submitted` that have changed since the last `take_unsaved`."""
+        """The keys of `_submitted` that have changed since the last `export_new`."""
         self._postponed_slots: set[int] = set()
         """The slots in which, on some branch, another block took the place of a round."""
         self._collected = 0
@@ -148,7 +148,7 @@ class UpdateLog:
                 if entry.author in body.outranked:
                     self._outcomes[slot, _identify(entry)] = UpdateOutcome.OUTRANKED
 
-    def take_unsaved(self) -> list[Any]:
+    def export_new(self) -> list[Any]:
         """The updates since the last call, as JSON values; the ledger has their outcomes."""
         saved = []
         for slot, instance in sorted(self._unsaved):
@@ -159,7 +159,7 @@ class UpdateLog:
         return saved
 
     def restore(self, saved: Iterable[Any]) -> None:
-        """Add the updates that `take_unsaved` has returned."""
+        """Add the updates that `export_new` has returned."""
         for slot, instance, entry, origin, refused_by in saved:
             self._submitted[int(slot), str(instance)] = entry, Origin(**origin)
             self._refused[slot, entry] = set(refused_by)

@@ -1,9 +1,9 @@
-"""Decides what a candidate is compared with until the first one is accepted.
+"""Decides what candidates are compared with until the first of them is accepted.
 
-A pretrained first model is protected like an accepted one. Random weights only set a floor: if they
-happen to score well on the shared validation set G, they would block every round of honest
-training. No score tells the two
-apart, so the seed does.
+If the initial model is pretrained, candidates must measure up to it as to an accepted model. Random
+initial weights set only a low minimum score (the *floor*): if they happened to score well on the
+shared validation set G, they would block every round of honest training. A score cannot tell the
+two cases apart, so a model counts as pretrained if its weights do not depend on the seed.
 """
 
 from typing import Final

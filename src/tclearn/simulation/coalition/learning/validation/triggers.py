@@ -1,4 +1,9 @@
-"""Triggers of recalled backdoors, and the check that keeps them out of later models."""
+"""Triggers of recalled backdoors, and the check that keeps them out of later models.
+
+A *recall* rolls back a harmful model. If the harm was a backdoor, the ledger records its trigger
+(fixed values of some features) with a limit on its effect, and hospitals reject later candidates on
+which the trigger has more effect than that.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
