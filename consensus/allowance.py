@@ -1,5 +1,7 @@
 """Limits the statements that a node stores in a slot, by a quota for each delivering peer.
 
+Without a limit, a Byzantine node could fill a hospital's memory with signed statements.
+
 With a quota for each signer, a faulty node could use up its own at one hospital, which would then
 reject the vote that completes a correct node's certificate. Here a peer can exhaust only its own
 quota. A correct peer never does, because it delivers only its own statements and their

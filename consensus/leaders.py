@@ -1,4 +1,8 @@
-"""The rotation of leaders over slots and views."""
+"""The round-robin rotation of leaders over slots and views.
+
+A slot's leader proposes its candidate. *Excluded* nodes, which are convicted or quarantined, still
+vote but are skipped in the rotation.
+"""
 
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache

@@ -36,6 +36,10 @@ Main terms:
 - A *checkpoint* is the signed Merkle root of a replica, which other hospitals cosign as
   *witnesses*. An *anchor* is a copy of such roots that is kept outside the run.
 - A *barrier* is a point from which an interrupted run can be resumed.
+- A block is *certified* if its seal has the votes of a quorum. Its *core hash* identifies it, and
+  is often called `value`, since it is the value that consensus decides. The *head* is the last one.
+- A *step* is the change from one model to the next. A model's *total* is the file with the sum of
+  its updates, which can be checked against their commitments.
 
 Read first:
 

@@ -1,4 +1,9 @@
-"""Checks that a block's candidate fits the chain before it, regardless of the votes."""
+"""Checks that a block's candidate fits the chain before it, regardless of the votes.
+
+For example, a model must build on the current model, and its authors must be members.
+`chain.extend` applies these rules to every block; the signatures are checked in
+`seal_verification`.
+"""
 
 from collections.abc import Sequence
 

@@ -86,8 +86,11 @@ def check_data_statement(holdings: DataCommitmentState | None, entry: UpdateEntr
         raise Violation(Code.BAD_DATA, f"a data statement of {entry.author}", "none")
     if holdings is None:
         raise Violation(Code.BAD_DATA, f"no data statement of {entry.author}", "one")
-    own = holdings.hospitals.get(entry.author, ())
-    for blocks, recorded in ((statement.new, own), (statement.global_votes, holdings.global_set)):
+    author_blocks = holdings.hospitals.get(entry.author, ())
+    for blocks, recorded in (
+        (statement.new, author_blocks),
+        (statement.global_votes, holdings.global_set),
+    ):
         for number, block in enumerate(blocks, len(recorded)):
             if block.number != number:
                 raise Violation(Code.BAD_DATA, f"block {number} next", f"block {block.number}")

@@ -114,11 +114,11 @@ class Keyring:
         return self._founders.launch_id
 
     @property
-    def founded(self) -> Genesis:
+    def genesis_body(self) -> Genesis:
         """The body of the genesis block."""
         return self._founders.genesis
 
-    def deciding(self, slot: int) -> SealContext:
+    def seal_context_at(self, slot: int) -> SealContext:
         """The context that verifies the seal of a slot, at most the one after the last block."""
         return replace(self._founders, members=membership_at(self.history, slot))
 
@@ -131,7 +131,7 @@ class Keyring:
 
     def convinces(self, node: NodeId) -> bool:
         """Whether a quorum that a member trusts has signed the last block."""
-        quorum_sets = self._deciding_last.members.quorum_sets
+        quorum_sets = self._head_context.members.quorum_sets
         if self._are_members_unknown or node not in quorum_sets:
             return False
         try:
@@ -146,18 +146,18 @@ class Keyring:
             if self._last is self.genesis:
                 check_all(check_voting_keys(self.genesis, genesis), self._verify)
             else:
-                decided_quorum(self._verify_votes(), self._deciding_last.members.quorum_sets)
+                decided_quorum(self._verify_votes(), self._head_context.members.quorum_sets)
         except (CertificateError, Violation):
             return False
         return True
 
     @property
-    def _deciding_last(self) -> SealContext:
-        return self.deciding(self._last.core.slot)
+    def _head_context(self) -> SealContext:
+        return self.seal_context_at(self._last.core.slot)
 
     def _verify_votes(self) -> Mapping[NodeId, Statement]:
         """The votes for the last block that verify."""
         if self._votes is None:
-            context = self._deciding_last
+            context = self._head_context
             self._votes = valid_votes(self._last, self._last_hash, context, self._verify)
         return self._votes

@@ -1,7 +1,8 @@
 """The models of a chain: the current one, and the possible targets of a rollback.
 
-A model that was accepted and is found bad later is withdrawn by a record of type ``roll-back``, and
-with it all that were trained from it. Nothing is removed: the ledger only grows.
+A model that was accepted and is found bad later is withdrawn by a block of type ``roll-back``, and
+with it all that were trained from it. Nothing is removed: the ledger only grows. A *recall* is a
+rollback with evidence of harm, such as a backdoor trigger.
 """
 
 from dataclasses import dataclass

@@ -1,5 +1,9 @@
 """The search for a poisoner among masked updates: a state machine that the chain drives.
 
+Masking hides whose update spoiled a rejected model. So the search first demands a *direction
+proof*, that an update does not oppose the gradient on the shared validation set. If models are
+still rejected, it sums smaller *groups* of hospitals to narrow down the suspects.
+
 | stage | contributors | after an accepted model | after a rejected model | after no model |
 |---|---|---|---|---|
 | idle | all | idle | direction | idle |

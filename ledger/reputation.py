@@ -1,4 +1,10 @@
-"""The standing of members on a chain: rejected models, quarantines and convictions."""
+"""The standing of members on a chain: rejected models, quarantines and convictions.
+
+A member can be voted into *quarantine* once enough of its models were rejected, or enough of its
+updates were left out in a row. Quarantined and convicted members are *excluded*: they still vote,
+but neither lead nor contribute. The module also tracks how many records each member has consent to
+train on.
+"""
 
 from collections.abc import Callable, Iterable, Mapping, Set
 from dataclasses import dataclass, field

@@ -1,7 +1,8 @@
 """Reads the extra tensors that aggregation rules store in a model file, without torch.
 
-`fl.aggregation.chain` writes these tensors. They are the leader's claim, which validators and an
-audit at level L4 check by building the model again.
+These *notes* are the weight that each update was given, and any state that a custom rule carries to
+the next round. `fl.aggregation.chain` writes them. They are the leader's claim, which validators
+and an audit at level L4 check by building the model again.
 """
 
 import math

@@ -1,7 +1,10 @@
 """The rules of a seal: its signatures must verify, and its signers must be able to decide.
 
-Writers, evidence checks and audits use the same rules. A certificate is a quorum by the
-greatest fixpoint over the members' quorum sets, never a count.
+A seal holds the leader's proposal, the authors' signatures (*attestations*), the verdicts, and the
+votes (the *certificate*). The votes must contain a quorum under the members' quorum sets; merely
+counting them is not enough. The checks yield broken rules together with the signatures that remain
+to be verified, so that callers can verify those in parallel. Writers, evidence checks and audits
+use the same rules.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,9 @@
 """Loss-based filtering (*selection*): how many updates a round needs, and which are left out.
 
-The costs come from `fl.defences.selection`. Whether they are true is a question for validators and
-for audit level L4; everything else is checked here. Source: docs/spec/selection.md.
+Each update has a *cost*, which measures the loss that it causes on the shared validation set. The
+costliest updates are *outranked*, that is, left out without any blame. The costs come from
+`fl.defences.selection`. Whether they are true is a question for validators and for audit level L4;
+everything else is checked here. Source: docs/spec/selection.md.
 """
 
 from collections.abc import Mapping, Set
@@ -18,7 +20,7 @@ from .state import ChainState
 
 def count_outranked_max(update_count: int, rule: SelectionRule, contributor_count: int) -> int:
     """The maximum number of updates that selection leaves out."""
-    # A missing update never counts as left out, or an attacker would stay whenever somebody is
+    # A missing update never counts as left out, or an attacker's would be kept whenever one is
     # absent. The updates that are kept always outnumber the others.
     return min(rule.faulty_count(contributor_count), (update_count - 1) // 2)
 

@@ -91,7 +91,7 @@ class SignatureVerifier:
         if cached is not None:
             earlier, earlier_outcome = cached
             # The same bytes could be offered as the signature of something else.
-            if earlier is check or _claim(earlier) == _claim(check):
+            if earlier is check or _signed_content(earlier) == _signed_content(check):
                 return earlier_outcome
         signed = preimage(check.label, check.fields)
         if len(self._cache) >= CACHED_OUTCOMES_MAX:
@@ -123,7 +123,7 @@ class SignatureVerifier:
             self._pool.shutdown(cancel_futures=True)
 
 
-def _claim(check: SignatureCheck) -> tuple[PublicKey, str, Sequence[Value]]:
+def _signed_content(check: SignatureCheck) -> tuple[PublicKey, str, Sequence[Value]]:
     """All that the validity of a signature depends on; cheaper to compare than to encode."""
     return check.key, check.label, check.fields
 

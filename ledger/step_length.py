@@ -131,8 +131,8 @@ def _bound_rounding(base: Sequence[TensorEntry], rule: NormRule | None) -> float
 
     # Unbiased rounding moves each value by up to one unit; `fl.quantize` derives this radius.
     count = min(int(quantiser[1]), rule.length)
-    room = rule.bound**2 - count / 4 - 4 * math.sqrt(count)
-    radius = math.sqrt(max(room, 0) + 16) - 4
+    squared_slack = rule.bound**2 - count / 4 - 4 * math.sqrt(count)
+    radius = math.sqrt(max(squared_slack, 0) + 16) - 4
     if radius <= 0:
         return float_error  # no update can be rounded under such a rule
     return float_error + math.sqrt(count) * float.fromhex(quantiser[2]) / radius

@@ -1,4 +1,4 @@
-"""The single counted vote of TCLearn's figure 1, which follows the validation.
+"""The simplest protocol: one round of voting after validation, as in TCLearn's figure 1.
 
 A node casts its only *vote* of the slot for the first value that is justified; a quorum of equal
 votes decides. "Quorum" is what the node's quorum set says, so one machine serves the plain

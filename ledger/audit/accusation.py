@@ -1,4 +1,8 @@
-"""Evidence that the audit has put together from seals, before it is verified."""
+"""Evidence that the audit has put together from the signatures in blocks, before it is verified.
+
+Several checks produce accusations while the replicas are read. `convictions` verifies them at the
+end, and only then is a hospital named.
+"""
 
 from dataclasses import dataclass
 

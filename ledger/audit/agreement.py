@@ -1,4 +1,9 @@
-"""Finds the damaged replicas, groups the others into branches, and traces the final model."""
+"""Finds the damaged replicas, groups the others into branches, and traces the final model.
+
+These results summarise an audit after all checks have run. A *branch* is a set of undamaged
+replicas with the same blocks; there are several only after a fork. The final model's *origin* says
+which hospitals contributed to it or to the models from which it was trained.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -116,7 +121,7 @@ def trace_model(
 
     With `blobs`, the origin also has the weights that the model files state.
     """
-    certified = [ledger for ledger in chains.counting if ledger.speaking]
+    certified = [ledger for ledger in chains.admissible if ledger.certified_replicas]
     if len(certified) != 1 or any(finding.code.cause is Cause.FORK for finding in findings):
         return None
     replica = certified[0].reference

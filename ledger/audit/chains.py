@@ -30,7 +30,7 @@ class Chain:
     """Core hash of the genesis."""
     replicas: Sequence[ReplicaAudit]
     """All replicas of the chain, in the order in which they were read."""
-    speaking: Sequence[ReplicaAudit]
+    certified_replicas: Sequence[ReplicaAudit]
     """The replicas whose last block is certified by a quorum, and which can therefore be relied
     on."""
     reference: ReplicaAudit
@@ -44,7 +44,7 @@ class Chain:
     @property
     def genesis(self) -> Genesis:
         """The content of the genesis."""
-        return self.reference.keys.founded
+        return self.reference.keys.genesis_body
 
     @property
     def members(self) -> frozenset[NodeId]:
@@ -54,8 +54,8 @@ class Chain:
     def verify(self, evidence: Evidence, judge: ReplicaAudit | None = None) -> Conviction | None:
         """Verify evidence against this chain, and return the conviction; None if it proves nothing.
 
-        The keys are those of the `judge`, by default of any certified replica. The genesis is that
-        of any replica, so that a culprit gains nothing by damaging its own.
+        The members' keys are read from the replica `judge`, by default from any certified replica.
+        The genesis may come from any replica, so that a culprit gains nothing by damaging its own.
         """
         histories = [judge.keys.history] if judge else list(self._histories(slot_of(evidence)))
         for replica in self.replicas:
@@ -75,7 +75,7 @@ class Chain:
         """
         reach = min(slot, self.reference.block_count)
         yielded: list[Sequence[Membership]] = []
-        for replica in self.speaking:
+        for replica in self.certified_replicas:
             history = [members for members in replica.keys.history if members.since <= slot]
             if replica.block_count >= reach and history not in yielded:
                 yielded.append(history)
@@ -84,9 +84,13 @@ class Chain:
 
 @dataclass(frozen=True, slots=True)
 class ConvictionScope:
-    """The hospitals that each chain may convict."""
+    """Decides whether evidence found on a chain may be held against a hospital.
 
-    begun: Mapping[str, Digest]
+    Anybody can invent a chain that lists an honest hospital's name with a false key. So a chain
+    counts only if an anchor names it, or if the hospital's own replica belongs to it.
+    """
+
+    genesis_hashes: Mapping[str, Digest]
     """The genesis hash of each replica of the run, by replica name."""
     anchored: Digest | None = None
     """The genesis that an anchor names: no other chain counts."""
@@ -101,7 +105,11 @@ class ConvictionScope:
         if self.anchored is not None:
             return chain_id == self.anchored
         # A hospital without a replica may belong to any chain of the run.
-        possible = {self.begun[node]} if node in self.begun else set(self.begun.values())
+        possible = (
+            {self.genesis_hashes[node]}
+            if node in self.genesis_hashes
+            else set(self.genesis_hashes.values())
+        )
         if possible <= {chain_id}:
             return True
         self.withheld.add(node)
@@ -129,10 +137,10 @@ class Chains:
         def count_member_replicas(chain: Chain) -> int:
             return sum(self.launches.get(node) == chain.launch_id for node in chain.members)
 
-        return max(self.counting, key=count_member_replicas, default=None)
+        return max(self.admissible, key=count_member_replicas, default=None)
 
     @property
-    def counting(self) -> Sequence[Chain]:
+    def admissible(self) -> Sequence[Chain]:
         """The chains that may convict a hospital: all, or only those with the anchor's genesis."""
         anchored = self.scope.anchored
         return [chain for chain in self.by_id.values() if anchored in (None, chain.chain_id)]

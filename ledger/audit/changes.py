@@ -107,6 +107,7 @@ def _find_removal(
 
 
 def _is_read(replica: ReplicaAudit) -> bool:
+    """Whether all files of a replica could be read."""
     return all(finding.code != Code.UNREADABLE for finding in replica.findings)
 
 
@@ -145,9 +146,13 @@ def _compare(
 
     # In a fork, a replica is compared with its own side.
     if block is not None and height < replica.block_count:
-        alike = [peer for peer in peers if peer.core_hash(height) == replica.core_hash(height)]
-        change = replace(change, forgeries=tuple(_list_forgeries(replica, block, alike, read)))
-        peers = alike or peers
+        same_block_peers = [
+            peer for peer in peers if peer.core_hash(height) == replica.core_hash(height)
+        ]
+        change = replace(
+            change, forgeries=tuple(_list_forgeries(replica, block, same_block_peers, read))
+        )
+        peers = same_block_peers or peers
 
     # If the others disagree, none of their blocks is known to be the original.
     are_agreed = len({peer.core_hash(height) for peer in peers}) == 1
@@ -163,7 +168,7 @@ def _list_forgeries(
     """Yield the entries of a seal whose signatures the audit has found invalid."""
     height = block.core.height
     codes = {finding.code for finding in replica.findings if finding.height == height}
-    context = replica.keys.deciding(height)
+    context = replica.keys.seal_context_at(height)
     leader = block.core.proposer or replica.owner  # no signature depends on who should have led
     for check in check_seal(block, replica.core_hash(height), context, leader):
         if not isinstance(check, SignatureCheck) or check.code not in codes:
@@ -189,7 +194,7 @@ def list_model_changes(
 ) -> Iterator[ModelChange]:
     """Yield each missing or altered file that a certified block names as its model."""
     findings_by_file = {finding.file: finding for finding in findings if finding.code in FILE_CODES}
-    if not findings_by_file or blobs is None or chain is None or not chain.speaking:
+    if not findings_by_file or blobs is None or chain is None or not chain.certified_replicas:
         return
     places = _place_models(chain.reference)
     for file, finding in findings_by_file.items():

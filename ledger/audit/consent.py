@@ -1,7 +1,9 @@
 """Level L3: counts withdrawn patients among the records that hospitals committed to train on.
 
-The newest commitment of each hospital is opened with the records and salts in its private folder.
-Nothing that is reported names a patient.
+Each update contains a salted Merkle root of its hospital's training records. This module *opens*
+the newest root of each hospital: it recomputes it from the records and salts in the hospital's
+private folder, and compares those records with the list of withdrawals. Nothing that is reported
+names a patient.
 """
 
 import os

@@ -74,13 +74,13 @@ def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -
     other_chains = list(compare_chains(chains))
     forks = [
         _limit_culprits(fork, chains)
-        for chain in chains.counting
+        for chain in chains.admissible
         for fork in compare_replicas(chain)
     ]
 
     # The run's own evidence: its blocks, and then the files that hospitals have kept.
     rulings = [*scan.recorded]
-    if level >= Level.L2 and not subject.alone:
+    if level >= Level.L2 and not subject.is_single_replica:
         rulings += files.find_faults(chains)
     allowed = [
         ruling.recorded for ruling in rulings if chains.scope.convicts(ruling.chain_id, ruling.node)
@@ -137,18 +137,22 @@ def _verify_accusations(
     by_culprit: Mapping[tuple[Digest, NodeId], Sequence[Accusation]],
     chains: Chains,
     evidence: dict[str, Evidence],
-    except_of: Set[NodeId] = frozenset(),
+    already_convicted: Set[NodeId] = frozenset(),
 ) -> Iterator[Finding]:
     """Yield a finding for each accusation that is proven.
 
     Args:
         by_culprit: The accusations, by launch id and hospital.
         evidence: Gains the evidence of each finding, under the name that the finding gives.
-        except_of: The hospitals to skip, because they are convicted already.
+        already_convicted: The hospitals to skip.
     """
     for (launch_id, node), accusations in by_culprit.items():
         chain = chains.by_id[launch_id]
-        if node in except_of or not accusations or not chains.scope.convicts(chain.chain_id, node):
+        if (
+            node in already_convicted
+            or not accusations
+            or not chains.scope.convicts(chain.chain_id, node)
+        ):
             continue
         for accusation in accusations:
             if conviction := chain.verify(accusation.evidence, accusation.judge):
@@ -168,9 +172,9 @@ def _list_notes(chains: Chains, *, copies: bool) -> Iterator[str]:
     chain_ids = {chain.chain_id for chain in chains.by_id.values()}
     if chains.scope.anchored is None and len(chain_ids) > 1:
         yield _GENESES.format(len(chain_ids))
-    if copies and any(not chain.genesis.format.has_launch for chain in chains.counting):
+    if copies and any(not chain.genesis.format.has_launch for chain in chains.admissible):
         yield _NO_LAUNCH
-    elif copies and any(not chain.genesis.format.has_restarts for chain in chains.counting):
+    elif copies and any(not chain.genesis.format.has_restarts for chain in chains.admissible):
         yield _NO_RESTARTS
     if chains.scope.withheld:
         yield _WITHHELD

@@ -29,6 +29,7 @@ FIRST_RECOMPUTED_FORMAT = 4
 _POISON = "An intact ledger can hold a poisoned model, because poison can pass a vote."
 _AS_CLAIMED = "Training and validation were not rerun. The scores are as claimed by their signers"
 NOT_JUDGED = f"{_AS_CLAIMED}; --level L5 checks them."
+"""The caveat of an audit below level L4, which recomputes no scores."""
 _NEEDS_FOLDER = f"{_AS_CLAIMED}; a check needs the run's whole folder and its data."
 _NEEDS_RELEASE = f"{_AS_CLAIMED}; a check needs the release that wrote them."
 NOT_REPLAYED = "Training was not rerun. The models are as submitted; --level L5 checks them."
@@ -58,7 +59,7 @@ LOCKED = (
     "The model, proof and evidence files are encrypted and were not checked. Ask a member for"
     " files.key."
 )
-_OWN_PROTOCOL = (
+_CUSTOM_PROTOCOL = (
     "The consensus protocol is not built in. Two messages in one phase and round prove their "
     "signer faulty; other violations of the protocol would not be detected."
 )
@@ -95,7 +96,7 @@ _COVERAGE_GAPS: Mapping[str, Callable[[Coverage], int | None]] = {
 
 def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ...]:
     """Current and former members without a folder, sorted; a twin's folder does not count."""
-    members = {node for chain in chains.counting for node in chain.members}
+    members = {node for chain in chains.admissible for node in chain.members}
     folder_names = set(map(replica_name, folders))
     missing = (node for node in members if replica_name(node) not in folder_names)
     return tuple(sorted(missing, key=natural_sort_key))
@@ -189,13 +190,13 @@ def not_ruled_out(target: AuditTarget, scan: ReplicaScan, options: AuditOptions)
 
     A recomputation at level L4 or L5 may remove some of them.
     """
-    geneses = [chain.genesis for chain in scan.chains.counting]
+    geneses = [chain.genesis for chain in scan.chains.admissible]
     if any(genesis.keys == KEYS_FROM_SEED for genesis in geneses):
         yield _SEED_KEYS
     if any(genesis.keys == KEYS_FROM_SECRET for genesis in geneses):
         yield _OPERATOR_KEYS
     if any(genesis.protocol == OWN for genesis in geneses):
-        yield _OWN_PROTOCOL
+        yield _CUSTOM_PROTOCOL
     yield from _report_few_witnesses(scan.originals, options.level)
     yield _POISON
 
@@ -210,7 +211,7 @@ def not_ruled_out(target: AuditTarget, scan: ReplicaScan, options: AuditOptions)
         yield _NEEDS_RELEASE
     else:
         yield NOT_JUDGED
-    if target.alone:
+    if target.is_single_replica:
         yield _GIVEN_ONLY if scan.copies else _ALONE
     else:
         yield describe_stated(ALL_RESULTS)

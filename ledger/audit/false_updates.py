@@ -75,7 +75,7 @@ class FalseUpdates:
         """Yield the author's update in a block, if it is signed and the replica is certified."""
         core = block.core
         nonce = block.seal.nonce
-        context = replica.keys.deciding(core.slot).under(nonce)
+        context = replica.keys.seal_context_at(core.slot).under(nonce)
         key = context.members.nodes.get(author)
         entry = next((listed for listed in _entries_of(block) if listed.author == author), None)
         seal = next((signed for signed in block.seal.attestations if signed.node == author), None)

@@ -45,7 +45,7 @@ class FalseVerdicts:
     def _is_signed(self, replica: ReplicaAudit, seal: VerdictSeal, block: Block) -> bool:
         """Whether a member signed the verdict; a forged one must not displace a signed one."""
         slot = block.core.slot
-        context = replica.keys.deciding(slot).under(block.seal.nonce)
+        context = replica.keys.seal_context_at(slot).under(block.seal.nonce)
         if seal.node not in context.members.nodes or not replica.keys.is_head_certified:
             return False
         signed: Signed[Statement] = Signed(sealed_verdict(seal, slot), seal.node, seal.signature)

@@ -345,8 +345,8 @@ class Change:
     @property
     def is_found_by_comparison(self) -> bool:
         """Whether only other replicas point to the block, which may then be one side of a fork."""
-        is_own = self.damage.is_exact and self.height == self.damage.height
-        return self.height is not None and not is_own
+        is_self_evident = self.damage.is_exact and self.height == self.damage.height
+        return self.height is not None and not is_self_evident
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,8 @@
-"""Level L3: finds the accepted models that are further from their base than the genesis allows."""
+"""Level L3: finds the accepted models that moved further than the genesis allows.
+
+A model's *step* is its Euclidean distance from the model that it was trained from. Honest
+validators reject a step beyond the limit in the genesis, so accepting one breaks a rule.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,4 +1,8 @@
-"""Ranks replicas. Readers, the audit and a run's scoring all prefer replicas in this order."""
+"""Ranks the replicas of a run, to choose the one that represents it.
+
+Commands that read one replica, the audit, and the scoring of a run's final model all use this
+order, so that they agree on the choice.
+"""
 
 from collections.abc import Mapping
 from typing import NamedTuple, TypeVar

@@ -1,4 +1,8 @@
-"""Checks the other files in a replica's folder: double-signing guards, and renamed segments."""
+"""Checks the other files in a replica's folder: double-signing guards, and renamed segments.
+
+A *segment* is a file of blocks. A *guard* is a private journal in which a hospital records what it
+has signed, so that it signs nothing contradictory after a crash.
+"""
 
 import os
 from collections import deque

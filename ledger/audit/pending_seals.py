@@ -45,7 +45,10 @@ class PendingSeals:
         context: SealContext,
         before: ChainState | None,
     ) -> None:
-        """Start to verify a block's seal, given its core hash `value` and the chain `before` it."""
+        """Start to verify a block's seal.
+
+        `value` is the block's core hash, and `before` is the chain state before the block.
+        """
         flaws = _seal_flaws(block, value, context, before, self._verifier)
         self._seals.append((place, flaws))
         self._check_count += len(flaws)

@@ -31,7 +31,7 @@ class AuditTarget:
     """The run, or the folder of a replica outside any run. Findings name files relative to it."""
     folders: Mapping[str, Path]
     """The folder of each replica, by the name that `identify_replica` gives it; sorted."""
-    alone: bool
+    is_single_replica: bool
     """Whether a single replica was requested."""
     duplicates: Mapping[Path, str] = field(default_factory=dict)
     """Additional folders that hold one of the replicas again, each with that replica's name."""
@@ -51,12 +51,14 @@ class AuditTarget:
         """
         if self.locked:
             return False
-        return not self.alone or (self.root / BLOBS_FOLDER).is_dir()
+        return not self.is_single_replica or (self.root / BLOBS_FOLDER).is_dir()
 
     @property
     def is_whole_run(self) -> bool:
         """Whether the target is a run with its scenario and readable models, as L4 and L5 need."""
-        return not self.alone and self.has_files and (self.root / SCENARIO_FILE).is_file()
+        return (
+            not self.is_single_replica and self.has_files and (self.root / SCENARIO_FILE).is_file()
+        )
 
     @property
     def locked(self) -> bool:
@@ -79,10 +81,10 @@ def identify_target(path: Path) -> AuditTarget:
     for replica in (path, path.resolve()):
         if replica.parent.name == LEDGER_FOLDER:
             return AuditTarget(
-                replica.parent.parent, {identify_replica(replica): replica}, alone=True
+                replica.parent.parent, {identify_replica(replica): replica}, is_single_replica=True
             )
     replica = path if path.name else path.resolve()  # "." is no name for a report
-    return AuditTarget(replica, {identify_replica(replica): replica}, alone=True)
+    return AuditTarget(replica, {identify_replica(replica): replica}, is_single_replica=True)
 
 
 def identify_run(run: Path) -> AuditTarget:
@@ -113,7 +115,7 @@ def identify_run(run: Path) -> AuditTarget:
         folders[name] = original
         paths.remove(original)
         duplicates |= dict.fromkeys(paths, name)
-    return AuditTarget(run, folders, alone=False, duplicates=duplicates)
+    return AuditTarget(run, folders, is_single_replica=False, duplicates=duplicates)
 
 
 def _name_replicas(paths: Sequence[Path]) -> dict[Path, str | None]:
@@ -187,7 +189,7 @@ def passed_over(subject: AuditTarget, copies: Iterable[Path] = ()) -> tuple[Path
     for replica in subject.replicas:
         with suppress(StoreError):  # a finding of that replica
             foreign += contents(replica).others
-    if not subject.alone:
+    if not subject.is_single_replica:
         foreign += set((subject.root / LEDGER_FOLDER).iterdir()) - {
             *subject.replicas,
             *copies,

@@ -34,7 +34,7 @@ def find_replicas(run: Path) -> AuditTarget:
 def match_twins(target: AuditTarget, options: AuditOptions | None = None) -> AuditTarget:
     """Assign a matching folder to each twin that the summary, an anchor or a report lists."""
     roots = {} if options is None else _collect_roots(options)
-    if target.alone:
+    if target.is_single_replica:
         return _match_single(target, roots)
     ends = _read_stated_ends(target.root)
 

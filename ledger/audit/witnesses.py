@@ -4,7 +4,7 @@ An owner can drop verdicts from its seals, and sign a new checkpoint alone. Its 
 agree with all other replicas, and only an earlier root of its log shows the change.
 
 A witness notes the last root that it cosigned in a journal. Nobody signs that file, so it convicts
-no hospital, and the word of a minority only makes an audit incomplete.
+no hospital. If only a minority of journals disagrees with a log, the audit is merely incomplete.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

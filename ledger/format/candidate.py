@@ -1,4 +1,8 @@
-"""Candidates for the coalition's model, and the proposal to end the run."""
+"""Candidates for the coalition's model, and the proposal to end the run.
+
+A `ModelCandidate` is the body of a block that proposes a new model. It lists the updates from which
+the leader built the model, and refers to large files by their SHA-256.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,5 +1,7 @@
 """Commitments to blocks of patient records. `ledger.data_commitments` has their rules.
 
+A *data block* is a batch of records that arrived at a hospital together; it is not a block of the
+ledger. The ledger holds only its salted Merkle root and rounded counts, which reveal no patient.
 Source: docs/spec/ledger-format.md; Macq 2021 (learning sets are blocks of data, committed before
 use).
 """

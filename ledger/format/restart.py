@@ -31,7 +31,7 @@ def follows_barrier(launch: Launch | None, slot: int) -> bool:
 
 @lru_cache(maxsize=16)  # all signatures of a slot have the same
 def derive_signing_id(launch_id: Digest, slot: int, nonce: Digest | None) -> Digest:
-    """The value that the statements and updates of a slot cover; the launch id without a nonce."""
+    """The id that the statements and updates of a slot sign; the launch id if there is no nonce."""
     if nonce is None:
         return launch_id
     return digest("tclearn/restart/v1", [launch_id, slot, nonce])

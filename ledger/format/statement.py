@@ -19,7 +19,7 @@ from .scalars import Codec
 from .seal import VerdictSeal
 
 
-def _check_claim(statement: Statement) -> None:
+def _check_view_change(statement: Statement) -> None:
     """Reject a view change that has only one of a prepared view and a prepared value.
 
     It is signed as if it had neither, so one signature would fit two different statements.
@@ -31,7 +31,7 @@ def _check_claim(statement: Statement) -> None:
 
 
 _KINDS: Codec[Statement] = union({kind: cls for cls, kind in KINDS.items()}, "a statement")
-STATEMENT = with_check(_KINDS, _check_claim)
+STATEMENT = with_check(_KINDS, _check_view_change)
 SIGNED: Codec[Signed[Statement]] = codec(Signed[Annotated[Statement, STATEMENT]])
 
 

@@ -21,7 +21,9 @@ DIRECTION_NORM_MAX: Final = 2048
 
 @dataclass(frozen=True, slots=True)
 class AdaptiveRule:
-    """A bound that follows a quantile of the norms: at step k it is the ceiling over factor^k.
+    """A norm bound that adapts to a quantile of the updates' norms.
+
+    It starts at its *ceiling*, and at step k it is the ceiling divided by factor^k.
 
     Proofs are about integers and keep their bound B; a step changes the scale of the integers.
     """

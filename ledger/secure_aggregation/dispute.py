@@ -59,7 +59,7 @@ class Dispute:
     """One hospital's state in the dispute about a sum that could not be recovered."""
 
     def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
-        """Start without answers.
+        """Start the dispute about the collection `summed`, with no answers received yet.
 
         Args:
             keys: This hospital's keys; None if it has none.
@@ -89,9 +89,9 @@ class Dispute:
             str(author): function for author, function in self._all_functionals().items()
         }
         claims = compute_claims(node, seeds, functionals)
-        own = _encode_claims(claims.own)
-        others = _encode_claims(claims.others)
-        return Answer(self._sum.collection.value, node, own, others)
+        own_claims = _encode_claims(claims.own)
+        claims_on_others = _encode_claims(claims.others)
+        return Answer(self._sum.collection.value, node, own_claims, claims_on_others)
 
     def hear(self, message: AnswerMessage) -> None:
         """Add an author's answer, whose signature was checked. Only the first answer counts.

@@ -351,8 +351,8 @@ def agreed_keys(
     )
     if not pairs_match or epoch.files != _name_key(files):
         return None
-    own = derive_secret(secret, _DERIVATION_LABEL, slot, "own")
-    return EpochKeys(node, epoch.since, epoch.slot_count, own, pairs, files)
+    own_root = derive_secret(secret, _DERIVATION_LABEL, slot, "own")
+    return EpochKeys(node, epoch.since, epoch.slot_count, own_root, pairs, files)
 
 
 def _name_key(key: Digest) -> Digest:

@@ -1,4 +1,9 @@
-"""A hospital's keys of an epoch: a root with each other member, its own root, a file key."""
+"""A hospital's secret keys for one epoch of secure aggregation.
+
+A *root* is a secret from which one mask seed is derived for each slot. The hospital shares one root
+with each other member, and has a private one for its self mask. All members also share a key that
+encrypts files.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,9 @@
 """A hospital's stored keys: the current ones, and the secret from which the next derive.
 
-Each epoch replaces the whole file. A disk that is stolen later reveals no earlier epoch, unless the
-file system retains replaced files.
+The file is a `Guard`: a private, locked journal that is written before the hospital acts on it.
+During a key exchange it also holds the secrets received from other members, so that they survive a
+crash. Each epoch replaces the whole file. A disk that is stolen later reveals no earlier epoch,
+unless the file system retains replaced files.
 """
 
 from dataclasses import dataclass, field, replace
@@ -82,7 +84,7 @@ class EpochKeyStore(Guard):
         """
         earlier = self._stored.received
         if earlier is not None and earlier.slot == received.slot:
-            # Keep the earlier secrets: a `KeyCard` sent before a crash told the leader of them.
+            # Keep earlier secrets: before a crash, this hospital may have announced having them.
             roots = {**earlier.roots, **received.roots}
             received = ReceivedKeys(received.slot, roots, {**earlier.parts, **received.parts})
         self._write(replace(self._stored, received=received))

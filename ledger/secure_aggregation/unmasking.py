@@ -46,7 +46,7 @@ class CollectionUnmasking:
         self.summed = summed
         """The collection of masked updates whose sum is being unmasked."""
         self._keys = keys
-        self._own: dict[NodeId, bytes] = {}
+        self._own_seeds: dict[NodeId, bytes] = {}
         self._pairs: dict[PairName, SeedOpening] = {}
         self._shares: dict[tuple[NodeId, int], dict[NodeId, bytes]] = {}
         self._false_shares: dict[NodeId, FalseShares] = {}
@@ -132,7 +132,7 @@ class CollectionUnmasking:
                     f"own seed of {author} in slot {slot}: expected the committed one"
                 )
             check_size(f"own seed of {author}", message.own_seed, SEED_SIZE)
-            self._own[author] = message.own_seed
+            self._own_seeds[author] = message.own_seed
         if message.vectors is not None:
             self.dispute.see(author, message.vectors)
         self._unmask()
@@ -176,7 +176,7 @@ class CollectionUnmasking:
             self._false_shares.setdefault(author, evidence)
             return
         if number == OWN:
-            self._own.setdefault(author, opening.seed)
+            self._own_seeds.setdefault(author, opening.seed)
         else:
             self._take_pair(author, summed.partners(author)[number - 1], opening)
 
@@ -196,14 +196,14 @@ class CollectionUnmasking:
     def _is_open(self, author: NodeId, number: int) -> bool:
         """Whether a secret of an author is known."""
         if number == OWN:
-            return author in self._own
+            return author in self._own_seeds
         pair = pair_of(author, self.summed.partners(author)[number - 1])
         return pair in self._pairs or self.dispute.is_open(pair)
 
     def _unmask(self) -> None:
         """Subtract the masks once all are known."""
         done = self.total is not None or self.failed
-        if done or len(self._own) < len(self.summed.authors) or self.closed:
+        if done or len(self._own_seeds) < len(self.summed.authors) or self.closed:
             return
         outside_seeds = {
             (str(author), str(non_author)): self._pairs[pair_of(author, non_author)].seed
@@ -212,7 +212,7 @@ class CollectionUnmasking:
         }
         params = derive_proof_params(self.summed.norm)
         total = encode_payload(
-            remove_mask(params, self.summed.masked, self._own.values(), outside_seeds)
+            remove_mask(params, self.summed.masked, self._own_seeds.values(), outside_seeds)
         )
         try:
             check_total(self.summed.norm, self.summed.files.commitments, total)
@@ -227,10 +227,10 @@ class CollectionUnmasking:
         """The members that corrupted the sum; None until all authors have revealed everything."""
         if not self.failed or self.dispute.unanswered or self.dispute.unseen:
             return None
-        return self.dispute.find_culprits(self._own, self._pairs)
+        return self.dispute.find_culprits(self._own_seeds, self._pairs)
 
     def evidence(self, culprits: Blame | None) -> Iterator[UnmaskingEvidence]:
         """Yield evidence against members that corrupted the sum or dealt false shares."""
         yield from self._false_shares.values()
         if culprits is not None:
-            yield from self.dispute.evidence(culprits, self._own, self._pairs)
+            yield from self.dispute.evidence(culprits, self._own_seeds, self._pairs)

@@ -27,7 +27,7 @@ class CollectedSum:
     norm: NormRule
     """The rule of the norm proofs."""
     epoch: Epoch
-    """The keys that mask updates."""
+    """The key epoch under which the updates were masked."""
 
     @property
     def members(self) -> tuple[NodeId, ...]:

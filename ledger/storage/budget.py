@@ -30,7 +30,7 @@ _Bitmaps = tuple[tuple[int, Annotated[bytes, range(CONTENT_SIZE_MAX + 1)]], ...]
 
 @dataclass(frozen=True, slots=True)
 class _Booking:
-    """An update that may have left the hospital."""
+    """The record of one update, which counts against the budget because it may have been sent."""
 
     slot: int
     update: Digest

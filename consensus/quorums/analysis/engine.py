@@ -1,4 +1,8 @@
-"""Chooses the search engine: pure Python, or a solver once that has taken too long."""
+"""Chooses the search engine: pure Python, or a solver once that has taken too long.
+
+The SAT and CP-SAT solvers are optional dependencies. Every engine gives exact answers, so the
+choice affects only the speed.
+"""
 
 from collections.abc import Callable
 from enum import StrEnum

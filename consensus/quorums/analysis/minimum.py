@@ -1,4 +1,8 @@
-"""The smallest quorum, blocking set or splitting set, or proven bounds on its size."""
+"""The smallest quorum, blocking set or splitting set, or proven bounds on its size.
+
+These searches are NP-hard, so they may reach their deadline. A `Minimum` then has a proven lower
+bound, and the smallest set that was found so far.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass

@@ -1,4 +1,8 @@
-"""The differences between one ledger format and the current one."""
+"""The differences between one ledger format and the current one.
+
+Stored ledgers must stay readable. Code that behaved differently in an earlier format asks the
+ledger's `Format` which behaviour applies, instead of comparing version numbers.
+"""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -112,13 +112,13 @@ def test_a_replica_without_its_files_lacks_them_only_at_level_3(scene, level):
     [
         ({"keys": KEYS_FROM_SEED}, {coverage._SEED_KEYS}),
         ({"keys": KEYS_FROM_SECRET}, {coverage._OPERATOR_KEYS}),
-        ({"protocol": OWN}, {coverage._SEED_KEYS, coverage._OWN_PROTOCOL}),
+        ({"protocol": OWN}, {coverage._SEED_KEYS, coverage._CUSTOM_PROTOCOL}),
     ],
 )
 def test_the_genesis_decides_which_forgeries_stay_possible(tmp_path, genesis, limits):
     forge = founded_with(**genesis)
     report = audit(forge.write(tmp_path, [forge.genesis()]))
-    possible = {coverage._SEED_KEYS, coverage._OPERATOR_KEYS, coverage._OWN_PROTOCOL}
+    possible = {coverage._SEED_KEYS, coverage._OPERATOR_KEYS, coverage._CUSTOM_PROTOCOL}
     assert possible.intersection(report.limits) == limits
 
 

@@ -107,7 +107,7 @@ def plan_audit(
         command = command_line(["tclearn", "run", str(directory)])
         raise StoreError(f"{directory} is a scenario; audit the folder of its run: {command}")
     target = identify_target(directory)
-    if target.alone and options.level >= Level.L4:
+    if target.is_single_replica and options.level >= Level.L4:
         raise StoreError(
             f"{directory} is a single replica; level {options.level.name} needs the directory of "
             "the run"

@@ -33,7 +33,7 @@ class ReplicaDivergence:
 
 def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[Path, Path]]:
     """Yield the replicas to compare: those of one owner, or the two that were asked for."""
-    if first.alone and second.alone:
+    if first.is_single_replica and second.is_single_replica:
         yield first.replicas[0], second.replicas[0]
         return
     for name, folder in first.folders.items():
@@ -43,7 +43,7 @@ def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[P
 
 def list_unpaired(first: AuditTarget, second: AuditTarget) -> Iterator[ReplicaDivergence]:
     """Yield a result for each replica that only one of two runs has."""
-    if first.alone or second.alone:
+    if first.is_single_replica or second.is_single_replica:
         return
     for ours, theirs in ((first, second), (second, first)):
         for name in (name for name in ours.folders if name not in theirs.folders):

@@ -51,7 +51,7 @@ class Signers:
         keys, step = self._keys, self._step
         if keys is None or step is None or not self.is_on_chain(node):
             return False
-        deciding = keys.deciding(step.after.height).under(step.block.seal.nonce)
+        deciding = keys.seal_context_at(step.after.height).under(step.block.seal.nonce)
         return any(
             find_signature_error(signature_check(Code.BAD_SIGNATURE, signed, deciding)) is None
             for signed in sealed_statements(step.block, step.core_hash, deciding)

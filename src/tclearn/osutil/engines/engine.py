@@ -1,4 +1,7 @@
-"""The interface of an engine, its errors, and the wait for a result."""
+"""The interface of an engine, its errors, and the wait for a result.
+
+An *engine* runs function calls in other processes, on this machine or on a Dask cluster.
+"""
 
 from collections.abc import Callable
 from concurrent.futures import Future, wait
