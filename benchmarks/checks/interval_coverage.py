@@ -57,7 +57,9 @@ def _check_study(
     elsewhere = _score_exactly(models) if origin == "given" else _score_population()
     claims = [("other", elsewhere, score.interval, drop.interval)]
     if origin != "generated":
-        claims.append(("these", right[:, seeds:].mean(axis=(1, 2)), score.here, drop.here))
+        claims.append(
+            ("these", right[:, seeds:].mean(axis=(1, 2)), score.seed_interval, drop.seed_interval)
+        )
     for patients, (before, after), of_score, of_drop in claims:
         for name, truth, interval in ("score", before, of_score), ("drop", before - after, of_drop):
             yield (name, patients), bool(interval and interval.low <= truth * PPM <= interval.high)

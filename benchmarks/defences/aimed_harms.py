@@ -108,7 +108,7 @@ def measure_insisting(scorer: Scorer, seed_count: int, file: str) -> list[AimedH
 
     def insist(victims: Victims, **declared: object) -> Attempt:
         role = Role("insist", settings={"attack": "own", "file": f"{file}:insist", **declared})
-        return Attempt(AttackPlan.alike(role, by_size[:2]), victims)
+        return Attempt(AttackPlan.with_same_role(role, by_size[:2]), victims)
 
     backdoors = [
         insist(Victims(aims.called, tuple(trigger.items())), trigger=trigger, called=aims.called)
@@ -133,7 +133,7 @@ def measure_defence(
     cells = [f"{100 * mean_score(honest):.1f}", f"{fmean(row['rejected'] for row in honest):.1f}"]
 
     if ensemble is None:
-        rival = AttackPlan.alike(Role("label-flip"), scenario.hospitals[:2])
+        rival = AttackPlan.with_same_role(Role("label-flip"), scenario.hospitals[:2])
         harms = [harm for harm, _ in measure_aimed_harms(scorer, rival, seed_count)]
     else:
         harms = measure_insisting(scorer, seed_count, ensemble)

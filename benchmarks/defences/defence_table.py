@@ -80,7 +80,7 @@ def _list_negative_alie(scorer: Scorer, count: int) -> list[AttackPlan]:
     """Each negative strength of the search, by the last leaders, with and without hiding."""
     team = [*dict.fromkeys((*scorer.find_leaders()[::-1], *scorer.scenario.hospitals))][:count]
     plans = (
-        AttackPlan.alike(Role("a-little", deviations, hiding=hiding), team)
+        AttackPlan.with_same_role(Role("a-little", deviations, hiding=hiding), team)
         for deviations in NEGATIVE_DEVIATIONS
         for hiding in (None, Hiding())
     )
@@ -107,7 +107,7 @@ def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None)
 def plan_flips(numbers: Sequence[int]) -> AttackChoice:
     """The plan of `--flippers`, for the hospitals with these numbers."""
     role = Role("sign-flip x20", hiding=Hiding())
-    plan = AttackPlan.alike(role, [NodeId(f"hospital-{number}") for number in numbers])
+    plan = AttackPlan.with_same_role(role, [NodeId(f"hospital-{number}") for number in numbers])
     return AttackChoice(plan, plan, 1)
 
 

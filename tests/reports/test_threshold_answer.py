@@ -112,7 +112,7 @@ def test_every_attack_of_the_search_has_words_of_its_own():
     ],
 )
 def test_an_attack_is_described_by_what_its_faults_do(role, words):
-    plan = AttackPlan.alike(role, ["a", "b"])
+    plan = AttackPlan.with_same_role(role, ["a", "b"])
     named = {"attack": plan.name, "hospitals": plan.hospitals, "faults": plan.faults}
     described = describe_attack(ScoreDrop(**named, value=1, low=None, high=None, decided=True))
     assert words in described

@@ -36,8 +36,8 @@ _controls = {}
 
 def shorten_search(monkeypatch):
     """Leave only the listed attacks and the teams, for tests of what happens around the search."""
-    brief = replace(effort._BRIEF, levels=0, broods=0)
-    for name in "_WIDE", "_IN_TURN", "_BRIEF":
+    brief = replace(effort._BRIEF, strength_levels=0, mutation_generations=0)
+    for name in "_WIDE", "_SEQUENTIAL", "_BRIEF":
         monkeypatch.setattr(effort, name, brief)
 
 

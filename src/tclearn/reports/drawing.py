@@ -177,9 +177,9 @@ def _drawable(value: Any) -> Any:
         case str():
             return _MISREAD.sub(rf"\1{_GUARD}", _replace_undrawable(value))
         case dict():
-            return {key: _drawable(each) for key, each in value.items()}
+            return {key: _drawable(item) for key, item in value.items()}
         case list() | tuple():
-            return [_drawable(each) for each in value]
+            return [_drawable(item) for item in value]
         case _:
             return value
 

@@ -1,4 +1,8 @@
-"""The analysis of a trust graph as one HTML file: its answers, and its quorum sets as a picture."""
+"""The analysis of a trust graph as one HTML file: its answers, and its quorum sets as a picture.
+
+The *core* is the nodes that belong to some minimal quorum. A *blocking set* can halt the network by
+failing, and a *splitting set* can fork it by lying.
+"""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -36,7 +40,7 @@ def render_quorum_page(report: QuorumAnalysis) -> str:
         ("smallest splitting set", _size(report.splitting_whole)),
     )
     words = "An inner box counts as one entry. The core comes first."
-    answers = tuple((each,) for each in describe_analysis(report))
+    answers = tuple((sentence,) for sentence in describe_analysis(report))
     section = PageSection(
         "trust",
         "Trust graph",
@@ -68,7 +72,7 @@ def _build_player(report: QuorumAnalysis) -> PageSection | None:
         quorum_sets={
             node: quorum_set for node, quorum_set in sets.items() if quorum_set is not None
         },
-        kinds=tuple((each.name, each.role) for each in _KINDS[:3]),
+        kinds=tuple((node_kind.name, node_kind.role) for node_kind in _KINDS[:3]),
         kind={node: _kind(report, node) for node in core},
         groups={
             tag: {node: groups[node] for node in core} for tag, groups in report.groupings.items()
@@ -119,7 +123,10 @@ def _chart_quorum_sets(report: QuorumAnalysis, about: str) -> QuorumChart:
     names = report.graph.names()
     members = sorted(
         report.graph.members,
-        key=lambda each: (each.node not in report.core, each.node not in report.satisfiable),
+        key=lambda candidate: (
+            candidate.node not in report.core,
+            candidate.node not in report.satisfiable,
+        ),
     )
     tags = report.graph.tags
     box_tag = report.graph.organisation_tag or next(iter(report.graph.declared_tags), "")

@@ -65,8 +65,8 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
         lines.append(
             Line(
                 name=f"candidate {name}",
-                x=tuple(int(each) for each in candidates["height"]),
-                y=tuple(int(each) / _MILLION for each in candidates["global_score"]),
+                x=tuple(int(value) for value in candidates["height"]),
+                y=tuple(int(value) / _MILLION for value in candidates["global_score"]),
                 role=role,
                 look="points",
                 symbol="circle" if kind == "accepted" else "cross",
@@ -134,12 +134,12 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineCh
     lines = []
     for kind, (name, role) in _TYPES.items():
         candidates = rounds[(rounds["type"] == kind) & rounds["global_loss"].notna()]
-        losses = [float(each) for each in candidates["global_loss"]]
+        losses = [float(value) for value in candidates["global_loss"]]
         joined: Look = "line" if len(candidates) > POINTS_MAX else "line+points"
         lines.append(
             Line(
                 name=f"candidate {name}",
-                x=tuple(int(each) for each in candidates["height"]),
+                x=tuple(int(value) for value in candidates["height"]),
                 y=tuple(loss if 0 < loss < math.inf else None for loss in losses),
                 role=role,
                 look=joined if kind == "accepted" else "points",
@@ -189,7 +189,7 @@ def _scores(
     if table.empty or not table.notna().any(axis=None):
         return None
 
-    slots = split_into_groups([int(each) for each in table.index], PLACES_MAX)
+    slots = split_into_groups([int(entry) for entry in table.index], PLACES_MAX)
     hospitals = _in_order(run, map(str, table.columns))
     values = [
         list(map(_lowest, split_into_groups(_as_integers(table[hospital]), PLACES_MAX)))
@@ -203,7 +203,7 @@ def _scores(
         for hospital in hospitals
     ]
 
-    present = [each for row in values for each in row if each is not None]
+    present = [entry for row in values for entry in row if entry is not None]
     whose = "the shared validation set" if on == "global" else "its own local validation set"
     lowest = f" A cell is the lowest score of {len(slots[0])} rounds." if len(slots[0]) > 1 else ""
     chart = HeatMap(
@@ -272,7 +272,7 @@ def _name_blocks(run: RunResult) -> list[str]:
 
 def _as_integers(column: "pd.Series[int]") -> list[int | None]:
     missing = column.isna()
-    return [None if gap else int(each) for each, gap in zip(column, missing, strict=True)]
+    return [None if gap else int(value) for value, gap in zip(column, missing, strict=True)]
 
 
 def _count_verdicts(run: RunResult) -> Iterator[tuple[str, Role, list[int]]]:
@@ -288,7 +288,7 @@ def _count_verdicts(run: RunResult) -> Iterator[tuple[str, Role, list[int]]]:
 
 def _votes(run: RunResult) -> BarChart:
     rounds = run.rounds
-    heights = tuple(int(each) for each in rounds["height"])
+    heights = tuple(int(height) for height in rounds["height"])
     notes = tuple(
         f"block {row.height}, {name}\n"
         f"{row.accept_count} for, {row.reject_count} against"
@@ -310,7 +310,7 @@ def _votes(run: RunResult) -> BarChart:
 
 
 def _summed_votes(run: RunResult) -> BarChart:
-    heights = split_into_groups([int(each) for each in run.rounds["height"]], PLACES_MAX)
+    heights = split_into_groups([int(height) for height in run.rounds["height"]], PLACES_MAX)
     sums = [
         (name, role, tuple(map(sum, split_into_groups(counts, PLACES_MAX))))
         for name, role, counts in _count_verdicts(run)
@@ -346,13 +346,13 @@ def traffic_charts(run: RunResult) -> Iterator[Part]:
 
 def _latency(run: RunResult) -> LineChart:
     rounds = run.rounds
-    times = [0, *(int(each) for each in rounds["decided_us"])]
+    times = [0, *(int(value) for value in rounds["decided_us"])]
     spans = [end - start for start, end in pairwise(times)]
 
     lines = []
     kinds = _name_blocks(run)
     for number, kind in enumerate(dict.fromkeys(kinds)):
-        indices = [index for index, each in enumerate(kinds) if each == kind]
+        indices = [index for index, value in enumerate(kinds) if value == kind]
         name, role = _TYPES.get(kind, (kind, series(number + 3)))
         if len(indices) > POINTS_MAX:
             groups = split_into_groups(indices, POINTS_MAX)
@@ -426,7 +426,9 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
         rows=tuple(names),
         values=tuple(values),
         unit=ChartAxis(
-            "megabytes", 0.0, max([*filter(None, (each for row in values for each in row)), 0.0])
+            "megabytes",
+            0.0,
+            max([*filter(None, (megabytes for row in values for megabytes in row)), 0.0]),
         ),
         notes=tuple(notes),
     )
@@ -440,22 +442,22 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
 
     sums = of_kind.groupby("stage", sort=False)[[column, "message_count"]].sum()
     sums = sums.sort_values(column, ascending=False)
-    names = tuple(str(each) for each in sums.index)
-    amounts = [int(each) for each in sums[column]]
+    names = tuple(str(value) for value in sums.index)
+    amounts = [int(value) for value in sums[column]]
 
     if kind == "computing":
         title = "Computing by purpose"
         unit = "simulated seconds"
         about = "Simulated time of all hospitals together."
-        notes = [f"{name}: {duration(each)}" for name, each in zip(names, amounts, strict=True)]
+        notes = [f"{name}: {duration(value)}" for name, value in zip(names, amounts, strict=True)]
     else:
         title = "Traffic by purpose"
         unit = "megabytes"
         about = "Bytes sent by all hospitals together."
-        counts = [int(each) for each in sums["message_count"]]
+        counts = [int(value) for value in sums["message_count"]]
         notes = [
-            f"{name}: {plural(count, 'message')}, {size(each)}"
-            for name, count, each in zip(names, counts, amounts, strict=True)
+            f"{name}: {plural(count, 'message')}, {size(value)}"
+            for name, count, value in zip(names, counts, amounts, strict=True)
         ]
     role: Role = "series-1" if kind == "computing" else "series-2"
     bars = Bars(unit, tuple(amount / _MILLION for amount in amounts), role, tuple(notes))

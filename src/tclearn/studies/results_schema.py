@@ -34,10 +34,10 @@ _Number: TypeAlias = Annotated[float, WrapValidator(_check_unchanged)]
 """A number that stays an integer if it is one, so that the file says 3 messages and not 3.0."""
 
 _Bracket: TypeAlias = Annotated[list[int | None], Field(min_length=2, max_length=2)]
-"""The last tolerated and the first fatal number of faulty hospitals."""
+"""The largest number of faulty hospitals that was tolerated, and the smallest that was not."""
 
 
-class _Shape(BaseModel):
+class _StoredRecord(BaseModel):
     model_config = ConfigDict(strict=True, frozen=True, extra="allow", populate_by_name=True)
 
     def to_json(self) -> dict[str, Any]:
@@ -45,7 +45,7 @@ class _Shape(BaseModel):
         return self.model_dump(by_alias=True, exclude_unset=True)
 
 
-class AxisValues(_Shape):
+class AxisValues(_StoredRecord):
     """An axis of the parameter grid."""
 
     name: str
@@ -60,7 +60,7 @@ class Estimate(TypedDict):
     high: _Number | None
 
 
-class CellEstimate(_Shape):
+class CellEstimate(_StoredRecord):
     """The estimate of one measure, with its confidence interval."""
 
     of: str
@@ -137,7 +137,7 @@ class AssumedVerdicts(TypedDict):
     poisons."""
 
 
-class QuestionAsked(_Shape):
+class QuestionAsked(_StoredRecord):
     """The question of a cell or a study; for a study, a field is empty or None if cells differ."""
 
     kind: str
@@ -170,7 +170,7 @@ def merge_questions(questions: Sequence[QuestionAsked]) -> QuestionAsked:
     return first.model_copy(update=differing)
 
 
-class CellResult(_Shape):
+class CellResult(_StoredRecord):
     """The results of one cell of a study's grid."""
 
     id: str
@@ -319,7 +319,7 @@ class AttackCounts(TypedDict):
     violations: int
 
 
-class ThresholdResult(_Shape):
+class ThresholdResult(_StoredRecord):
     """The largest number of faulty hospitals with which an invariant holds."""
 
     axes: dict[str, _Point]
@@ -392,7 +392,7 @@ class ThresholdResult(_Shape):
         return next((probe for probe in self.probes if probe["faulty"] == self.held), None)
 
 
-class ExpectationResult(_Shape):
+class ExpectationResult(_StoredRecord):
     """One expectation of the study's author."""
 
     expects: str
@@ -410,7 +410,7 @@ class ExpectationResult(_Shape):
     recorded."""
 
 
-class StudyFacts(_Shape):
+class StudyFacts(_StoredRecord):
     """Everything that a study found."""
 
     study: str
@@ -484,8 +484,13 @@ class StudyFacts(_Shape):
         thresholds = [
             threshold for threshold in self.thresholds if repr(threshold.axes) in settings
         ]
-        own = {"question": question, "axes": axes, "cells": list(cells), "thresholds": thresholds}
-        return self.model_copy(update=own)
+        updates = {
+            "question": question,
+            "axes": axes,
+            "cells": list(cells),
+            "thresholds": thresholds,
+        }
+        return self.model_copy(update=updates)
 
     @property
     def unit(self) -> str:

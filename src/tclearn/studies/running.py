@@ -79,10 +79,10 @@ class StudyRecord:
     semantics: int = CURRENT_SEMANTICS.number
     """The default of `data.semantics` when the study ran."""
 
-    def write(self, directory: StudyDirectory, status: str, **more: str) -> None:
+    def write(self, directory: StudyDirectory, status: str, **extra_keys: str) -> None:
         """Replace ``study.json``."""
         kernels = KernelRecord(self.environment, directory)
-        kernels.write(directory, {"status": status, **asdict(self), **more})
+        kernels.write(directory, {"status": status, **asdict(self), **extra_keys})
 
 
 def run_study(
@@ -186,7 +186,7 @@ def run_study(
                 raise StudyInterruptedError(advice)
             results = _write_results(directory, summarise(planned, directory, identity))
             write_exports(directory, results)
-            directory.tidy()
+            directory.remove_parts()
     return results
 
 

@@ -159,16 +159,16 @@ def clustered_interval(held: Sequence[int], counts: Sequence[int], confidence: f
     Raises:
         StudyError: The counts or the confidence are out of range.
     """
-    for each, count in zip(held, counts, strict=True):
-        _check(each, count, confidence)
-    clusters = [(each, count) for each, count in zip(held, counts, strict=True) if count]
+    for successes, count in zip(held, counts, strict=True):
+        _check(successes, count, confidence)
+    clusters = [(successes, count) for successes, count in zip(held, counts, strict=True) if count]
     total = sum(count for _, count in clusters)
     if not total:
         return Interval(0.0, 1.0)
-    rate = sum(each for each, _ in clusters) / total
+    rate = sum(successes for successes, _ in clusters) / total
     if len(clusters) < 2 or rate in (0, 1):
         return _wilson(rate, len(clusters), confidence)
-    spread = sum((each - rate * count) ** 2 for each, count in clusters) / total**2
+    spread = sum((successes - rate * count) ** 2 for successes, count in clusters) / total**2
     between = spread * len(clusters) / (len(clusters) - 1)
     effect = max(1.0, between / (rate * (1 - rate) / total))
     return _wilson(rate, total / effect, confidence)
@@ -393,8 +393,10 @@ def bracket_threshold(decisions: Mapping[int, Decision]) -> ThresholdBracket:
     Raises:
         StudyError: The property held with more faulty hospitals than broke it.
     """
-    held = max((each for each, outcome in decisions.items() if outcome == "held"), default=None)
-    broken = min((each for each, outcome in decisions.items() if outcome == "broken"), default=None)
+    held = max((faulty for faulty, outcome in decisions.items() if outcome == "held"), default=None)
+    broken = min(
+        (faulty for faulty, outcome in decisions.items() if outcome == "broken"), default=None
+    )
     if held is not None and broken is not None and held > broken:
         raise StudyError(
             f"expected a property that, once broken, stays broken; found it broken with {broken} "

@@ -110,7 +110,7 @@ def measure_unlearning(
         )
         for name, runs in results.items()
     }
-    return UnlearningResult(seeds, sum(each.patients for each in retrained_runs), models)
+    return UnlearningResult(seeds, sum(retrained.patients for retrained in retrained_runs), models)
 
 
 def estimate_excess(differences: Sequence[float]) -> AttackExcess | None:
@@ -146,16 +146,19 @@ def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
     """Return the rows that were trainable before withdrawal, and test rows of the same blocks."""
     withdrawn = []
     blocks = set()
-    for each in timeline.train:
+    for records in timeline.train:
         rows = [
             row
-            for row in np.flatnonzero((each.withdrawn_from > 1) & (each.withdrawn_from < NEVER))
+            for row in np.flatnonzero(
+                (records.withdrawn_from > 1) & (records.withdrawn_from < NEVER)
+            )
             # A later block is committed in one round, and trained on from the next.
-            if each.blocks[row] < timeline.available(max(1, int(each.withdrawn_from[row]) - 2))
+            if records.blocks[row]
+            < timeline.available(max(1, int(records.withdrawn_from[row]) - 2))
         ]
         if rows:
-            withdrawn.append(each.samples.take(np.array(rows)))
-            blocks.update(each.blocks[rows].tolist())
+            withdrawn.append(records.samples.take(np.array(rows)))
+            blocks.update(records.blocks[rows].tolist())
     if not withdrawn:
         what = "with one of the seeds, no withdrawn patient was ever trained on"
         raise DataMismatchError(("withdraw",), f"{what}; withdraw more patients, or later")
@@ -185,6 +188,6 @@ def _attack(
     outcome, _ = learn_or_simulate(scenario, coalition)
     spec = coalition.plan.model
     weights = from_bytes(spec, outcome.model)
-    members = np.concatenate([patient_losses(spec, weights, each) for each in withdrawn])
+    members = np.concatenate([patient_losses(spec, weights, samples) for samples in withdrawn])
     auc = attack_auc(members, patient_losses(spec, weights, unseen))
     return _Attacked(outcome.on_test.coalition if outcome.on_test else 0, auc, len(members))

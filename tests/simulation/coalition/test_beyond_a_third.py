@@ -9,7 +9,7 @@ from tclearn.cli.run_progress import showing_run
 from tclearn.reports.run.advice import advise
 from tclearn.reports.run.ending_text import list_attackers
 from tclearn.reports.run.excess import find_excess
-from tclearn.reports.run.failed_fork import describe_undivided
+from tclearn.reports.run.failed_fork import describe_missing_partition
 from tclearn.simulation.runs.writing.running import run
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.beyond import DRAWN, FEDAVG, draw_case, find_flaws, load_keys, make_keys
@@ -130,7 +130,7 @@ def test_a_leader_that_liars_hold_back_is_not_late(attack):
     losses = {loss.cause: loss.hospitals for loss in result.facts.accounts.losses}
     assert losses["lagging-leader"] == ()
     assert count_late(result) == 0
-    assert "'split'" in next(describe_undivided(result))
+    assert "'split'" in next(describe_missing_partition(result))
 
 
 def test_an_update_that_only_a_twin_lacks_is_not_late(attack):

@@ -83,7 +83,7 @@ def test_a_search_halves_and_stops_where_a_probe_is_not_decided() -> None:
         job = start_job(search, cell, study.study.batch)
         for number in range(10):
             job.add_result(number, lines(3 * number, (statuses * 30)[3 * number : 3 * number + 3]))
-        search.learn(job)
+        search.record_result(job)
         return cell.task.faulty
 
     search = ThresholdSearch(family)

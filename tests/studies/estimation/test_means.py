@@ -80,7 +80,7 @@ def test_redrawn_data_are_generated():
 )
 def test_more_seeds_do_not_remove_the_error_of_a_given_fold(given, of):
     mean = estimate_mean(of, given * 300, 0.95)
-    assert mean.interval.width > 3 * mean.here.width
+    assert mean.interval.width > 3 * mean.seed_interval.width
 
 
 def test_one_model_on_a_given_fold_has_the_binomial_error(given):
@@ -137,7 +137,7 @@ def test_errors_that_no_two_seeds_share_are_not_counted_twice():
     rows = score_answers(np.random.default_rng(0).random((10, 20_000)) < 0.5)
     mean = estimate_mean("test_score", rows, 0.95)
     # The variance of the mean in place of the covariance would give a factor of about 1.4.
-    assert mean.interval.width < 1.15 * mean.here.width
+    assert mean.interval.width < 1.15 * mean.seed_interval.width
 
 
 def test_a_patient_is_left_out_with_all_rows():
@@ -148,11 +148,11 @@ def test_a_patient_is_left_out_with_all_rows():
 def test_splits_of_one_data_set_widen_the_interval():
     mean = estimate_mean("test_score", rows_of("split", [800_000, 820_000] * 6), 0.95)
     # sqrt((1/12 + 20/80) / (1/12)) = 2
-    assert mean.interval.width == pytest.approx(2 * mean.here.width)
+    assert mean.interval.width == pytest.approx(2 * mean.seed_interval.width)
 
 
 def test_generated_data_have_no_interval_for_these_patients():
-    assert estimate_mean("test_score", rows_of("generated", [1, 2, 3]), 0.95).here is None
+    assert estimate_mean("test_score", rows_of("generated", [1, 2, 3]), 0.95).seed_interval is None
 
 
 def shares(*values):

@@ -97,7 +97,7 @@ def test_a_property_is_guaranteed_below_its_bound(settings, of, guaranteed_count
 
 
 def test_only_a_halt_of_an_own_protocol_is_told_what_to_declare():
-    halt = Breach(of="termination", cell="0001", replication=0, liars=1, own=True)
-    breaches = halt, replace(halt, own=False), replace(halt, of="agreement")
+    halt = Breach(of="termination", cell="0001", replication=0, liars=1, is_custom_protocol=True)
+    breaches = halt, replace(halt, is_custom_protocol=False), replace(halt, of="agreement")
     advised = ["terminates" in next(report_breaches([breach])).found for breach in breaches]
     assert advised == [True, False, False]

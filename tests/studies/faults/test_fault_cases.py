@@ -109,7 +109,7 @@ def test_every_scenario_that_a_study_builds_is_valid(kind, tmp_path):
 
 @pytest.mark.parametrize("window", [{}, {"first_round": 3}, {"last_round": 2}])
 def test_the_attackers_of_a_threshold_accept_also_while_they_do_not_poison(window):
-    faults = parse_faults(AttackPlan.alike(Role("sign-flip", **window), ["a"]).faults)
+    faults = parse_faults(AttackPlan.with_same_role(Role("sign-flip", **window), ["a"]).faults)
     assert all(FaultTimeline(faults).dictate_verdict("a", n, "b").accept for n in range(1, 5))
     for semantics in SEMANTICS.values():  # a stored scenario keeps its own
         timeline = FaultTimeline(faults, semantics)

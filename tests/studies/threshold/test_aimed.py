@@ -48,14 +48,14 @@ def rare(tmp_path_factory):
 
 def measure(*settings, seeds=1):
     scenario = parse(TURNS, "turns", overrides=settings)
-    winner = AttackPlan.alike(Role("nan"), scenario.hospitals[:2])
+    winner = AttackPlan.with_same_role(Role("nan"), scenario.hospitals[:2])
     scorer = scorer_for(scenario)
     return list(measure_aimed_harms(scorer, winner, seeds, scenario.faults, quick=True))
 
 
 def plant(trigger):
     settings = {"attack": "backdoor", "trigger": trigger, "called": "benign"}
-    plan = AttackPlan.alike(Role("backdoor", settings=settings), ["hospital-5"])
+    plan = AttackPlan.with_same_role(Role("backdoor", settings=settings), ["hospital-5"])
     return Attempt(plan, Victims("benign", tuple(trigger.items())))
 
 
@@ -136,7 +136,9 @@ def test_a_trigger_needs_its_features_and_an_honest_model_that_resists_it():
     contest = Contest(scorer, aims.choose_aims(split_cohort(scorer.scenario)), 1, quick=True)
     obeyed = plant({"worst radius": -500})
     hopeless = plant({"worst radius": 500})
-    hopeless = replace(hopeless, plan=AttackPlan.alike(hopeless.plan.roles[0], ["hospital-1"]))
+    hopeless = replace(
+        hopeless, plan=AttackPlan.with_same_role(hopeless.plan.roles[0], ["hospital-1"])
+    )
     assert contest.admit([obeyed, plant({"absent": 1}), hopeless]) == [obeyed, hopeless]
     assert contest.choose([obeyed, hopeless]) == hopeless
     assert contest.measure(obeyed)[0].finding == "untested"

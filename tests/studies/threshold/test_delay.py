@@ -60,7 +60,7 @@ def test_the_advised_rounds_suffice_whichever_hospitals_are_silent(silent, monke
 
     monkeypatch.setattr(delay_module, "Scorer", Unharmed)
     real = scorer_of("hospitals=7", "rounds=6")
-    silence = AttackPlan.alike(Role("silence"), [silent])
+    silence = AttackPlan.with_same_role(Role("silence"), [silent])
     rounds = measure_delay(Unharmed(real.control, real.engine), silence, 2, 1, quick=False).rounds
     teams = combinations(range(7), 2)
     assert min(sum(turn % 7 not in team for turn in range(rounds)) for team in teams) == 6
@@ -68,10 +68,10 @@ def test_the_advised_rounds_suffice_whichever_hospitals_are_silent(silent, monke
 
 def test_the_advised_rounds_make_up_for_all_silent_leaders_that_the_ledger_tolerates():
     scorer = scorer_of("hospitals=7", "rounds=1", "training={scheme: fedavg, epochs: 1}")
-    silence = AttackPlan.alike(Role("silence"), ["hospital-1"])
+    silence = AttackPlan.with_same_role(Role("silence"), ["hospital-1"])
     delay = measure_delay(scorer, silence, 2, 2, quick=True)
     assert (delay.wasted_rounds, delay.attackers, delay.rounds) == (1, 2, 3)
     assert abs(delay.value) < 0.03
     assert measure_delay(scorer, silence, 2, 2, quick=False) == delay  # with messages
-    never_leads = AttackPlan.alike(Role("silence"), ["hospital-7"])
+    never_leads = AttackPlan.with_same_role(Role("silence"), ["hospital-7"])
     assert measure_delay(scorer, never_leads, 2, 2, quick=True) is None

@@ -20,6 +20,6 @@ def test_later_generations_turn_a_harmless_attack_into_a_harmful_one(monkeypatch
     assert scorer.control.task.fidelity == "full"
     choice = search.WorstAttackSearch(scorer, 1).choose(1)
     assert choice.is_complete
-    plans = AttackPlan.alike(harmless, choice.attack.hospitals), choice.attack
+    plans = AttackPlan.with_same_role(harmless, choice.attack.hospitals), choice.attack
     listed, found = map(mean_score, scorer.attacked(plans, range(1)))
     assert found < listed - scorer.margin

@@ -15,7 +15,7 @@ from tests.support.thresholds import keep_attacks, only_poison, scorer_of
 
 UNEQUAL = "data={partition: quantity, alpha: 0.5}", "rounds=1"
 AVERAGED = "training={scheme: fedavg, epochs: 1}"
-FLIP = AttackPlan.alike(Role("label-flip"), ["hospital-1"])
+FLIP = AttackPlan.with_same_role(Role("label-flip"), ["hospital-1"])
 
 
 @pytest.mark.parametrize("settings", [UNEQUAL, (AVERAGED,)], ids=["in turn", "equal sizes"])

@@ -289,7 +289,7 @@ def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkey
     scorer = GivenDrops(real.control, real.engine)
     first = range(SEED_STEPS[0])
     if least == 3:  # the printed interval alone would have ended it here
-        (rows,) = scorer.attacked([AttackPlan.alike(Role("nan"), ["hospital-1"])], first)
+        (rows,) = scorer.attacked([AttackPlan.with_same_role(Role("nan"), ["hospital-1"])], first)
         assert compare_scores(scorer.honest(first), rows).low_here > 0.03
     model = find_model_threshold(scorer, None)
     assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
@@ -469,12 +469,14 @@ def test_every_first_choice_is_among_the_defences_that_are_tried():
 
 def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_know_it():
     base = "training={scheme: fedavg, epochs: 1}", "rounds=2"
-    attack = AttackPlan.alike(Role("sign-flip x20"), ("hospital-1",))
+    attack = AttackPlan.with_same_role(Role("sign-flip x20"), ("hospital-1",))
     trial = try_defences(scorer_of(*base), attack, 4, Misfits())
     assert trial.helps
     assert {"a check of each update", "robust rules"} <= set(trial.tried)
     defended = scorer_of(*base, *trial.settings)
-    (rows,) = defended.attacked([AttackPlan.alike(Role(trial.attack), attack.hospitals)], range(4))
+    (rows,) = defended.attacked(
+        [AttackPlan.with_same_role(Role(trial.attack), attack.hospitals)], range(4)
+    )
     assert mean_score(rows) == trial.after > trial.before + 0.3
 
 

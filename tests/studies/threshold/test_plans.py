@@ -186,7 +186,7 @@ def test_the_declared_plan_has_the_scenarios_attacks_rounds_verdicts_and_hiding(
 )
 def test_plans_that_share_a_founding_score_as_in_runs_of_their_own(setting):
     scorer = scorer_of(AVERAGED, "rounds=3", setting)
-    plans = [MIXED, NO_ATTACK, AttackPlan.alike(Role("label-flip"), ("hospital-3",))]
+    plans = [MIXED, NO_ATTACK, AttackPlan.with_same_role(Role("label-flip"), ("hospital-3",))]
     control = scorer.control.task
     shared = scorer.engine.run(control, plans, [0], is_screen=False)
     assert [run.batch for (run,) in shared] == [

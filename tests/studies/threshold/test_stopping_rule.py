@@ -21,7 +21,7 @@ TRIALS = tries(200, 2000)
 def share_verdicts(draw_points):
     """The share of each verdict at the margin of three points."""
     real = scorer_of("hospitals=2")
-    plan = AttackPlan.alike(Role("nan"), ["hospital-1"])
+    plan = AttackPlan.with_same_role(Role("nan"), ["hospital-1"])
     choice = AttackChoice(plan, plan, 1)
     search = SimpleNamespace(effort=SimpleNamespace(cost=1), choose=lambda _: choice)
     honest_rows = [row_losing(0)] * SEED_STEPS[-1]

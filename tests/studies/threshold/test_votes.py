@@ -72,7 +72,7 @@ def test_a_tolerated_liar_blocks_models_with_an_honest_dissenter_as_in_a_full_ru
 
 def test_the_worst_attack_may_be_the_label_flip_of_the_votes(tmp_path):
     scenario = parse(STRICT, "strict", overrides=["rounds=1"])
-    flip = AttackPlan.alike(Role("label-flip"), scenario.hospitals[:1])
+    flip = AttackPlan.with_same_role(Role("label-flip"), scenario.hospitals[:1])
     study = study_of(scenario, tmp_path, worst=[flip], reject=1, accept=1)
     votes = study.read(run_study(plan_study(study.design()), tmp_path / "votes", engine=Here()))
     assert votes.adopted_worst == votes.adopted

@@ -66,14 +66,14 @@ def test_each_tactic_of_sabotage_is_tried_under_masks():
     assert {tactic for plan in plans for tactic in plan.fault.get("tactics", ())} == set(TACTICS)
     # A study file may have no alias, although two plans share their list of tactics.
     (role,) = next(plan.roles for plan in plans if "tactics" in plan.fault)
-    teams = [AttackPlan.alike(role, scorer.scenario.hospitals[:count]) for count in (1, 2)]
+    teams = [AttackPlan.with_same_role(role, scorer.scenario.hospitals[:count]) for count in (1, 2)]
     assert len(plan_study(design_model_study(scorer.scenario, teams, "3 %", 1)).families) == 2
     assert "&" not in as_yaml({"faults": list(teams[1].faults)}, compact=True)
 
 
 def test_no_rule_for_updates_is_tried_against_sabotage_of_encrypted_sums():
     scorer = scorer_of(*GUIDED, "rounds=2", "protection.aggregation=he-threshold")
-    plan = AttackPlan.alike(Role("sabotage"), ("hospital-1",))
+    plan = AttackPlan.with_same_role(Role("sabotage"), ("hospital-1",))
     assert try_defences(scorer, plan, 1, Misfits()) is None
 
 

@@ -1,6 +1,8 @@
 """Describes what was altered in a block or a model file.
 
-These sentences open a report, so they quote no free text from a block, which a forger has chosen.
+A replica's first changed block is compared with the correctly signed block that other replicas hold
+at that height. These sentences open the report, so they never quote free text from a block: a
+forger could have written it to mislead the reader.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -21,7 +23,7 @@ from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score
 _ITEMS_MAX: Final = 3
 """The most verdicts, signers or model files that are described; the findings have all."""
 
-_FLAWS: Final[Mapping[Code, str]] = {
+_FLAW_SENTENCES: Final[Mapping[Code, str]] = {
     Code.BAD_MAGIC: "The header of that record is damaged.",
     Code.BAD_LENGTH: "The length of that record is wrong.",
     Code.BAD_CRC: "The bytes of that record do not match their checksum.",
@@ -34,13 +36,13 @@ _FLAWS: Final[Mapping[Code, str]] = {
     Code.NO_QUORUM: "The votes in that block do not form a quorum.",
     Code.UNJUSTIFIED: "The verdicts in that block do not justify its outcome.",
 }
-_ENTRIES: Final[Mapping[Code, str]] = {
+_SIGNED_ITEM_NAMES: Final[Mapping[Code, str]] = {
     Code.BAD_PROPOSAL_SIGNATURE: "proposal",
     Code.BAD_ATTESTATION_SIGNATURE: "contribution",
     Code.BAD_VERDICT_SIGNATURE: "verdict",
     Code.BAD_VOTE_SIGNATURE: "vote",
 }
-_FATES: Final[Mapping[Code, str]] = {
+_FILE_PROBLEMS: Final[Mapping[Code, str]] = {
     Code.BLOB_MISSING: "is missing",
     Code.BLOB_UNREADABLE: "cannot be read or decrypted",
     Code.BLOB_DIGEST: "is damaged or altered",
@@ -83,7 +85,7 @@ def describe_change(change: Change) -> Iterator[str]:
         if any(count for forgery in change.forgeries for _, count in forgery.signed):
             return
     elif change.cause is not None and change.cause.height == change.height:
-        yield _FLAWS.get(change.cause.code, f"That block breaks the rule {code}.")
+        yield _FLAW_SENTENCES.get(change.cause.code, f"That block breaks the rule {code}.")
 
     if original is not None:
         holders = _name_holders(change.holder_count)
@@ -147,7 +149,7 @@ def _describe_forgeries(forgeries: Sequence[Forgery]) -> Iterator[str]:
         if forgery.stated is not None and len(forgeries) <= _ITEMS_MAX:
             yield from _contrast_verdicts(forgery.stated, forgery.signed)
         else:
-            signers.setdefault(_ENTRIES[forgery.code], []).append(forgery.node)
+            signers.setdefault(_SIGNED_ITEM_NAMES[forgery.code], []).append(forgery.node)
     for entry, nodes in signers.items():
         entries = entry if len(nodes) == 1 else f"{entry}s"
         names = abbreviate_names(nodes, _ITEMS_MAX)
@@ -161,16 +163,21 @@ def _contrast_verdicts(
 
     An invalid signature does not show that the content is false, so that is never claimed.
     """
-    are_scores_kept = bool(signed) and all(held.scores == stated.scores for held, _ in signed)
+    are_scores_kept = bool(signed) and all(
+        signed_verdict.scores == stated.scores for signed_verdict, _ in signed
+    )
     claim = f"{'accepted' if stated.accept else 'rejected'} the proposal"
     scores = "" if are_scores_kept else _state_scores(stated)
     yield f"That block says that {stated.node} {claim}{scores}, but the signature is invalid."
-    for held, count in signed[:_ITEMS_MAX]:
-        scores = _state_scores(held, with_thresholds=not are_scores_kept)
-        verdict = f"its signed {'acceptance' if held.accept else 'rejection'}{scores}"
-        if held == stated:
+    for signed_verdict, count in signed[:_ITEMS_MAX]:
+        scores = _state_scores(signed_verdict, with_thresholds=not are_scores_kept)
+        verdict = f"its signed {'acceptance' if signed_verdict.accept else 'rejection'}{scores}"
+        if signed_verdict == stated:
             verdict = "the same verdict with a valid signature"
-        elif (held.accept, _state_scores(held)) == (stated.accept, _state_scores(stated)):
+        elif (signed_verdict.accept, _state_scores(signed_verdict)) == (
+            stated.accept,
+            _state_scores(stated),
+        ):
             verdict += ", which differs in a detail"
         yield f"{_name_holders(count)} {verdict}."
 
@@ -191,7 +198,7 @@ def describe_files(report: AuditReport) -> Iterator[str]:
     """Say which model files were changed, and count the other files that were."""
     described = report.changed_models[:_ITEMS_MAX]
     for change in described:
-        fate = _FATES[change.finding.code]
+        fate = _FILE_PROBLEMS[change.finding.code]
         if (place := change.substitute) is not None:
             kind = "initial" if place.type is RecordType.GENESIS else place.type
             fate = f"now holds the {kind} model of block {place.height}"

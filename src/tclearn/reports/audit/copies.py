@@ -13,7 +13,7 @@ from tclearn.ledger.storage.folder_names import TWIN_SUFFIX, is_replica_name, ow
 
 from .changes import describe_change, describe_files
 
-_KEPT: Final = "your anchor or earlier record"
+_TRUSTED_RECORD: Final = "your anchor or earlier record"
 _NAMES_MAX: Final = 7
 _PLACES_MAX: Final = 5
 """The most changes or branches that are described; the full report has all."""
@@ -29,15 +29,17 @@ def describe_copies(report: AuditReport) -> Iterator[str]:
     """Say what was changed, which replicas are missing, and on which blocks the others agree."""
     for folder, name in report.renamed.items():
         yield f"By its checkpoint, the folder {folder} is a copy of the replica of {name}."
-    all_misfits = list_misfits(report)
-    yield from _describe_changes(report, all_misfits)
+    all_mismatches = find_anchor_mismatches(report)
+    yield from _describe_changes(report, all_mismatches)
     yield from describe_files(report)
     damaged = {damage.replica for damage in report.damaged}
-    absent = {each.node or "" for each in report.findings if each.code == Code.REPLICA_MISSING}
-    if misfits := all_misfits - damaged - absent:
-        yield f"{_name_replicas(misfits, 'does', 'do')} not match {_KEPT}."
+    absent = {
+        finding.node or "" for finding in report.findings if finding.code == Code.REPLICA_MISSING
+    }
+    if anchor_mismatches := all_mismatches - damaged - absent:
+        yield f"{_name_replicas(anchor_mismatches, 'does', 'do')} not match {_TRUSTED_RECORD}."
     if absent := absent - set(map(replica_name, report.missing)):
-        yield f"{_name_replicas(absent, 'is', 'are')} in {_KEPT}, but not here."
+        yield f"{_name_replicas(absent, 'is', 'are')} in {_TRUSTED_RECORD}, but not here."
     if report.missing:
         yield f"{_name_replicas(report.missing, 'is', 'are')} missing."
     if unread := _list_unread(report):
@@ -65,11 +67,11 @@ def _list_unread(report: AuditReport) -> set[str]:
     return without_blocks - {damage.replica for damage in report.damaged}
 
 
-def _describe_changes(report: AuditReport, misfits: set[str]) -> Iterator[str]:
+def _describe_changes(report: AuditReport, anchor_mismatches: set[str]) -> Iterator[str]:
     """Describe the damaged replicas, grouping those with the same change."""
     replicas_by_change: dict[tuple[str, ...], list[str]] = {}
     for change in report.changes:
-        consequences = _state_consequences(report, change, misfits)
+        consequences = _state_consequences(report, change, anchor_mismatches)
         words = _name_place(change), *describe_change(change), *consequences
         replicas_by_change.setdefault(words, []).append(change.damage.replica)
     groups = list(replicas_by_change.items())
@@ -90,7 +92,9 @@ def _name_place(change: Change) -> str:
     return " in a checkpoint or another auxiliary file"
 
 
-def _state_consequences(report: AuditReport, change: Change, misfits: set[str]) -> Iterator[str]:
+def _state_consequences(
+    report: AuditReport, change: Change, anchor_mismatches: set[str]
+) -> Iterator[str]:
     """Yield at most one sentence on what else fails in a replica."""
     name = change.damage.replica
     replica_findings = [
@@ -102,8 +106,8 @@ def _state_consequences(report: AuditReport, change: Change, misfits: set[str]) 
         if finding.code in (Code.REWRITTEN, Code.ROLLED_BACK)
     ]
     sources = ["its checkpoint (a signed hash of its blocks)"] if checkpoint_findings else []
-    if name in misfits:
-        sources.append(_KEPT)
+    if name in anchor_mismatches:
+        sources.append(_TRUSTED_RECORD)
     clauses = [f"the damaged replica does not match {', nor '.join(sources)}"] if sources else []
 
     # The findings about the file of a checkpoint have no offset.
@@ -126,7 +130,9 @@ def _describe_agreement(report: AuditReport, branch: Branch) -> Iterator[str]:
     if behind:
         ends = sorted({branch.heights[name] for name in behind})
         where = f"block {ends[0]}" if len(ends) == 1 else f"blocks {ends[0]} to {ends[-1]}"
-        harmless = ", without a contradiction" if list_misfits(report).isdisjoint(behind) else ""
+        harmless = (
+            ", without a contradiction" if find_anchor_mismatches(report).isdisjoint(behind) else ""
+        )
         yield f"{_name_replicas(behind, 'ends', 'end')} early, at {where}{harmless}."
     if len(longest) == 1:
         replicas = (
@@ -159,7 +165,7 @@ def _describe_branches(branches: Sequence[Branch]) -> Iterator[str]:
         yield f"There are {len(branches)} branches in all."
 
 
-def list_misfits(report: AuditReport) -> set[str]:
+def find_anchor_mismatches(report: AuditReport) -> set[str]:
     """The replicas that contradict the auditor's anchor or other trusted record."""
     return {
         finding.node

@@ -10,7 +10,7 @@ from tclearn.formatting.markup import WORDY_MIN
 from tclearn.formatting.parts import Span, Table, bad, dim, good, unsure
 from tclearn.ledger.audit import AuditReport, ReplicaReport
 
-from .copies import list_misfits
+from .copies import find_anchor_mismatches
 
 _COLUMNS_MAX: Final = 24
 """The preferred maximum number of columns. With more blocks, neighbours that look alike in every
@@ -37,8 +37,8 @@ one."""
 
 def tabulate_copies(report: AuditReport) -> Table:
     """Return a table with a row for each copy, and a column for each block."""
-    misfits = list_misfits(report)
-    copies = {copy.node: _mark_copy(report, copy, misfits) for copy in report.replicas}
+    anchor_mismatches = find_anchor_mismatches(report)
+    copies = {copy.node: _mark_copy(report, copy, anchor_mismatches) for copy in report.replicas}
     copies |= {node: {0: ABSENT} for node in report.missing}
     rows = [(name, copies[name]) for name in sorted(copies, key=natural_sort_key)]
     if heights := [change.height for change in report.changed_models]:
@@ -69,7 +69,7 @@ def tabulate_copies(report: AuditReport) -> Table:
 
     labels = shorten_names(
         [name for name, _ in marked_rows], WORDY_MIN
-    )  # or a phone would draw cards
+    )  # longer labels would switch a phone to the card layout
     used = {cell for _, cells in marked_rows for cell in cells}
     legend = [f"{mark.text} {words}" for mark, words in _LEGEND.items() if mark in used]
     if len(report.branches) > 1:
@@ -87,7 +87,7 @@ def _find_mark(marks: _Marks, height: int) -> Span:
     return marks[max(start for start in marks if start <= height)]
 
 
-def _mark_copy(report: AuditReport, copy: ReplicaReport, misfits: set[str]) -> _Marks:
+def _mark_copy(report: AuditReport, copy: ReplicaReport, anchor_mismatches: set[str]) -> _Marks:
     change = next((change for change in report.changes if change.damage.replica == copy.node), None)
     marks = {0: PASSED}
     if change is not None and change.damage.height is not None and not change.damage.is_exact:
@@ -97,7 +97,7 @@ def _mark_copy(report: AuditReport, copy: ReplicaReport, misfits: set[str]) -> _
         return marks | {max(copy.size, change.height + 1): ABSENT}
 
     # An anchor shows that some block was changed, but not which one.
-    if copy.node in misfits:
+    if copy.node in anchor_mismatches:
         marks[0] = DOUBTFUL
     starts = [branch.start for branch in report.branches if branch.start is not None]
     for number, branch in enumerate(report.branches, 1):

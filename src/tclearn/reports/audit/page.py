@@ -13,7 +13,7 @@ from tclearn.ledger.storage.folder_names import TWIN_SUFFIX
 from ..page.parts import KeyNumber, Labelled, Page, PageSection, Verdict
 from .answers import describe_misconduct
 from .contributors import contributor_table
-from .copies import describe_copies, list_misfits
+from .copies import describe_copies, find_anchor_mismatches
 from .grid import tabulate_copies
 from .report import (
     MEANINGS,
@@ -27,16 +27,16 @@ from .report import (
 from .verdict import NOT_FOR_DAMAGE, state_causes, state_verdict
 
 
-def audit_page(report: AuditReport, place: ReportPaths) -> Page:
+def audit_page(report: AuditReport, paths: ReportPaths) -> Page:
     """Lay out an audit as a page of its own. It has no script, so that an auditor can trust it."""
-    tables = (*list_details(report, place), *_list_contributors(report))
-    checks = [(each,) for each in (*describe_checks(report), *ignored_files(report))]
+    tables = (*list_details(report, paths), *_list_contributors(report))
+    checks = [(check,) for check in (*describe_checks(report), *ignored_files(report))]
     verdict = judge_audit(report, state_verdict(report))
     if report.judgement is Judgement.INVALID:
         verdict = replace(verdict, reason="")  # the headline names the causes
     return Page(
         kicker=f"tclearn · audit at level {report.level.name}, on a scale from L0 to L5",
-        title=str(place.path),
+        title=str(paths.path),
         numbers=tuple(_list_numbers(report)),
         answers=_label_answers(report),
         verdict=verdict,
@@ -53,7 +53,7 @@ def audit_page(report: AuditReport, place: ReportPaths) -> Page:
                 title="Repeating this audit",
                 words="",
                 parts=(),
-                command=place.repeat(),
+                command=paths.repeat(),
             ),
         ),
         picture=tabulate_copies(report),
@@ -72,7 +72,7 @@ def judge_audit(report: AuditReport, words: str) -> Verdict:
 
 def audit_section(run: Path, report: AuditReport) -> PageSection:
     """Lay out an audit as a section of the page of its run."""
-    place = ReportPaths(identify_target(run), run)
+    paths = ReportPaths(identify_target(run), run)
     return PageSection(
         key="audit",
         title="Audit",
@@ -80,11 +80,11 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
         words="This report is not signed, so it proves nothing. To repeat the audit yourself:",
         parts=(
             *([tabulate_copies(report)] if report.changes or report.changed_models else []),
-            *list_details(report, place),
+            *list_details(report, paths),
             *_list_contributors(report),
             replace(replica_table(report), key="coverage", title="Replicas"),
         ),
-        command=place.repeat(),
+        command=paths.repeat(),
     )
 
 
@@ -106,7 +106,7 @@ def _as_section(table: Table) -> PageSection:
 
 
 def _list_numbers(report: AuditReport) -> Iterator[KeyNumber]:
-    unsound = {damage.replica for damage in report.damaged} | list_misfits(report)
+    unsound = {damage.replica for damage in report.damaged} | find_anchor_mismatches(report)
     intact_count = sum(
         replica.size > 0 and replica.node not in unsound for replica in report.replicas
     )

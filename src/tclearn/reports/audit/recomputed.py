@@ -1,4 +1,8 @@
-"""Names the hospitals whose signed values differ from those that an audit has computed."""
+"""Names the hospitals whose signed values differ from those that an audit has computed.
+
+At levels L4 and L5, an audit repeats the validations and trainings, and compares its results with
+the scores that the hospitals signed.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final

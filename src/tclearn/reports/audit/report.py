@@ -92,7 +92,7 @@ class ReportPaths:
         return quote_word(str(inside if is_inside else name))
 
     def check(self, charge: ProvenFault, report: AuditReport) -> str:
-        """The command that shows a hospital's fault."""
+        """Return the command with which anybody can verify the evidence against a hospital."""
         replica = self._replica(_prefer_intact(charge.judged_by, report))
         genesis = ["--genesis", str(segment_path(replica, 0))]
         if charge.recorded is not None:
@@ -192,7 +192,7 @@ def _describe_recomputed(counts: Mapping[str, int]) -> str:
 
 
 def _describe_distances(report: AuditReport) -> str:
-    largest = max(report.distances, key=lambda each: each.share)
+    largest = max(report.distances, key=lambda measured: measured.share)
     median = median_low(distance.share for distance in report.distances)
     sentence = (
         f"distance of {plural(len(report.distances), 'stored model')} from retrained ones, "
@@ -230,13 +230,13 @@ def ignored_files(report: AuditReport) -> Iterator[str]:
 def _list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
     """One sentence for each hospital and violated rule, grouped by the command that shows it."""
     by_command: dict[str, list[str]] = {}
-    for each in list_proven_faults(report.findings, report.recorded):
-        heights = " to ".join(map(str, each.heights))
-        where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
-        charge = f"{each.node}: {each.code}, {where}"
-        if each.proof is EvidenceSource.RECORD:
-            charge = f"{each.node}: {each.code}, as the chain records at {where}"
-        by_command.setdefault(place.check(each, report), []).append(charge)
+    for fault in list_proven_faults(report.findings, report.recorded):
+        heights = " to ".join(map(str, fault.heights))
+        where = f"height {heights}" if len(fault.heights) < 2 else f"heights {heights}"
+        charge = f"{fault.node}: {fault.code}, {where}"
+        if fault.proof is EvidenceSource.RECORD:
+            charge = f"{fault.node}: {fault.code}, as the chain records at {where}"
+        by_command.setdefault(place.check(fault, report), []).append(charge)
     for command, charges in by_command.items():
         yield from charges
         yield Span(command, code=True)
@@ -245,12 +245,14 @@ def _list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[Text]
 def _list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[Text]:
     """Yield a sentence and a command for each hospital that a quorum excluded without proof."""
     run = place.subject.root
-    for each in report.excluded:
-        charge = f"{each.node}: {each.code}, as the chain records at height {each.height}"
+    for exclusion in report.excluded:
+        charge = (
+            f"{exclusion.node}: {exclusion.code}, as the chain records at height {exclusion.height}"
+        )
         yield f"{charge}; the evidence file is missing or damaged"
-        if each.replica in place.subject.folders:  # and not a kept copy
-            block = ["tclearn", "ledger", "show", str(run), str(each.height)]
-            yield Span(command_line([*block, "--replica", each.replica]), code=True)
+        if exclusion.replica in place.subject.folders:  # and not a kept copy
+            block = ["tclearn", "ledger", "show", str(run), str(exclusion.height)]
+            yield Span(command_line([*block, "--replica", exclusion.replica]), code=True)
 
 
 def group_findings(

@@ -1,4 +1,4 @@
-"""The result of an audit in one line, which tells misconduct from damage."""
+"""The result of an audit in one line, which distinguishes signed misconduct from damaged files."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -50,7 +50,7 @@ def state_causes(report: AuditReport) -> str:
     return f"The audit found that {causes}." if causes else ""
 
 
-def head_audit(report: AuditReport) -> str:
+def write_audit_headline(report: AuditReport) -> str:
     """Summarise an audit for the headline of a run's report.
 
     If it found only misconduct, the word "INVALID" is avoided, because it would suggest tampering.

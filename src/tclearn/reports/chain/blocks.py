@@ -1,4 +1,7 @@
-"""The blocks of one replica, with their proposers, verdicts and exclusions."""
+"""The blocks of one replica, with their proposers, verdicts and exclusions.
+
+The *reference* replica is the one that a report shows if the replicas differ.
+"""
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -140,7 +143,7 @@ def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[s
 
 
 def block_look(stored: StoredBlock) -> BlockLook:
-    """The sign, name and colour of a block; a rejected block without a model has its own."""
+    """Return a block's symbol, name and colour; a rejected one without a model is a proposal."""
     core = stored.block.core
     label = label_block(core)
     if label == RecordType.REJECTED and not isinstance(core.body, ModelCandidate):

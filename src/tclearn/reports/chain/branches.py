@@ -1,4 +1,8 @@
-"""The replicas of a run as one tree of blocks: a single branch, unless they differ."""
+"""The replicas of a run as one tree of blocks: a single branch, unless they differ.
+
+Replicas that agree share a branch, and a replica that differs from some height on starts a new one.
+Only the audit can tell whether that is a real fork or a forged replica.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -98,7 +102,9 @@ class ChainTree:
         """The look of a block, which marks accepted poison."""
         return POISONED if list_poisoners(stored.block.core, self.poisoned) else block_look(stored)
 
-    def own_blocks(self, heights: Sequence[int]) -> Iterator[tuple[int, int, StoredBlock]]:
+    def iter_distinct_blocks(
+        self, heights: Sequence[int]
+    ) -> Iterator[tuple[int, int, StoredBlock]]:
         """Yield the height, branch index and block of each distinct block at the given heights."""
         for height in heights:
             for index, branch in enumerate(self.branches):
@@ -109,7 +115,7 @@ class ChainTree:
         """Choose up to `most` heights to show: the ends, splits, unusual blocks, then others."""
         count = max(len(branch.blocks) for branch in self.branches)
         by_type: dict[RecordType, list[int]] = {}
-        for height, _, stored in self.own_blocks(range(count)):
+        for height, _, stored in self.iter_distinct_blocks(range(count)):
             by_type.setdefault(stored.block.core.type, []).append(height)
         accepted = by_type.get(RecordType.ACCEPTED, ())
         by_type[RecordType.ACCEPTED] = [height for height in accepted if height in self.poisoned]

@@ -30,14 +30,14 @@ def _list_heights(tree: ChainTree) -> list[int]:
     """The heights that the explorer lists, including all that have a sequence diagram."""
     signers = max(len(stored.block.seal.votes) for stored in tree.branches[0].blocks)
     most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
-    drawn = (height for height, _, _ in tree.own_blocks(list(tree.drawn_slots or ())))
+    drawn = (height for height, _, _ in tree.iter_distinct_blocks(list(tree.drawn_slots or ())))
     return sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX), *drawn})
 
 
 def draw_explorer(tree: ChainTree) -> Markup:
     """Draw the ledger explorer with all its blocks; `explorer.js` shows only the selected one."""
     heights = _list_heights(tree)
-    blocks = list(tree.own_blocks(heights))
+    blocks = list(tree.iter_distinct_blocks(heights))
     anchors = {block_anchor(stored) for _, _, stored in blocks}
 
     # The explorer opens at the most telling block: a fork, accepted poison, or a rejection.
@@ -139,12 +139,17 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
 def _tabulate_verdicts(tree: ChainTree, stored: StoredBlock) -> Markup | None:
     rows: list[tuple[Text, ...]] = [
         (
-            each.node,
-            _name_verdict(each),
-            *(Span(percent(dict(each.scores).get(on)), number=True) for on in ("global", "local")),
-            _describe_reason(tree, each, stored),
+            verdict.node,
+            _name_verdict(verdict),
+            *(
+                Span(percent(dict(verdict.scores).get(on)), number=True)
+                for on in ("global", "local")
+            ),
+            _describe_reason(tree, verdict, stored),
         )
-        for each in sorted(stored.block.seal.verdicts, key=lambda each: natural_sort_key(each.node))
+        for verdict in sorted(
+            stored.block.seal.verdicts, key=lambda verdict: natural_sort_key(verdict.node)
+        )
     ]
     return html(Table(("hospital", "verdict", "on G", "on L", "reason"), rows)) if rows else None
 

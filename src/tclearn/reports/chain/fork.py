@@ -1,4 +1,8 @@
-"""Explains a fork by the certificates of its first two conflicting blocks."""
+"""Explains a fork by the certificates of its first two conflicting blocks.
+
+A block's *certificate* is the signed votes of a quorum. Two certified blocks at one height prove a
+fork, and the hospitals in both quorums have signed both.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Set
@@ -111,7 +115,7 @@ def count_members(members: Set[str], liars: Set[str], honest: Set[str]) -> str:
 def chart_fork(fork: Fork, convicted: Set[str]) -> OverlapChart:
     """Draw the signers of both certificates."""
     if fork.blocks[0].block.core.proposer is None:
-        # The slot's diagram meets the empty block last, and colours blocks in that order.
+        # The empty block goes second, so that the colours match the slot's sequence diagram.
         fork = Fork((fork.blocks[1], fork.blocks[0]))
     shared = frozenset.intersection(*fork.quorums)
     left, right = (

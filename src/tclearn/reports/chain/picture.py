@@ -54,7 +54,7 @@ def draw_chain(tree: ChainTree, annotations: Annotations = NO_ANNOTATIONS) -> Ma
     legend = {"Blocks": _explain_blocks(tree, heights) + _describe_outages(list(shaded))}
     if scores:
         legend["Line"] = _explain_scores(tree, heights, annotations.score_name)
-    if any(stored.block.seal.verdicts for _, _, stored in tree.own_blocks(heights)):
+    if any(stored.block.seal.verdicts for _, _, stored in tree.iter_distinct_blocks(heights)):
         legend["Verdicts"] = _explain_verdicts(tree)
     if open_slot is not None and open_slot.states:
         legend[f"Last column{UNAUDITED_SIGN}"] = (
@@ -91,7 +91,7 @@ def _describe_outages(outages: Sequence[Band]) -> str:
 
 def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup]:
     rounds = tree.branches[0].name_rounds()
-    for height, index, stored in tree.own_blocks(list(columns)):
+    for height, index, stored in tree.iter_distinct_blocks(list(columns)):
         look = tree.look_of(stored)
         link = tag(
             "a",
@@ -172,14 +172,14 @@ def _read_scores(branch: Branch, initial_score: int | None) -> dict[int, int]:
 
 
 def _restores_genesis(tree: ChainTree, heights: Sequence[int]) -> bool:
-    cores = (stored.block.core for _, _, stored in tree.own_blocks(heights))
+    cores = (stored.block.core for _, _, stored in tree.iter_distinct_blocks(heights))
     notices = (core.body for core in cores if core.type is RecordType.ROLL_BACK)
     return any(isinstance(notice, RollBackNotice) and notice.height == 0 for notice in notices)
 
 
 def _draw_scores(tree: ChainTree, heights: Sequence[int], score_name: str) -> Markup | None:
     scores = [_read_scores(branch, tree.initial_score) for branch in tree.branches]
-    shown = [each[height] for each in scores for height in heights if height in each]
+    shown = [by_height[height] for by_height in scores for height in heights if height in by_height]
     if not shown:
         return None
 
@@ -223,7 +223,9 @@ def _dot(x: str, y: str) -> Markup:
 
 
 def _explain_blocks(tree: ChainTree, heights: Sequence[int]) -> str:
-    looks = dict.fromkeys(tree.look_of(stored) for _, _, stored in tree.own_blocks(heights))
+    looks = dict.fromkeys(
+        tree.look_of(stored) for _, _, stored in tree.iter_distinct_blocks(heights)
+    )
     legend = ", ".join(f"{look.sign}\N{NO-BREAK SPACE}{_name_look(look)}" for look in looks)
     omitted = heights[-1] + 1 - len(heights)
     gaps = f" Dots stand for {plural(omitted, 'omitted block')}." if omitted else ""

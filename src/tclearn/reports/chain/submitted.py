@@ -14,9 +14,12 @@ def describe_submitted(candidate: ModelCandidate) -> Iterator[tuple[str, str]]:
     costs = candidate.costs
     ranking = sorted(costs, key=costs.__getitem__)
     if ranking:
-        ranked = ", ".join(f"{each} {costs[each] / 1e6:.6g}" for each in ranking)
+        ranked = ", ".join(f"{hospital} {costs[hospital] / 1e6:.6g}" for hospital in ranking)
         yield "ranking", f"by the effect on the loss on G, best first: {ranked}"
     if candidate.outranked:
-        yield "left out", ", ".join(each for each in ranking if each in candidate.outranked)
+        yield (
+            "left out",
+            ", ".join(hospital for hospital in ranking if hospital in candidate.outranked),
+        )
     if candidate.refused:
         yield "refused", ", ".join(candidate.refused)

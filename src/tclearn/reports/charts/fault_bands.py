@@ -17,8 +17,8 @@ BANDS_MAX: Final = 6
 
 def bands(scenario: Scenario, rounds: "pd.DataFrame") -> tuple[Band, ...]:
     """Return a scenario's partitions and crashes as shaded bands on an axis of heights."""
-    heights = [0, *(int(each) for each in rounds["height"])]
-    times = [0, *(int(each) for each in rounds["decided_us"])]
+    heights = [0, *(int(value) for value in rounds["height"])]
+    times = [0, *(int(value) for value in rounds["decided_us"])]
     return tuple(
         Band(name, _place(start, heights, times), _place(end, heights, times))
         for name, start, end in list(_spans(scenario))[:BANDS_MAX]
@@ -45,6 +45,6 @@ def _place(time_us: int | None, heights: Sequence[int], times: Sequence[int]) ->
     """The position of a time on the axis of heights, by interpolation."""
     if time_us is None or time_us >= times[-1]:
         return heights[-1]
-    after = next(index for index, each in enumerate(times) if each > time_us)
+    after = next(index for index, decided_us in enumerate(times) if decided_us > time_us)
     share = (time_us - times[after - 1]) / (times[after] - times[after - 1])
     return heights[after - 1] + share * (heights[after] - heights[after - 1])

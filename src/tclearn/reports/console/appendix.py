@@ -94,15 +94,15 @@ def _ablation(ablation: Sequence[AblationRow]) -> Iterator[Part]:
     yield bold("Detection and false positives")
     rows = [
         (
-            f"{each.experiment.norm_bound:g}",
-            str(each.experiment.attackers),
-            paper.ABLATION.get((each.experiment.norm_bound, each.experiment.attackers), "-"),
-            _format_rejections(each.published),
-            _format_rejections(each.ours),
-            f"{each.ours.accepted} of {each.experiment.rounds}",
-            percent(each.ours.test_score),
+            f"{row.experiment.norm_bound:g}",
+            str(row.experiment.attackers),
+            paper.ABLATION.get((row.experiment.norm_bound, row.experiment.attackers), "-"),
+            _format_rejections(row.published),
+            _format_rejections(row.ours),
+            f"{row.ours.accepted} of {row.experiment.rounds}",
+            percent(row.ours.test_score),
         )
-        for each in ablation
+        for row in ablation
     ]
     columns = ("tau", "attackers", "paper", "its protocol here", "zkfl-pq", "models", "accuracy")
     yield Table(columns, rows)
@@ -121,9 +121,9 @@ def _stages(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
         (
             stage,
             paper.STAGES.get(stage, "-"),
-            *(duration(each[stage]) if stage in each else "-" for each in times),
+            *(duration(stage_us[stage]) if stage in stage_us else "-" for stage_us in times),
         )
-        for stage in dict.fromkeys(stage for each in times for stage in each)
+        for stage in dict.fromkeys(stage for stage_us in times for stage in stage_us)
     ]
     yield Table(("stage", "paper", *protocols), rows)
     yield dim("Our times come from the cost profile, which leaves out the transport's encryption.")

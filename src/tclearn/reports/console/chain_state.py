@@ -90,10 +90,10 @@ def _status(state: ChainState, node: NodeId) -> str:
 
 def _joined_at(state: ChainState, node: NodeId) -> int:
     since = 0
-    for each in reversed(state.memberships):
-        if node not in each.nodes:
+    for membership in reversed(state.memberships):
+        if node not in membership.nodes:
             break
-        since = each.since - 1
+        since = membership.since - 1
     return since
 
 
@@ -108,10 +108,12 @@ def data_output(state: ChainState) -> Output:
         return Output([_heading(state), "", table, "", "This ledger has no blocks of data."], data)
     owned = {node: holdings.hospitals.get(node, ()) for node in nodes}
     rows = [
-        _totals(name, each) for name, each in (*owned.items(), ("G", holdings.global_set)) if each
+        _totals(name, blocks)
+        for name, blocks in (*owned.items(), ("G", holdings.global_set))
+        if blocks
     ]
     columns = ("set", "blocks", "rows", "patients", "height", "quality", "root")
-    data["blocks"] = {node: _list_blocks(each) for node, each in owned.items()}
+    data["blocks"] = {node: _list_blocks(blocks) for node, blocks in owned.items()}
     data["global_blocks"] = _list_blocks(holdings.global_set)
     return Output([_heading(state), "", Table(columns, rows), "", _ROUNDED], data)
 

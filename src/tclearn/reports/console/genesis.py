@@ -76,7 +76,7 @@ def _describe_step_limit(limit: StepLimit) -> str:
 
 
 def _describe_guide(rule: GuideRule) -> str:
-    factors = ", ".join(f"{each / PPM:g}" for each in rule.factors_ppm)
+    factors = ", ".join(f"{factor / PPM:g}" for factor in rule.factors_ppm)
     return f"factors {factors}; trained on the root set {rule.root_set.hex()}"
 
 

@@ -52,8 +52,8 @@ def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
     if report.findings:
         yield ""
         yield bad("the replay differs from the recorded run"), ": see tclearn replay"
-    for each in report.unchecked:
-        yield unsure("not compared"), f" {each}"
+    for item in report.unchecked:
+        yield unsure("not compared"), f" {item}"
 
 
 def _reconstructions(matrix: Matrix) -> Iterator[Part]:

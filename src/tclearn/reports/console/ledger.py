@@ -268,8 +268,8 @@ def _data_facts(body: ModelCandidate) -> Iterator[tuple[str, str]]:
     for entry in body.updates:
         if (data := entry.data) is not None:
             details = [f"{entry.author}: root {short_digest(data.root.hex())}"]
-            details += [f"new block {each.number} ({each.rows} rows)" for each in data.new]
-            details += [f"votes block {each.number} into G" for each in data.global_votes]
+            details += [f"new block {block.number} ({block.rows} rows)" for block in data.new]
+            details += [f"votes block {block.number} into G" for block in data.global_votes]
             yield "records", ", ".join(details)
 
 
@@ -328,14 +328,14 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
 
 def ratings_output(models: Iterable[RatedModel]) -> Output:
     """Show the rated models, best first."""
-    ranked = sorted(models, key=lambda each: (-each.median, each.height))
+    ranked = sorted(models, key=lambda model: (-model.median, model.height))
     rows = [
         (
-            str(each.height),
-            str(len(each.ratings)),
-            *map(percent, (each.median, each.mean, each.global_score)),
+            str(model.height),
+            str(len(model.ratings)),
+            *map(percent, (model.median, model.mean, model.global_score)),
         )
-        for each in ranked
+        for model in ranked
     ]
     data = [
         {

@@ -32,16 +32,22 @@ def training_trace_output(matches: tuple[Match, ...]) -> Output:
 def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
     """Show whose copy a leaked model came from."""
     names = sorted(
-        {name for each in by_height.values() for name in significant_matches(each)},
+        {
+            name
+            for height_matches in by_height.values()
+            for name in significant_matches(height_matches)
+        },
         key=natural_sort_key,
     )
-    matches = [(height, each) for height, some in by_height.items() for each in some]
-    rows = [(each.name, str(height), *_scores(each)) for height, each in matches]
+    matches = [
+        (height, match) for height, height_matches in by_height.items() for match in height_matches
+    ]
+    rows = [(match.name, str(height), *_scores(match)) for height, match in matches]
     table = Table(("copy for", "model of height", "z-score", "p-value"), rows)
     verdict = (
         f"derived from the copy of: {', '.join(names)}" if names else "no recipient identified"
     )
-    copies = [asdict(each) | {"height": height} for height, each in matches]
+    copies = [asdict(match) | {"height": height} for height, match in matches]
     return Output(
         [table, "", verdict],
         {"named": names, "copies": copies},
@@ -51,7 +57,7 @@ def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
 
 def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
     names = significant_matches(matches)
-    rows = [(each.name, *_scores(each)) for each in matches]
+    rows = [(match.name, *_scores(match)) for match in matches]
     table = Table(("copy for", "z-score", "p-value"), rows)
     data = {key: names, "copies": list(map(asdict, matches))}
     return Output([table, "", verdict], data, choose_status(has_failed=not names))

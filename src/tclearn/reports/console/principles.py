@@ -22,9 +22,9 @@ def principles_output(principles: Sequence[Principle], run: Path) -> Output:
             mark = good("met    ") if check.met else bad("not met")
             parts.append(("    ", mark, f"  {check.asks}: {check.metric}"))
         parts.append(f"    see      {_command(principle, run)}")
-    covered = sum(each.cover == "covered" for each in principles)
+    covered = sum(assessed.cover == "covered" for assessed in principles)
     parts += ["", f"{covered} of {len(principles)} covered, as far as a run can test them"]
-    return Output(parts, [_as_json(each, run) for each in principles])
+    return Output(parts, [_as_json(assessed, run) for assessed in principles])
 
 
 def _command(principle: Principle, directory: Path) -> str:

@@ -52,7 +52,7 @@ def _facts(rollback: Rollback) -> Iterator[tuple[str, str]]:
         yield _VOTES.get(basis, basis), ", ".join(nodes)
     if not rollback.withdrawn:
         return
-    heights = abbreviate_names([str(each.height) for each in rollback.withdrawn], _HEIGHTS_MAX)
+    heights = abbreviate_names([str(model.height) for model in rollback.withdrawn], _HEIGHTS_MAX)
     yield "withdrawn", f"the models at {heights}; {plural(rollback.rounds_lost, 'round')} lost"
     records = (f"{node} ({count})" for node, count in rollback.records.items())
     yield "trained on", f"the records of {', '.join(records)}"
@@ -78,7 +78,7 @@ def _data(rollback: Rollback) -> dict[str, Any]:
         "evidence": evidence and asdict(evidence) | {"checkable": evidence.ground.is_checkable},
         "votes": rollback.votes,
         "withdrawn": [
-            {"height": each.height, "time_us": each.time_us} for each in rollback.withdrawn
+            {"height": model.height, "time_us": model.time_us} for model in rollback.withdrawn
         ],
         "rounds_lost": rollback.rounds_lost,
         "records": rollback.records,

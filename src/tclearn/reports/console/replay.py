@@ -126,12 +126,12 @@ def comparison_parts(replay: Replay, *, verbose: bool = False) -> Iterator[Part]
     if replay.replayed and not replay.whole:
         yield _PARTIAL_COMPARISON_NOTES[replay.status in WHOLE]
 
-    for each in replay.differences[:SHOWN_COUNT_MAX]:
-        yield bad("difference"), f" {each}"
+    for item in replay.differences[:SHOWN_COUNT_MAX]:
+        yield bad("difference"), f" {item}"
     if (hidden := len(replay.differences) - SHOWN_COUNT_MAX) > 0:
         yield f"and {hidden} more: see --json"
-    for each in replay.unchecked:
-        yield unsure("not compared"), f" {each}"
+    for item in replay.unchecked:
+        yield unsure("not compared"), f" {item}"
     if replay.rounding_command is not None:
         yield "To tolerate small rounding differences:"
         yield Span(replay.rounding_command, code=True)
@@ -155,8 +155,10 @@ def _end(height: int | None, head: str | None) -> str:
 
 def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterator[Text]:
     """Yield a bounded account of a replay, and say how to see the rest."""
-    slots = [(slot, list(each)) for slot, each in groupby(_in_order(timeline), lambda m: m.slot)]
-    parted = None if trace is None or trace.parting is None else trace.parting.line
+    slots = [
+        (slot, list(events)) for slot, events in groupby(_in_order(timeline), lambda m: m.slot)
+    ]
+    first_differing_line = None if trace is None or trace.parting is None else trace.parting.line
     single = len(timeline.instances) == 1
     who = next(iter(timeline.instances)) if single else "every hospital"
     up_to = "" if timeline.until is None else f", up to slot {timeline.until}"
@@ -172,7 +174,7 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
         yield _summary(slot, moments, timeline, single=single)
     for slot, moments in full:
         yield f"slot {slot} in full" if single else f"slot {slot}, main events"
-        yield from _limit_lines(moments, parted, single=single)
+        yield from _limit_lines(moments, first_differing_line, single=single)
 
     if timeline.until is None:
         yield from ("", "one slot in full: --until SLOT; everything: --json")
@@ -211,7 +213,7 @@ def _lines(moments: Iterable[TimelineEvent], parted: int | None, *, single: bool
 
 def _summary(slot: int, moments: list[TimelineEvent], timeline: Timeline, *, single: bool) -> str:
     """Summarise a slot in one line: verdicts, decisions, blocks and message counts."""
-    start, end = (f"{each.time_us / 1_000_000:.3f}" for each in (moments[0], moments[-1]))
+    start, end = (f"{event.time_us / 1_000_000:.3f}" for event in (moments[0], moments[-1]))
     counts = Counter(moment.kind for moment in moments)
     objections = [f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if counts[kind]]
 

@@ -85,7 +85,7 @@ def _describe_quorum(scenario: Scenario) -> str:
     return f"a quorum is {needed} of {len(founders)}{who}"
 
 
-def _explain_spare_slot(row: "RoundRow", scenario: Scenario) -> str:
+def _explain_empty_block(row: "RoundRow", scenario: Scenario) -> str:
     """Say why an empty block did not use up a training round; empty if it did."""
     if row.ends_round:
         return ""
@@ -99,7 +99,7 @@ def round_line(row: "RoundRow", scenario: Scenario, *, verbose: bool = False) ->
     kind = row.label
     short_names = _shorten_hospitals(scenario)
     if row.is_empty and row.loss is not None:
-        clauses = [describe_loss(row.loss), _explain_spare_slot(row, scenario)]
+        clauses = [describe_loss(row.loss), _explain_empty_block(row, scenario)]
     else:
         clauses = [row.about or _SUBJECTS.get(kind, ""), *_describe_verdicts(row)]
         dropped = [author for author, weight in row.weights.items() if not weight]

@@ -79,7 +79,7 @@ def exit_status(result: RunResult) -> int:
     """
     if result.stopped_by is not None:
         return signal_status(result.stopped_by)
-    verdicts = {each.verdict for each in result.facts.unexpected.values()}
+    verdicts = {invariant.verdict for invariant in result.facts.unexpected.values()}
     return choose_status(has_failed=bool(verdicts - {Status.UNDECIDED}), is_decided=not verdicts)
 
 

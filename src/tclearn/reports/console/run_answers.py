@@ -17,13 +17,13 @@ from tclearn.simulation.runs.summary_parts.gain import BASELINE_NAMES
 from tclearn.simulation.runs.summary_text import SENSITIVE
 
 from ..run.ending_text import (
+    describe_attacker_actions,
     describe_convictions,
-    describe_deeds,
     describe_disagreement,
     describe_ledger_status,
     explain_waits,
 )
-from ..run.failed_fork import describe_failed_fork, describe_undivided, find_failed_fork
+from ..run.failed_fork import describe_failed_fork, describe_missing_partition, find_failed_fork
 from ..run.key_numbers import format_test_score, name_test_score
 from .fork import explain_fork
 
@@ -52,7 +52,7 @@ def describe_ledger(run: RunResult, ending: RunEnding) -> Iterator[Text]:
         yield "an audit finds a second certified branch, which no honest hospital recorded"
     if attempt := find_failed_fork(run):
         yield f"the attempt to fork failed: {describe_failed_fork(attempt)}"
-    yield from describe_undivided(run)
+    yield from describe_missing_partition(run)
 
 
 def _colour_ledger_status(ending: RunEnding) -> Span:
@@ -69,7 +69,10 @@ def describe_attack(run: RunResult, ending: RunEnding) -> Iterator[str]:
     facts = run.facts
     if facts.accounts is None:  # a resumption was interrupted before it began
         return
-    lines = "; ".join(describe_deeds(run, ending)), "; ".join(describe_convictions(run, ending))
+    lines = (
+        "; ".join(describe_attacker_actions(run, ending)),
+        "; ".join(describe_convictions(run, ending)),
+    )
     yield from list(filter(None, lines)) or ["none"]
 
     for nodes, by in (facts.suspected or {}).items():

@@ -19,7 +19,7 @@ def share_output(copy: SharedCopy) -> Output:
         "files": copy.file_count,
         "size_bytes": copy.size_bytes,
         "verdict": report.judgement.value,
-        "levels": [each.name for each in Level if each <= report.level],
+        "levels": [level.name for level in Level if level <= report.level],
         "consent": report.consent is not None,
         "warnings": list(copy.warnings),
     }

@@ -23,12 +23,12 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
         dataset = load_dataset(scenario, seed)
     division = divide_dataset(scenario, dataset, seed)
     rows = {"G": division.global_rows, "T": division.test_rows, "root": division.root_rows}
-    sets = {key: summarise_set(dataset, each) for key, each in rows.items() if len(each)}
+    sets = {key: summarise_set(dataset, members) for key, members in rows.items() if len(members)}
     for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):
         sets[f"{hospital}, trains on"] = summarise_set(dataset, train)
         sets[f"{hospital}, L"] = summarise_set(dataset, local)
     table = align_grid(counts(dataset, "set", sets))
-    data = {"seed": scenario.seed, "sets": {key: asdict(each) for key, each in sets.items()}}
+    data = {"seed": scenario.seed, "sets": {key: asdict(members) for key, members in sets.items()}}
     remarks = _remarks(scenario, dataset, has_test_set="T" in sets)
     on_reading = [f"- {remark}" for remark in dataset.remarks]
     return Output(

@@ -32,9 +32,9 @@ def unlearning_output(result: UnlearningResult) -> Output:
         "above retrained",
         f"{percent_of_one(CONFIDENCE, 0)} interval",
     )
-    table = Table(columns, [_row(*each) for each in result.models.items()])
+    table = Table(columns, [_row(*item) for item in result.models.items()])
     verdicts = [
-        (name, _verdict(each.excess)) for name, each in result.models.items() if name != RETRAINED
+        (name, _verdict(model.excess)) for name, model in result.models.items() if name != RETRAINED
     ]
     return Output([heading, "", table, "", Facts(verdicts), "", _LIMIT], asdict(result))
 

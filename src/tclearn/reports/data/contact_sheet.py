@@ -220,7 +220,7 @@ def _draw_view(dataset: Dataset, view: _View, window: npt.NDArray[np.float64]) -
             inside = view.mask == label
             overlaid[inside] = (1 - _OPACITY) * overlaid[inside] + _OPACITY * colour
         pictures.append(("mask", overlaid))
-    return Tile(view.caption, tuple((name, _encode(each)) for name, each in pictures))
+    return Tile(view.caption, tuple((name, _encode(picture)) for name, picture in pictures))
 
 
 def _colour(dataset: Dataset, label: int) -> str:

@@ -242,9 +242,16 @@ def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> 
     rows = [
         (
             key,
-            *map(str, (*(each.rows, each.patients)[: len(counted)], *each.classes, each.missing)),
+            *map(
+                str,
+                (
+                    *(summary.rows, summary.patients)[: len(counted)],
+                    *summary.classes,
+                    summary.missing,
+                ),
+            ),
         )
-        for key, each in summaries.items()
+        for key, summary in summaries.items()
     ]
     return Grid((what, *counted, *dataset.class_names, "missing"), rows)
 
@@ -270,7 +277,7 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
         rows = [(site, check.hospitals.get(site, ""), *rest) for site, *rest in grid.rows]
         grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
     yield grid
-    yield from (Grid(*each) for each in image_grids(dataset, check.preparation))
+    yield from (Grid(*image_grid) for image_grid in image_grids(dataset, check.preparation))
 
     entries = check.dictionary.entries[:COLUMNS_MAX]
     rows = [(entry.name, entry.role, entry.kind, _values(entry), _gaps(entry)) for entry in entries]

@@ -29,11 +29,15 @@ def image_grids(dataset: Dataset, preparation: Preparation) -> Iterator[_Grid]:
         if len(shares) > SITES_MAX + 1:
             shares = {_ALL: shares[_ALL]}
         rows = [
-            (name, *(_format_share(own[name]) for own in shares.values())) for name in counts.names
+            (name, *(_format_share(values[name]) for values in shares.values()))
+            for name in counts.names
         ]
         yield ("share of the pixels", *shares), rows
     if regions := _regions(dataset):
-        yield ("region", "its labels"), [(name, ", ".join(own)) for name, own in regions.items()]
+        yield (
+            ("region", "its labels"),
+            [(name, ", ".join(values)) for name, values in regions.items()],
+        )
     if channels := _channels(dataset, preparation):
         yield ("channel", "scaled"), [(name, _METHODS[method]) for name, method in channels]
 

@@ -72,7 +72,7 @@ def render(page: Page) -> str:
         ReportError: Vl-convert is not installed.
     """
     extra_scripts, script_data = _collect_scripts(page)
-    scripts = [_file(each) for each in (SCRIPT, *extra_scripts)] if page.has_scripts else []
+    scripts = [_file(name) for name in (SCRIPT, *extra_scripts)] if page.has_scripts else []
     head = (
         tag("meta", charset="utf-8"),
         tag("meta", http_equiv="Content-Security-Policy", content=_policy(page, scripts)),
@@ -282,7 +282,7 @@ def _part(part: Part) -> Markup:
 
 def _chart(chart: Chart) -> Markup:
     footnote = None
-    # A page sets text better than a drawing.
+    # The footnote becomes HTML text, which wraps better than text inside an SVG.
     if isinstance(chart, FootnotedChart) and chart.footnote:
         footnote = tag("p", _typeset(" ".join(chart.footnote)), class_="footnote")
         chart = replace(chart, footnote=())

@@ -37,7 +37,7 @@ class TrustPart:
         return {
             "kinds": [list(kind) for kind in self.kinds],
             "groups": list(self.groups),
-            "sets": [_encode_quorum_set(each, number) for each in sets],
+            "sets": [_encode_quorum_set(quorum_set, number) for quorum_set in sets],
             "nodes": [
                 {
                     "name": name,

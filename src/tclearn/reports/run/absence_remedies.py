@@ -29,7 +29,7 @@ def count_absent_at_once(missing: Collection[str], faults: Iterable[Fault]) -> i
 
     A hospital without any known outage always counts as down.
     """
-    outages = [each for each in _list_outages(faults) if each.hospital in missing]
+    outages = [fault for fault in _list_outages(faults) if fault.hospital in missing]
     unexplained = set(missing) - {outage.hospital for outage in outages}
     # The overlap is largest where some outage begins, in rounds and in time.
     starts = product(
@@ -41,7 +41,7 @@ def count_absent_at_once(missing: Collection[str], faults: Iterable[Fault]) -> i
 
 
 def remedy_rule(scenario: Scenario, absent_count: int) -> Remedy:
-    """The mildest change after which the defence needs no more updates than are available."""
+    """Return the mildest change that lets the rule or filter work with the available updates."""
     count = len(scenario.founders)
     tolerated = count_tolerated(count)
     if absent_count <= tolerated and (settings := tuple(_relax_defence(scenario, absent_count))):
@@ -85,7 +85,7 @@ def remedy_key(scenario: Scenario, faults: Iterable[Fault]) -> Remedy | None:
     if protection is None or protection.aggregation != "he-single-key":
         return None
     holder = find_key_holder(scenario)
-    if all(each.hospital != holder for each in _list_outages(faults)):
+    if all(outage.hospital != holder for outage in _list_outages(faults)):
         return None
     words = f"only {holder} has the key, and it was absent; a shared key needs no single hospital"
     # `--set` cannot remove `holder` alone, so the whole section is replaced.

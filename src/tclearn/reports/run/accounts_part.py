@@ -12,8 +12,8 @@ from tclearn.simulation.runs.reading.results import RunResult
 def find_acted_faults(run: RunResult) -> dict[int, Fault]:
     """The faults that acted, by their index; all of them in a run without accounts."""
     accounts = () if run.facts.accounts is None else run.facts.accounts.faults
-    idle = {index for index, each in enumerate(accounts) if not each.acted}
-    return {index: each for index, each in enumerate(run.scenario.faults) if index not in idle}
+    idle = {index for index, entry in enumerate(accounts) if not entry.acted}
+    return {index: entry for index, entry in enumerate(run.scenario.faults) if index not in idle}
 
 
 def expand_acted_faults(run: RunResult) -> tuple[Fault, ...]:
@@ -34,8 +34,14 @@ def hospital_tables(run: RunResult) -> Iterator[Table]:
     if accounts is None:
         return
     rows = tuple(
-        (name, str(each.made), str(each.used), f"{each.late} of {each.due}", str(each.height))
-        for name, each in accounts.hospitals.items()
+        (
+            name,
+            str(account.made),
+            str(account.used),
+            f"{account.late} of {account.due}",
+            str(account.height),
+        )
+        for name, account in accounts.hospitals.items()
     )
     yield Table(
         ("hospital", "updates made", "used", "late", "last block"),

@@ -115,7 +115,9 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
             " hospitals has an entry for each; your own file may number them differently"
         )
         suggestions.append(Advice(numbering, ()))
-    expecting = tuple(f"expect.{name}={each.verdict}" for name, each in unexpected.items())
+    expecting = tuple(
+        f"expect.{name}={invariant.verdict}" for name, invariant in unexpected.items()
+    )
     return [
         *dict.fromkeys(suggestions),
         Advice("if you intended this result, declare it as expected", expecting),
@@ -143,9 +145,9 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
         accounts = run.facts.accounts
         losses = [] if accounts is None else accounts.losses
         empty = [loss for loss in losses if loss.cause is not Cause.REJECTED]
-        if accounts is not None and 2 * sum(each.slots for each in empty) > len(run.rounds):
+        if accounts is not None and 2 * sum(account.slots for account in empty) > len(run.rounds):
             # More time would only add more empty slots.
-            return _explain_loss(run, accounts, max(empty, key=lambda each: each.slots))
+            return _explain_loss(run, accounts, max(empty, key=lambda account: account.slots))
         why = "the simulated time ran out before the hospitals had finished"
         longer = f"time_limit={format_duration(10 * scenario.time_limit_us)}"
         return [*_dead_links(run), Advice(why, (longer,))]
@@ -192,7 +194,10 @@ def _lasting_split(run: RunResult) -> Iterator[Advice]:
 
 
 def _missing_votes(run: RunResult) -> Iterator[Advice]:
-    """Yield advice if hospitals cannot catch up, because nobody votes on a decided block."""
+    """Yield advice if lagging hospitals cannot catch up.
+
+    That happens because the others no longer vote on blocks that they have decided.
+    """
     protocol = run.scenario.protocol
     if not protocol.quorum_sets:
         return  # every certificate then satisfies all, so the trace need not be read
@@ -204,7 +209,11 @@ def _missing_votes(run: RunResult) -> Iterator[Advice]:
 
 def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
     """Yield advice if hospitals that stop for good, or lack their keys, leave no quorum."""
-    stops = {index: each for index, each in find_acted_faults(run).items() if each.stops}
+    stops = {
+        index: acted_fault
+        for index, acted_fault in find_acted_faults(run).items()
+        if acted_fault.stops
+    }
     keyless = _find_keyless(run)
     stopped = collect_hospitals(stops.values()) | keyless
     if not stopped:
@@ -213,7 +222,7 @@ def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
     if greatest_quorum(sets.keys() - stopped, sets):
         return  # they may strand some hospitals, but termination does not depend on those
 
-    # Who waits, and for whom, is told with the ending.
+    # The description of the run's ending already says which hospitals wait for which.
     why = (
         f"a quorum is lost without {list_names(stopped & sets.keys())};"
         " 'tclearn quorums' shows how many hospitals may fail;"
@@ -446,7 +455,7 @@ def _wait_longer(run: RunResult, accounts: Accounts, loss: LossAccount, key: str
     routes = find_broken_routes(run.scenario)
     end_us = run.facts.simulated_us or 0
     if routes is not None and routes.cuts_all(loss.hospitals or hospitals, hospitals, end_us):
-        return [Advice(symptom, ()), *_dead_links(run)]  # no timeout outwaits such a link
+        return [Advice(symptom, ()), *_dead_links(run)]  # a longer timeout cannot help
     settings = suggest_timeouts(key, accounts, find_acted_faults(run).values())
     return [*_lost_messages(run.scenario), Advice(symptom, settings)]
 
@@ -473,7 +482,7 @@ def _widen_tolerance(run: RunResult, loss: LossAccount) -> Advice:
     key, tolerance_ppm = "validation.epsilon_local", validation.epsilon_local_ppm
     if loss.detail == "global-score":
         key, tolerance_ppm = "validation.epsilon_global", validation.epsilon_global_ppm
-    is_poisoned = any(isinstance(each, Poison) for each in find_acted_faults(run).values())
+    is_poisoned = any(isinstance(fault, Poison) for fault in find_acted_faults(run).values())
     poison = "candidates were poisoned, or " if is_poisoned else ""
     symptom = f"{describe_loss(loss)}; {poison}"
     if tolerance_ppm is not None:
@@ -502,7 +511,7 @@ def _undeclared_poisoners(run: RunResult) -> Iterator[Advice]:
     why = f"the aggregation got {count} poisoned updates in a round, which is more than it expects"
     total = scenario.training.sample_size(len(scenario.hospitals))
     tolerances = list_tolerances(section.rules, total, count, section.arguments)
-    if 2 * count < total and all(each.faulty == count for each in tolerances):
+    if 2 * count < total and all(tolerance.faulty == count for tolerance in tolerances):
         yield Advice(why, (f"combination.declared_faulty={count}",))
     else:
         yield Advice(f"{why}; its rules cannot tolerate so many among {total}", ())
@@ -512,7 +521,7 @@ def _averaged_poison(run: RunResult) -> Iterator[Advice]:
     """Yield advice if a poisoner's update enters every average unchecked."""
     scenario = run.scenario
     poisoners = {
-        each.hospital for each in find_acted_faults(run).values() if isinstance(each, Poison)
+        fault.hospital for fault in find_acted_faults(run).values() if isinstance(fault, Poison)
     }
     if not poisoners or scenario.training.scheme != "fedavg":
         return
@@ -550,7 +559,7 @@ def _state_excess(run: RunResult) -> list[Advice]:
 def _explain_by_faults(run: RunResult) -> list[Advice]:
     if excess := _state_excess(run):
         return excess
-    faulty = {node for each in find_acted_faults(run).values() for node in each.subjects}
+    faulty = {node for fault in find_acted_faults(run).values() for node in fault.subjects}
     if not faulty:
         return []
     faulty |= lying_hospitals(expand_acted_faults(run))  # a split chooses its hospitals itself

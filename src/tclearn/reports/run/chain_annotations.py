@@ -1,4 +1,7 @@
-"""Collects the attackers, the outages and the open slot of a run for the picture of its chain."""
+"""Collects the attackers, the outages and the open slot of a run for the picture of its chain.
+
+The *open slot* is the one that the hospitals were still trying to decide when the run stopped.
+"""
 
 from typing import Final
 

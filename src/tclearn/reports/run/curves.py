@@ -46,7 +46,7 @@ def choose_times(times: Numbers) -> Numbers:
     if rough <= 0:
         return np.zeros(0)
     power = 10.0 ** np.floor(np.log10(rough))
-    step = next(each * power for each in (1, 2, 5, 10) if each * power >= rough)
+    step = next(factor * power for factor in (1, 2, 5, 10) if factor * power >= rough)
     return np.asarray(step * np.arange(1, STEPS_MAX + 1), np.float64)
 
 

@@ -1,4 +1,8 @@
-"""Describes how a run ended, for both the terminal and the HTML report."""
+"""Describes how a run ended, for both the terminal and the HTML report.
+
+An attacker is *convicted* only if its own signatures prove misconduct, so a hospital that merely
+poisons is not. *Intact* is SCP's term for the hospitals to which its guarantees still apply.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator
@@ -23,7 +27,7 @@ _LEDGER_WORDS: Final = {
     LedgerStatus.INTERRUPTED: "the run did not finish",
     LedgerStatus.UNKNOWN: "a fork is not ruled out",
 }
-_DEEDS: Final = {
+_ATTACK_PHRASES: Final = {
     "silence": "fell silent",
     "twin": "ran a second node (a twin) with the same key",
     "equivocate": "sent contradictory messages",
@@ -83,12 +87,12 @@ def explain_waits(run: RunResult, ending: RunEnding) -> tuple[str, ...]:
     return ()
 
 
-def describe_deeds(run: RunResult, ending: RunEnding) -> Iterator[str]:
+def describe_attacker_actions(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield a clause for each kind of attack that took place."""
-    yield from describe_attacks(run.facts, ending, _find_stolen_key_owners(run))
+    yield from describe_attacks(run.facts, ending, _find_impersonated(run))
     for kind, names in _group_attackers(run).items():
         if kind not in ("poison", "hide"):  # `describe_attacks` tells their outcome too
-            deed = _DEEDS.get(kind, f"broke the protocol ({kind})")
+            deed = _ATTACK_PHRASES.get(kind, f"broke the protocol ({kind})")
             yield f"{name_or_count(list(names), 'hospital')} {deed}"
 
 
@@ -101,8 +105,8 @@ def describe_convictions(run: RunResult, ending: RunEnding) -> Iterator[str]:
 
 def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield clauses that say why some attackers are not convicted."""
-    if robbed := _find_stolen_key_owners(run):
-        yield f"a thief signed poison with the key of {name_or_count(sorted(robbed), 'hospital')}"
+    if owners := _find_impersonated(run):
+        yield f"a thief signed poison with the key of {name_or_count(sorted(owners), 'hospital')}"
     unconvicted = [name for name in list_attackers(run) if name not in ending.convicted]
     poisoners = [name for name in unconvicted if _only_poisons(run, name)]
     if poisoners:
@@ -114,19 +118,19 @@ def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
 
 def list_attackers(run: RunResult) -> list[str]:
     """The hospitals whose attacks acted, except those whose stolen key merely signed poison."""
-    victims = {name for name in _find_stolen_key_owners(run) if _only_poisons(run, name)}
+    victims = {name for name in _find_impersonated(run) if _only_poisons(run, name)}
     acting = dict.fromkeys(name for names in _group_attackers(run).values() for name in names)
     return [name for name in acting if name not in victims]
 
 
-def _find_stolen_key_owners(run: RunResult) -> set[str]:
+def _find_impersonated(run: RunResult) -> set[str]:
     faults = expand_acted_faults(run)
     return {fault.hospital for fault in faults if isinstance(fault, Poison) and fault.stolen_key}
 
 
 def _only_poisons(run: RunResult, hospital: str) -> bool:
     faults = (fault for fault in expand_acted_faults(run) if hospital in fault.subjects)
-    return not any(fault.lies or fault.kind in _DEEDS for fault in faults)
+    return not any(fault.lies or fault.kind in _ATTACK_PHRASES for fault in faults)
 
 
 def _group_attackers(run: RunResult) -> dict[str, dict[str, None]]:
@@ -134,6 +138,6 @@ def _group_attackers(run: RunResult) -> dict[str, dict[str, None]]:
     by_kind = defaultdict[str, dict[str, None]](dict)
     accounts = run.facts.accounts
     for fault in expand_acted_faults(run) if accounts and accounts.faults else ():
-        if fault.lies or fault.kind in ("poison", *_DEEDS):
+        if fault.lies or fault.kind in ("poison", *_ATTACK_PHRASES):
             by_kind[fault.kind] |= dict.fromkeys(fault.subjects)
     return by_kind

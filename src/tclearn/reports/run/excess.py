@@ -1,4 +1,8 @@
-"""Compares the attackers of a run with the number that its coalition tolerates."""
+"""Compares the attackers of a run with the number that its coalition tolerates.
+
+If there are too many, no setting can help, and `advice` says so instead of suggesting one. *Liars*
+break the consensus protocol, whereas poisoners follow it and only send harmful updates.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -91,7 +95,10 @@ def _find_stuck_befouled(
 
 
 def describe_excess(excess: Excess, *, has_fork: bool = False) -> str:
-    """Say who is faulty, and which bound that exceeds. None of these bounds explains a fork."""
+    """Say which hospitals are faulty, and which bound they exceed.
+
+    The bound is left out after a fork, which it does not explain.
+    """
     faulty = excess.attackers
     bound = "its defences assume fewer than a third"
     if excess.befouled:

@@ -1,6 +1,8 @@
-"""Explains why twins on both sides of a partition did not fork the ledger.
+"""Explains why an attempt to fork the ledger failed.
 
-A side that decides nothing leaves no certificate, so this counts with the declared quorum sets.
+In such an attempt, each attacker runs two instances with one key (*twins*), one on each side of a
+partition. It fails if a side has no quorum. That side leaves no certificate in the ledger, so the
+missing hospitals are counted from the declared quorum sets.
 """
 
 from collections.abc import Iterator, Set
@@ -47,7 +49,7 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
     if accounts is not None and not any(
         account.byzantine for account in accounts.hospitals.values()
     ):
-        return None  # which spares most summaries the reading of the scenario
+        return None  # the usual case, decided without loading the scenario
     scenario = run.scenario
     if run.facts.has_disagreement or scenario.notices or is_plugin(scenario.protocol.name):
         return None  # in the last two cases, the declared quorums may not be those that counted
@@ -80,7 +82,7 @@ def find_failed_fork(run: RunResult) -> FailedFork | None:
     return None
 
 
-def describe_undivided(run: RunResult) -> Iterator[str]:
+def describe_missing_partition(run: RunResult) -> Iterator[str]:
     """Yield a sentence if enough hospitals lied for a fork, and only a partition was missing."""
     accounts = run.facts.accounts
     if run.facts.has_disagreement or accounts is None or not accounts.faults:

@@ -57,13 +57,13 @@ def _describe_task(run: RunResult) -> Iterator[str]:
 
 def _describe_data(scenario: Scenario, sizes: Dimensions | None) -> str:
     data = scenario.data
-    names = [each.name for each in data.files.values()] or [f"{data.source} (built in)"]
+    names = [item.name for item in data.files.values()] or [f"{data.source} (built in)"]
     words = [abbreviate_names(names, _NAMES_MAX)]
     if sizes is not None and len(sizes.input_shape) > 1:
         channels, *extents = sizes.input_shape
         words.append(f"{describe_sides(extents)}, {plural(channels, 'channel')}")
     elif sizes is not None:
-        words += [plural(each, "feature") for each in sizes.input_shape]
+        words += [plural(item, "feature") for item in sizes.input_shape]
     hospitals = plural(len(scenario.hospitals), "hospital")
     return f"{', '.join(words)}; divided over {hospitals} {_PARTITIONS[data.partition]}"
 

@@ -90,7 +90,7 @@ def _correct_summary(facts: Summary, blocks: Sequence[Block], end: ChainState) -
         selection = replace(
             facts.selection,
             ranked=dict(ranked),
-            outranked={each: outranked[each] for each in ranked},
+            outranked={hospital: outranked[hospital] for hospital in ranked},
         )
         facts = replace(facts, selection=selection)
     return facts
@@ -99,7 +99,9 @@ def _correct_summary(facts: Summary, blocks: Sequence[Block], end: ChainState) -
 def _overwrite(table: pd.DataFrame, key: Sequence[str], rows: Sequence[_Row]) -> pd.DataFrame:
     """Replace cells of a table by those of the rows with the same key."""
     by_key = {tuple(row[name] for name in key): row for row in rows}
-    matches = [by_key.get(each, {}) for each in table[list(key)].itertuples(index=False, name=None)]
+    matches = [
+        by_key.get(row_key, {}) for row_key in table[list(key)].itertuples(index=False, name=None)
+    ]
     columns = {}
     for name in rows[0] if rows else ():
         cells = [row.get(name, stated) for row, stated in zip(matches, table[name], strict=True)]
@@ -124,7 +126,7 @@ def _seal_cells(block: Block) -> dict[str, Any]:
     return {
         "accept_count": len(verdicts) - reasons.total(),
         "reject_count": reasons.total(),
-        "reject_reasons": " ".join(f"{each}:{reasons[each]}" for each in sorted(reasons)),
+        "reject_reasons": " ".join(f"{reason}:{reasons[reason]}" for reason in sorted(reasons)),
         "voter_count": len(block.seal.votes),
     }
 

@@ -82,7 +82,7 @@ def _chart_classes(table: "pd.DataFrame") -> Iterator[Part]:
     if probabilities and "label" in table:
         labels = table["label"].to_numpy()
         shown = probabilities[1:] if len(probabilities) == 2 else probabilities
-        yield _chart_roc({name: (labels == name, each) for name, each in shown})
+        yield _chart_roc({name: (labels == name, probability) for name, probability in shown})
         if len(probabilities) == 2:
             name, risks = probabilities[1]
             yield from _chart_risks(name, labels == name, risks)

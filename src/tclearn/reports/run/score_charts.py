@@ -69,19 +69,19 @@ def score_charts(run: RunResult) -> Iterator[Part]:
         return
 
     scores = _list_shown(run, performance.scores)
-    pooled = {name_metric(each.metric): each for each in scores if each.site is None}
+    pooled = {name_metric(entry.metric): entry for entry in scores if entry.site is None}
     if not pooled:
         yield Absent("The test scores", f"it has fewer than {ROWS_MIN} rows")
         return
 
     name, first = next(iter(pooled.items()))
-    sites = [each for each in scores if each.site is not None and each.metric == first.metric]
+    sites = [entry for entry in scores if entry.site is not None and entry.metric == first.metric]
     if len(pooled) > 1 or not sites:
         title = "Test Dice, by label" if run.scenario.task == "segmentation" else "Test scores"
         yield _chart(run, "test-scores", title, "score", pooled)
     if sites:
-        largest = sorted(sites, key=lambda each: -(each.row_count or 0))[:SITES_MAX]
-        by_site = {_ALL: first} | {str(each.site): each for each in largest}
+        largest = sorted(sites, key=lambda entry: -(entry.row_count or 0))[:SITES_MAX]
+        by_site = {_ALL: first} | {str(entry.site): entry for entry in largest}
         which = "by site" if len(sites) <= SITES_MAX else f"at {SITES_MAX} of {len(sites)} sites"
         yield _chart(run, "site-scores", f"Test score, {which}", name, by_site)
 
@@ -137,11 +137,13 @@ def score_table(run: RunResult) -> Iterator[Table]:
     if not stated:
         return
 
-    metrics = list(dict.fromkeys(each.metric for each in stated))
-    shown = {(each.site, each.metric): describe_score(each) for each in _list_shown(run, stated)}
+    metrics = list(dict.fromkeys(entry.metric for entry in stated))
+    shown = {
+        (entry.site, entry.metric): describe_score(entry) for entry in _list_shown(run, stated)
+    }
     rows = [
         (_ALL if site is None else site, *(shown.get((site, metric), "-") for metric in metrics))
-        for site in dict.fromkeys(each.site for each in stated)
+        for site in dict.fromkeys(entry.site for entry in stated)
     ]
 
     about = "The final model's scores, with 95 % intervals where the test set has enough rows."

@@ -60,12 +60,12 @@ def _formulas(metrics: tuple[SecurityScore, ...]) -> Table:
 def _principles(assessed: tuple[Principle, ...]) -> Table:
     rows = tuple(
         (
-            f"{each.number} {each.name}",
-            Span(*_COVERS[each.cover]),
-            each.mechanism,
-            "\n".join(map(_check, each.checks)),
+            f"{principle.number} {principle.name}",
+            Span(*_COVERS[principle.cover]),
+            principle.mechanism,
+            "\n".join(map(_check, principle.checks)),
         )
-        for each in assessed
+        for principle in assessed
     )
     columns = ("principle", "this run", "mechanism", "metric")
     about = "EU, Ethics Guidelines for Trustworthy AI (2019), as far as a run can test them."

@@ -1,4 +1,9 @@
-"""A grid that shows in which rounds filtering or aggregation left out each hospital's update."""
+"""A grid that shows in which rounds filtering or aggregation left out each hospital's update.
+
+An update is *outranked* if loss-based filtering (`selection`) dropped it, or if an aggregation rule
+gave it no weight. In a long run, several rounds share a column, so that there are at most
+`PLACES_MAX` columns.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final

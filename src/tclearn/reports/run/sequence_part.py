@@ -99,13 +99,15 @@ def link_slots(tree: ChainTree | None, section: PageSection) -> ChainTree | None
 def _count_marks(history: History) -> int:
     """Estimate the size of a diagram in arrows; a box takes as many bytes as five arrows."""
     lanes = set(history.lanes)
-    return sum(5 + sum(each.sender in lanes for each in step.received) for step in history.steps)
+    return sum(
+        5 + sum(message.sender in lanes for message in step.received) for step in history.steps
+    )
 
 
 def _make_slot_diagram(
     slot: int, history: History, tree: ChainTree | None, reason: str | None
 ) -> Diagram:
-    blocks = [] if tree is None else [stored for _, _, stored in tree.own_blocks([slot])]
+    blocks = [] if tree is None else [stored for _, _, stored in tree.iter_distinct_blocks([slot])]
     reason = reason or next((block_look(block).words for block in blocks), "no block")
     finding = "" if tree is None else _describe_convictions(tree, slot)
     return replace(

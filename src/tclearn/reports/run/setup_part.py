@@ -74,5 +74,5 @@ def _value(value: Any) -> str:
     if value is True:
         return ""
     if isinstance(value, Mapping):
-        return join_names([f"{name} = {each}" for name, each in value.items()])
-    return join_names([str(each) for each in value]) if isinstance(value, list) else str(value)
+        return join_names([f"{name} = {item}" for name, item in value.items()])
+    return join_names([str(item) for item in value]) if isinstance(value, list) else str(value)

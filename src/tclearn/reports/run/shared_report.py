@@ -12,7 +12,7 @@ from tclearn.ledger.format.notice import MILLION
 from tclearn.simulation.runs.reading.chain import open_chain
 
 from ..audit.page import audit_section, judge_audit
-from ..audit.verdict import head_audit
+from ..audit.verdict import write_audit_headline
 from ..chain.blocks import ReplicaBlocks, read_replica, remark_on_choice
 from ..chain.branches import read_tree
 from ..chain.fork import chart_audited_fork
@@ -34,7 +34,7 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
     reference = open_chain(copy)
     replica = read_replica(reference)
     tree = None if replica is None else read_tree(copy, replica, audit)
-    verdict = judge_audit(audit, head_audit(audit))
+    verdict = judge_audit(audit, write_audit_headline(audit))
     return Page(
         kicker="tclearn · report of a shared copy",
         title=name,

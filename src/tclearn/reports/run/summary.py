@@ -9,13 +9,13 @@ from tclearn.simulation.runs.reading.results import RunResult
 
 from .accounts_part import find_acted_faults
 from .ending_text import (
-    describe_deeds,
+    describe_attacker_actions,
     describe_disagreement,
     describe_ledger_status,
     explain_unconvicted,
     explain_waits,
 )
-from .failed_fork import describe_undivided
+from .failed_fork import describe_missing_partition
 from .poisoning import name_or_count
 
 
@@ -37,9 +37,9 @@ def _list_events(run: RunResult, ending: RunEnding) -> Iterator[str]:
     waits = explain_waits(run, ending)
     yield from waits
     # The reasons are clauses in lower case, so they continue the last sentence.
-    if deeds := ". ".join(describe_deeds(run, ending)):
+    if deeds := ". ".join(describe_attacker_actions(run, ending)):
         yield "; ".join((deeds, *explain_unconvicted(run, ending)))
-    yield from describe_undivided(run)
+    yield from describe_missing_partition(run)
     if ending.rounds is not None and ending.rounds.withdrawn:
         yield f"The coalition withdrew {plural(ending.rounds.withdrawn, 'accepted model')}"
     is_halt_explained = bool(waits) and ending.ledger is LedgerStatus.HALTED

@@ -59,7 +59,7 @@ def trust_chart(
     nodes = {}
     for hospital in scenario.founders:
         kinds = [_KINDS[name] for name, members in sets.items() if hospital in members]
-        notes = [each.name for each in kinds]
+        notes = [node_kind.name for node_kind in kinds]
         if hospital in excluded:
             notes.append(f"excluded for {excluded[hospital]}")
         if hospital in quarantined:

@@ -61,7 +61,7 @@ def _divide(steps: Sequence[Step]) -> list[list[Step]]:
 
 
 def _fits(step: Step, row: Sequence[Step]) -> bool:
-    origins = {each.origin for each in step.received}
+    origins = {message.origin for message in step.received}
     return (
         bool(step.lane)
         and all(other.lane not in ("", step.lane) and other.number not in origins for other in row)

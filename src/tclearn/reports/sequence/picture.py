@@ -93,8 +93,8 @@ def draw_figure(diagram: Diagram) -> str:
 def narrate_step(step: Step) -> str:
     """Describe a step: a line for its action and reason, and one for each statement before it."""
     senders: dict[tuple[str, tuple[str, ...]], list[str]] = {}
-    for each in step.received:
-        senders.setdefault((each.words, each.forwarded), []).append(each.sender)
+    for message in step.received:
+        senders.setdefault((message.words, message.forwarded), []).append(message.sender)
     action = f"{step.lane} {step.words}".strip()
     lines = [f"{action}. {step.reason}" if step.reason else action]
     for (words, forwarded), names in senders.items():
@@ -177,7 +177,7 @@ class _Lanes:
         }
         arrows: dict[Role, list[Markup]] = {}
         for index, box in enumerate(self._boxes, 1):
-            for origin in dict.fromkeys(each.origin for each in box.step.received):
+            for origin in dict.fromkeys(message.origin for message in box.step.received):
                 sent, source = sources.get(origin, (index, box))
                 if source.bottom < box.top:
                     link = f"{sent} {index}" if self._interactive else None

@@ -25,10 +25,10 @@ _READING: Final = (
 
 def draw_diagrams(part: Diagrams) -> Markup:
     """Return sequence diagrams as HTML, with a selector and the controls of each."""
-    ordered = sorted(part.diagrams, key=lambda each: each.slot or 0)
+    ordered = sorted(part.diagrams, key=lambda diagram: diagram.slot or 0)
     options = (
-        tag("option", each.title, value=each.key, selected=each is part.diagrams[0])
-        for each in ordered
+        tag("option", diagram.title, value=diagram.key, selected=diagram is part.diagrams[0])
+        for diagram in ordered
     )
     choice = tag("label", "Diagram ", tag("select", *options))
     omitted = (
@@ -96,7 +96,7 @@ def _draw_controls(history: History) -> Markup:
 
 def _find_turning_point(history: History) -> tuple[int, str] | None:
     """The position of the step that matters most, from 1, and the text of its button."""
-    honest = [each for each in enumerate(history.steps, 1) if each[1].lane not in history.faulty]
+    honest = [entry for entry in enumerate(history.steps, 1) if entry[1].lane not in history.faulty]
     decisions = [(index, step.value) for index, step in honest if step.kind is StepKind.DECIDE]
     candidates = (
         *((index, "The conflict") for index, value in decisions if value != decisions[0][1]),

@@ -89,8 +89,8 @@ def lines_axis(axes: Axes, taken: str) -> str | None:
 def along_axis(axes: Axes) -> str | None:
     """The horizontal axis of a figure: the longest numeric one, or else the first."""
     varying = [(name, values) for name, values in axes if name != FAULTY and len(values) > 1]
-    numbers = [each for each in varying if all(map(is_number, each[1]))]
-    best = max(numbers, key=lambda each: len(each[1]), default=None)
+    numbers = [axis for axis in varying if all(map(is_number, axis[1]))]
+    best = max(numbers, key=lambda axis: len(axis[1]), default=None)
     if best is None:
         best = varying[0] if varying else None
     return None if best is None else best[0]
@@ -166,7 +166,9 @@ def select_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
 
 def values_of(results: StudyFacts, name: str | None) -> list[Value | None]:
     """The values of an axis; a single None if there is no such axis."""
-    return next((list(values) for each, values in axes_of(results) if each == name), [None])
+    return next(
+        (list(values) for axis_name, values in axes_of(results) if axis_name == name), [None]
+    )
 
 
 def line_name(results: StudyFacts, name: str | None, value: Value | None) -> str:

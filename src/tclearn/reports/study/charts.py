@@ -57,9 +57,9 @@ def draw_theory(
 ) -> list[Line]:
     """The rates that theory predicts, if any."""
     predictions = [
-        (place, each.estimate.theory)
-        for place, each in zip(places, cells, strict=True)
-        if each.estimate.theory is not None
+        (place, cell.estimate.theory)
+        for place, cell in zip(places, cells, strict=True)
+        if cell.estimate.theory is not None
     ]
     if not predictions:
         return []
@@ -112,7 +112,7 @@ def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Pa
     """A choice of charts for the measures that differ between cells and were not asked for."""
     axes = axes_of(results)
     along = along_axis(axes)
-    measures = [each for each in other_measures(results) if each not in omitted]
+    measures = [other for other in other_measures(results) if other not in omitted]
     by_measure = {measure: switch_measure(results, measure) for measure in measures}
     if along is None or not by_measure or results.thresholds:
         return
@@ -142,7 +142,9 @@ def _draw_estimates(
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         cells = [
-            each for each in select_at(results.cells, point) if each.estimate.value is not None
+            result
+            for result in select_at(results.cells, point)
+            if result.estimate.value is not None
         ]
         if not cells:
             continue
@@ -166,7 +168,7 @@ def _draw_estimates(
 
 def _are_counts(results: StudyFacts, along: str) -> bool:
     """Whether an axis has only integers, and few enough for a tick at each."""
-    return all(isinstance(each, int) and each < _COUNT_MAX for each in values_of(results, along))
+    return all(isinstance(value, int) and value < _COUNT_MAX for value in values_of(results, along))
 
 
 def _draw_estimate_bars(
@@ -177,7 +179,9 @@ def _draw_estimate_bars(
     drawn: list[Bars] = []
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        by_place = {value_words(each.axes[along]): each for each in select_at(results.cells, point)}
+        by_place = {
+            value_words(result.axes[along]): result for result in select_at(results.cells, point)
+        }
         cells = [by_place.get(value_words(category)) for category in categories]
         if not by_place:
             continue
@@ -235,8 +239,8 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     columns = values_of(results, along)
     rows = values_of(results, down)
     by_point = {
-        (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
-        for each in matching
+        (value_words(result.axes.get(down)), value_words(result.axes.get(along))): result
+        for result in matching
     }
 
     values: list[tuple[float | None, ...]] = []

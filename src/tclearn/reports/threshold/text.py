@@ -11,7 +11,7 @@ from tclearn.formatting.parts import Span, Table, Text, bad, strip_styles
 from tclearn.formatting.shell import command_line
 from tclearn.studies.threshold.attacks import SABOTAGE
 from tclearn.studies.threshold.designs import change_scenario
-from tclearn.studies.threshold.ledger_thresholds import ATTACKS, OF_UNANIMOUS_VOTES
+from tclearn.studies.threshold.ledger_thresholds import ATTACKS, FAILURES_ASSUMING_UNANIMITY
 from tclearn.studies.threshold.result import (
     FAILURES,
     Certainty,
@@ -79,7 +79,7 @@ def tolerance_table(
 def name_failure(name: str, row: Tolerance) -> str:
     """A kind of failure in words, with an asterisk if `UNANIMITY` applies."""
     failure = "a hospital is cut off" if row.stranded else FAILURES[name]
-    return f"{failure}*" if name in OF_UNANIMOUS_VOTES else failure
+    return f"{failure}*" if name in FAILURES_ASSUMING_UNANIMITY else failure
 
 
 def _name_model_attack(model: Tolerance, scores: ModelScores | None) -> tuple[str, str]:

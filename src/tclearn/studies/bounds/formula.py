@@ -29,7 +29,7 @@ class AtLeast:
 
 def satisfies(hospitals: Set[str], formula: AtLeast) -> bool:
     """Whether a set of hospitals satisfies a formula."""
-    inner = sum(satisfies(hospitals, each) for each in formula.inner)
+    inner = sum(satisfies(hospitals, entry) for entry in formula.inner)
     return len(formula.members & hospitals) + inner >= formula.threshold
 
 
@@ -54,7 +54,7 @@ def blocking(formula: AtLeast) -> AtLeast:
 
 def fewest(formula: AtLeast) -> int:
     """The size of the smallest satisfying set."""
-    costs = [1] * len(formula.members) + [fewest(each) for each in formula.inner]
+    costs = [1] * len(formula.members) + [fewest(entry) for entry in formula.inner]
     return sum(sorted(costs)[: formula.threshold])
 
 
@@ -68,10 +68,15 @@ def _count_sets(formula: AtLeast) -> list[int]:
     """The satisfying subsets of the hospitals that a formula names, counted by size."""
     # ways[j]: the sets that satisfy exactly j of the entries so far, counted by size.
     ways = [[0] * size + [count] for size, count in enumerate(_subsets(len(formula.members)))]
-    for won in map(_count_sets, formula.inner):
-        lost = [total - each for total, each in zip(_subsets(len(won) - 1), won, strict=True)]
+    for inner_satisfying in map(_count_sets, formula.inner):
+        inner_failing = [
+            total - satisfying
+            for total, satisfying in zip(
+                _subsets(len(inner_satisfying) - 1), inner_satisfying, strict=True
+            )
+        ]
         ways = [
-            _sum(_multiply(same, lost), _multiply(one_less, won))
+            _sum(_multiply(same, inner_failing), _multiply(one_less, inner_satisfying))
             for same, one_less in zip([*ways, [0]], [[0], *ways], strict=True)
         ]
     return _sum(*ways[formula.threshold :])

@@ -95,7 +95,7 @@ class Quorums:
             return satisfying_counts(formula, len(self._trust))[count] / total
         if total > _TRIED_MAX:
             return None
-        outcomes = [self.can(power, set(each)) for each in combinations(self._trust, count)]
+        outcomes = [self.can(power, set(subset)) for subset in combinations(self._trust, count)]
         return None if None in outcomes else outcomes.count(True) / total
 
     @cached_property
@@ -117,7 +117,7 @@ class Quorums:
     @cached_property
     def fewest_blocking(self) -> int:
         """The size of the smallest set that is v-blocking for some hospital."""
-        return min(fewest(blocking(each)) for each in set(self._trust.values()))
+        return min(fewest(blocking(formula)) for formula in set(self._trust.values()))
 
     @cached_property
     def _subsets(self) -> Subsets | None:

@@ -31,7 +31,9 @@ class Subsets:
         self._bits = {name: 1 << index for index, name in enumerate(trust)}
         self._deletion = deletion
         self._all = np.arange(1 << len(trust))
-        satisfied = sum(self._satisfying(each) * self._bits[name] for name, each in trust.items())
+        satisfied = sum(
+            self._satisfying(formula) * self._bits[name] for name, formula in trust.items()
+        )
         self._unsatisfied = self._all & ~satisfied
 
     def split_by(self, liars: Set[str]) -> bool:
@@ -69,7 +71,7 @@ def least_overlap(trust: Mapping[str, AtLeast], *, deletion: bool) -> int | None
         variable = next(variables)
         names = sorted(formula.members & trust.keys())
         entries = [role[name] for name in names for role in (liar, honest_in[side])]
-        entries += [satisfied(each, side) for each in formula.inner]
+        entries += [satisfied(entry, side) for entry in formula.inner]
         rows.append(({**dict.fromkeys(entries, 1), variable: -formula.threshold}, 0))
         return variable
 

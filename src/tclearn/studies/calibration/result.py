@@ -78,7 +78,7 @@ class Calibration:
             "runs": len(self.seeds),
             "confidence": self.confidence,
             "verdicts": verdicts,
-            "attacks": {name: _rate_to_data(each) for name, each in self.attacks.items()},
+            "attacks": {name: _rate_to_data(rate) for name, rate in self.attacks.items()},
             "environment": dict(self.environment),
             "seeds": list(self.seeds),
         }

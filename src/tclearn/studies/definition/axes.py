@@ -128,7 +128,7 @@ def combinations(axes: Sequence[Axis]) -> Iterator[tuple[Point, ...]]:
     yield from product(*(axis.points for axis in axes))
 
 
-def count_of(axes: Sequence[Axis]) -> int:
+def count_combinations(axes: Sequence[Axis]) -> int:
     """Count the combinations of the axes' values."""
     count = 1
     for axis in axes:
@@ -161,7 +161,7 @@ def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:
     return all(
         _is_same(axes.get(axis), wanted)
         if not isinstance(wanted, tuple)
-        else any(_is_same(axes.get(axis), each) for each in wanted)
+        else any(_is_same(axes.get(axis), option) for option in wanted)
         for axis, wanted in where.items()
     )
 

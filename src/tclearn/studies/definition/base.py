@@ -23,7 +23,7 @@ from tclearn.config.schema.short_forms import expand_for_changes, expand_section
 from tclearn.config.source import open_document
 from tclearn.loading.scenario import complete_document, grammar, read_base
 
-OWNED: Final[Mapping[str, str]] = {
+RESERVED_KEYS: Final[Mapping[str, str]] = {
     "scenario": "a study names its scenarios itself; remove it",
     "seed": "each replication derives its seed from the study's seed; write "
     "'seed' next to 'scenario', not in it",
@@ -33,7 +33,9 @@ OWNED: Final[Mapping[str, str]] = {
 _SITE_KEYS: Final = frozenset({"global", "merge", "wards"})
 """The keys under `data` that decide which hospitals the sites of one data set become."""
 
-_REPEAT_KEYS: Final = "another kind replaces the section of the base, so repeat there what you need"
+_REPLACED_SECTION_ADVICE: Final = (
+    "another kind replaces the section of the base, so repeat there what you need"
+)
 
 
 def open_base(
@@ -62,7 +64,7 @@ def open_base(
 
     if optional:  # a study has proofs only if it asks for them, or its base requires them
         tree.pop("proof", None)
-    inherited = {key: value for key, value in tree.items() if key not in OWNED}
+    inherited = {key: value for key, value in tree.items() if key not in RESERVED_KEYS}
     return Document(study.file, inherited, sites=base.sites)
 
 
@@ -81,11 +83,11 @@ def merge_into_base(study: Document, base: Document, path: YamlPath = ()) -> Non
     is_in_list = any(isinstance(step, int) for step in path)
     if is_in_list and is_complete(new, path, grammar()):
         return
-    if path and not _edits_parts(old, new, path):
+    if path and not _is_merged(old, new, path):
         return
     edits = dict(_list_edits(old, new, path))
 
-    # The keys of a mapping have no order, so all count as chosen at once: none drops another.
+    # All keys are marked as overrides first, so that setting one cannot discard another.
     written = {key: ("scenario", *map(str, key)) for key in edits}
     places = {key: study.place_setting(written[key]) for key in edits}
     merged = replace(base.copy(), overrides=dict(places))
@@ -97,7 +99,7 @@ def merge_into_base(study: Document, base: Document, path: YamlPath = ()) -> Non
     at(study.tree, study_path[:-1])[study_path[-1]] = at(merged.tree, path)
     study.sites.update(base.sites)
     study.assignments.extend(
-        replace(change, path=("scenario", *change.path), remedy=_REPEAT_KEYS)
+        replace(change, path=("scenario", *change.path), remedy=_REPLACED_SECTION_ADVICE)
         for change in merged.assignments
         if isinstance(change.old, dict)  # only a replaced section can lose keys
     )
@@ -111,14 +113,14 @@ def _list_edits(
         step = int(key) if _is_index(key, path) else key
         below = (*path, step)
         inherited = find(old, (step,))
-        if isinstance(new, dict) and _edits_parts(inherited, new, below):
+        if isinstance(new, dict) and _is_merged(inherited, new, below):
             yield from _list_edits(inherited, new, below)
         else:
             yield below, new
 
 
-def _edits_parts(old: object, new: dict[str, Tree], path: YamlPath) -> bool:
-    """Whether a mapping changes parts of the base's value, instead of replacing it."""
+def _is_merged(old: object, new: dict[str, Tree], path: YamlPath) -> bool:
+    """Whether a mapping in the study is merged into the base's value, instead of replacing it."""
     if any(_is_index(key, path) for key in new):
         return True
     stands_alone = is_complete(expand_section(dotted(path), new), path, grammar())

@@ -1,4 +1,7 @@
-"""Spells out the defaults of a study's scenario, without changing any of its cells.
+"""Writes out the defaults of a study's scenario, without changing any of its cells.
+
+The stored ``study.yaml`` has them, so that it keeps its meaning if a later release changes a
+default.
 
 A default may depend on what an axis sets, as the rule does on `protocol.quorum`, and so may a word
 such as `hospital: last`. A key is therefore spelled out only if no axis sets it and all cells have
@@ -26,7 +29,7 @@ from tclearn.config.schema.short_forms import expand_path, expand_section
 from tclearn.loading.scenario import grammar, resolve_scenario
 
 from .axes import Axis, Setting, combinations
-from .schema import OWN_KEYS
+from .schema import STUDY_SECTIONS
 
 
 def spell_defaults(written: Mapping[str, Any], axes: Sequence[Axis]) -> dict[str, Any]:
@@ -68,7 +71,7 @@ def _list_variants(axes: Sequence[Axis]) -> list[list[Setting]]:
             setting
             for point in points
             for setting in point.settings
-            if setting.path.partition(".")[0] not in OWN_KEYS
+            if setting.path.partition(".")[0] not in STUDY_SECTIONS
         ]
         variants[tuple(setting.origin for setting in settings)] = settings
     return list(variants.values())

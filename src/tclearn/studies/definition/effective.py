@@ -1,4 +1,8 @@
-"""Writes a planned study as a file that needs neither its overrides nor its original folder."""
+"""Writes a planned study as a file that needs neither its overrides nor its original folder.
+
+This *effective* study is stored as ``study.yaml`` in the results folder. It has the `--set`
+overrides applied, the base scenario merged in, and paths that point to copies of the input files.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

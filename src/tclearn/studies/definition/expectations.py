@@ -1,4 +1,8 @@
-"""Resolves a study's expectations before it runs: to its cells, and to their measures' units."""
+"""Resolves a study's expectations before it runs: to its cells, and to their measures' units.
+
+Each entry of the study file's `expect` list becomes a `Claim`, with one `CellCheck` for each
+comparison that it implies. `estimation.findings` evaluates them once the study has run.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -149,7 +153,7 @@ def _make_check(
     number, unit = parse_bound(written)
     bound = number * (PPM if measured.stored_unit == "ppm" else 1)
 
-    # A bound must have the unit of its measure, and a share of 5 is a slip for 5 %.
+    # A bound must have the unit of its measure. A share of 5 is probably a typo for 5 %.
     quantity = reading.quantity if reference is None else reading.quantity.difference
     is_share = measured.shown_unit in ("%", "points")
     has_other_unit = number != 0 and unit not in ("", "%" if is_share else measured.shown_unit)

@@ -18,11 +18,12 @@ _MONOTONE_FAULTS: Final = {
     "termination": ("silence", "crash", "bias"),
     "judgement": ("silence", "crash", "bias", "poison"),
 }
-"""By property, the kinds of fault whose harm grows with their number.
+"""For each property, the kinds of fault whose harm grows with the number of faulty hospitals.
 
-Others may do less harm with more hospitals. A few twins of a split leave a side without a quorum,
-but more let both sides decide. A fork needs two honest hospitals to be left. A crash that ends does
-not count either: a quorum may leave a few hospitals behind for good, but must wait for more.
+Other faults may do less harm with more hospitals. Under a `split`, a few twins leave one side
+without a quorum, but more let both sides decide, and a fork needs two honest hospitals to be left.
+A temporary crash is not monotone either: a quorum may permanently leave a few crashed hospitals
+behind, but must wait if more have crashed.
 """
 
 
@@ -76,7 +77,7 @@ class Question:
 
     @property
     def success(self) -> str:
-        """The status that stopping rules count; a threshold is always that of `held`."""
+        """The status that stopping rules count as a success; for a threshold, always `held`."""
         return "held" if self.kind == "threshold" else self.status
 
 

@@ -1,4 +1,9 @@
-"""Joins a valid scenario, question and fault into a family of cells, if they fit together."""
+"""Joins a valid scenario, question and fault into a family of cells, if they fit together.
+
+A *point* of the grid has one value on each axis. Its settings fall into two parts: those of the
+scenario, and the study's *own* sections `faulty`, `verdicts` and `question`. `grid` validates each
+part alone, and this module checks them against each other.
+"""
 
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
@@ -41,7 +46,7 @@ from ..measures.failures import FAILURES, VOTE_FAILURES
 from .axes import FAULTY_AXIS, matches
 from .claims import Label
 from .family import Family, Question, fewest
-from .fault_form import FILLED, FILLED_ADVICE
+from .fault_form import HOSPITAL_KEYS, HOSPITAL_KEYS_ADVICE
 from .fidelity import list_expected
 from .schema import (
     SEARCHES,
@@ -56,7 +61,7 @@ from .source import StudyFile
 from .theory import family_theory, verdicts_hide_forks
 
 
-class OwnKeys(Section):
+class StudySections(Section):
     """The keys of the study itself that an axis may set."""
 
     faulty: FaultySection | None = None
@@ -74,9 +79,11 @@ class FamilyBuilder:
     scenario_document: Document
     """The written values of the scenario at that point."""
     own_document: Document
-    """The written values of the study's own keys (`OwnKeys`) at that point."""
+    """The written values of the study's own keys (`StudySections`) at that point."""
 
-    def build(self, number: int, scenario: Scenario, own: OwnKeys, question: Question) -> Family:
+    def build(
+        self, number: int, scenario: Scenario, own: StudySections, question: Question
+    ) -> Family:
         """Build the family, checking that its individually valid parts are compatible."""
         faulty = own.faulty or (FaultySection() if question.adversaries else None)
         asked = self.file.study.question
@@ -119,14 +126,14 @@ class FamilyBuilder:
         counts = family.counts or ()
         if question.margin_ppm is not None:
             counts = tuple(sorted({0, *counts}))  # a loss is measured against no attacker
-        family = give_counts(family, counts, self.file.study)
+        family = with_faulty_counts(family, counts, self.file.study)
 
         is_of_status = question.kind == "threshold" and question.margin_ppm is None
         if is_of_status and not question.breaks_once:
             self._check_enough_replications(family)
         return family
 
-    def _build_task(self, scenario: Scenario, own: OwnKeys, question: Question) -> CellTask:
+    def _build_task(self, scenario: Scenario, own: StudySections, question: Question) -> CellTask:
         study = self.file.study
         section = own.verdicts or VerdictsSection()
         good_ppm = section.good_ppm
@@ -176,7 +183,7 @@ class FamilyBuilder:
         is_targeted = task.placement == "targeted"
         return replace(task, attacks_termination=is_targeted and question.of == "termination")
 
-    def _assume_unanimity(self, own: OwnKeys) -> int:
+    def _assume_unanimity(self, own: StudySections) -> int:
         """Return the honest acceptance probability, in ppm, for an `accept` or `reject` question.
 
         Such a question assumes that all honest hospitals give the opposite verdict.
@@ -224,8 +231,8 @@ class FamilyBuilder:
         scenario = task.scenario
         if not self._poisons(task):
             # The scenario's own poisoners are in the control of a margin too.
-            has_own = any(fault.kind == "poison" for fault in scenario.faults)
-            return has_own and question.margin_ppm is None and draws_sizes(scenario)
+            has_scenario_poisoners = any(fault.kind == "poison" for fault in scenario.faults)
+            return has_scenario_poisoners and question.margin_ppm is None and draws_sizes(scenario)
         if draws_sizes(scenario):
             return task.placement != "largest"
         are_unequal = scenario.data.partition == "by-site" or len(set(map(len, task.groups))) > 1
@@ -260,7 +267,7 @@ class FamilyBuilder:
             or not all(_is_list_of(role, dict) for role in roles)
         ):
             raise self.refuse(path, "expected a list of faults for each role, and no other key")
-        return [each for role in roles for each in role]
+        return [role_fault for role in roles for role_fault in role]
 
     def _counts(self, section: FaultySection, family: Family) -> tuple[int, ...]:
         hospitals = family.size
@@ -306,7 +313,7 @@ class FamilyBuilder:
         if located is None:
             wanted = "expected numbers: theory has no prediction for this question"
             raise self.refuse(("faulty", "count"), wanted)
-        counts = {0, *(each for each in (located.held, located.broken) if each is not None)}
+        counts = {0, *(count for count in (located.held, located.broken) if count is not None)}
         return tuple(sorted(counts))
 
     def _check_faults(self, family: Family) -> None:
@@ -314,13 +321,13 @@ class FamilyBuilder:
         path: YamlPath = ("faulty", "fault")
         fault = family.task.fault
         if fault is None:
-            return  # a portfolio knows what it does
+            return  # adversaries choose their own faults
         if not fault:
             wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
             raise self.refuse(path, wanted)
-        for key in FILLED:
-            if any(key in each for each in self._list_faults(fault)):
-                raise self.refuse((*path, key), FILLED_ADVICE)
+        for key in HOSPITAL_KEYS:
+            if any(key in role_fault for role_fault in self._list_faults(fault)):
+                raise self.refuse((*path, key), HOSPITAL_KEYS_ADVICE)
         if family.task.finds_own_hospitals and family.task.placement not in ("last", "targeted"):
             where: YamlPath = ("faulty", "placement")
             raise self.refuse(
@@ -341,19 +348,21 @@ class FamilyBuilder:
         placement = family.task.placement
         named = placement if isinstance(placement, tuple) else ()
         tree = deepcopy(self.scenario_document.tree)
-        own: Any = tree.get("faults", [])
+        scenario_faults: Any = tree.get("faults", [])
         try:
             unfit = find_unfit_for(fault, scenario)
             hospitals = place_faulty(len(scenario.hospitals), scenario, named, unfit=unfit)
             added = fill_fault(fault, hospitals[:count])
-            own = list(compress(own, list_kept(scenario, parse_faults(added))))
+            scenario_faults = list(
+                compress(scenario_faults, list_kept(scenario, parse_faults(added)))
+            )
         except ValidationError:
             # The fault is malformed, which the check of the scenario reports with its place.
             added = fill_fault(fault, scenario.hospitals)
         try:
-            Scenario.model_validate({**tree, "faults": [*own, *added]})
+            Scenario.model_validate({**tree, "faults": [*scenario_faults, *added]})
         except ValidationError as error:
-            raise self._refuse_fault(error, len(own)) from None
+            raise self._refuse_fault(error, len(scenario_faults)) from None
 
     def _check_trial(self, family: Family, count: int) -> None:
         task = family.cell(count).task
@@ -366,12 +375,12 @@ class FamilyBuilder:
 
             build_trial(scenario)
 
-    def _refuse_fault(self, error: ValidationError, own_count: int) -> ScenarioError:
+    def _refuse_fault(self, error: ValidationError, scenario_fault_count: int) -> ScenarioError:
         """Return the errors in the faults that the study fills in, without repeating any."""
         located = []
         for mistake, _ in list_mistakes(error, scenario_grammar()):
             match mistake.path:
-                case ("faults", int(index), *below) if index >= own_count:
+                case ("faults", int(index), *below) if index >= scenario_fault_count:
                     written = replace(mistake, path=("faulty", "fault", *below))
                     located.append(self.own_document.locate(written))
                 case _:
@@ -384,8 +393,8 @@ class FamilyBuilder:
         wanted = min((count for count in seed_counts if isinstance(count, int)), default=None)
         if wanted is None:
             return
-        # A climb may need a run or two more than a bisection. It then reports an undecided probe,
-        # because a file that was once accepted stays so.
+        # A linear search may need a run or two more than a bisection. It then reports an undecided
+        # probe instead of failing here, because older releases accepted such files.
         error = family.bisection_error if family.searches else family.error
         if wanted < fewest(family.question.level, error):
             least = fewest(family.question.level, family.error)
@@ -403,7 +412,7 @@ class FamilyBuilder:
 
 def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
     """Whether a value is a list of one or more items of a type."""
-    return isinstance(value, list) and bool(value) and all(isinstance(each, kind) for each in value)
+    return isinstance(value, list) and bool(value) and all(isinstance(item, kind) for item in value)
 
 
 def _keep_suitable(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[str, ...]:
@@ -416,20 +425,22 @@ def _keep_suitable(adversaries: tuple[str, ...], scenario: Scenario) -> tuple[st
     return tuple(adversary for adversary in adversaries if small or adversary != "exploration")
 
 
-def give_counts(family: Family, counts: tuple[int, ...], study: Study) -> Family:
+def with_faulty_counts(family: Family, counts: tuple[int, ...], study: Study) -> Family:
     """Give a family its numbers of faulty hospitals, each with its own replications."""
     replications = {
         count: _replications(study, {**family.axes, FAULTY_AXIS: count}) for count in counts
     }
-    exceptions = {count: own for count, own in replications.items() if own != family.replications}
+    exceptions = {
+        count: wanted for count, wanted in replications.items() if wanted != family.replications
+    }
     return replace(family, counts=counts, replications_by_count=exceptions)
 
 
 def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
     """The replications at a point: by the last match in `replications_where`, or the default."""
-    for each in reversed(study.replications_where):
-        if matches(labels, each.where):
-            return each.count
+    for entry in reversed(study.replications_where):
+        if matches(labels, entry.where):
+            return entry.count
     return study.replications
 
 

@@ -1,4 +1,8 @@
-"""Checks the keys and values of `faulty.fault`, which needs no valid scenario or question."""
+"""Checks the keys and values of `faulty.fault`, which needs no valid scenario or question.
+
+A study's fault is written like a scenario's, but without the keys that name hospitals, since the
+study fills those in. It is validated here with a placeholder hospital.
+"""
 
 from collections.abc import Mapping
 from functools import cache
@@ -16,10 +20,10 @@ from tclearn.loading.scenario import grammar
 
 from ..execution.cell import fill_fault
 
-FILLED: Final = ("hospital", "hospitals", "faulty")
+HOSPITAL_KEYS: Final = ("hospital", "hospitals", "faulty")
 """The keys of a fault that the study fills in."""
 
-FILLED_ADVICE: Final = (
+HOSPITAL_KEYS_ADVICE: Final = (
     "is filled in by the study; remove it: 'faulty.count' says how many hospitals have the fault, "
     "and 'faulty.placement' which"
 )
@@ -36,9 +40,11 @@ def check_form(fault: Mapping[str, Any]) -> tuple[list[Problem], dict[str, Any] 
     if fault.get("kind") in ("partition", "firewall"):
         advice = "names its own hospitals, so it belongs under 'scenario.faults'"
         return [((*_PATH, "kind"), f"a {fault['kind']} {advice}")], None
-    problems: list[Problem] = [((*_PATH, key), FILLED_ADVICE) for key in fault if key in FILLED]
+    problems: list[Problem] = [
+        ((*_PATH, key), HOSPITAL_KEYS_ADVICE) for key in fault if key in HOSPITAL_KEYS
+    ]
 
-    faults: Any = fill_fault(_without_filled(fault), (NodeId("any"),), these=True)
+    faults: Any = fill_fault(_without_filled(fault), (NodeId("any"),), fixes_hospitals=True)
     recovery = recover(
         Document("the fault", {"faults": faults}),
         lambda draft: _Faults.model_validate(draft.tree),
@@ -48,7 +54,7 @@ def check_form(fault: Mapping[str, Any]) -> tuple[list[Problem], dict[str, Any] 
         below = mistake.path[2:]
         # A scenario's hints name hospitals, which a study would refuse in turn.
         is_of_number = mistake.kind is MistakeKind.UNKNOWN_KEY and below[0] in COUNT_WORDS
-        advice = FILLED_ADVICE if is_of_number else mistake.sentence
+        advice = HOSPITAL_KEYS_ADVICE if is_of_number else mistake.sentence
         problems.append(((*_PATH, *below), advice))
     if recovery.left_out or recovery.checked is None:
         return problems, None
@@ -61,4 +67,4 @@ def _fault_schema() -> JsonSchema:
 
 
 def _without_filled(fault: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in fault.items() if key not in FILLED}
+    return {key: value for key, value in fault.items() if key not in HOSPITAL_KEYS}

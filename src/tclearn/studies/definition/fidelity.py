@@ -1,5 +1,7 @@
 """Chooses how much of a run a study simulates, from its question and its scenarios.
 
+The fidelities are `protocol` (consensus only), `learning` (training only) and `full` (everything).
+
 A study that names no fidelity gets the cheapest one that can run it and does not mislead. Hints and
 notes advise only a fidelity that can run it.
 """
@@ -29,7 +31,9 @@ def choose_fidelity(
 ) -> Fidelity:
     """Return the fidelity of a study that names none.
 
-    The question alone gives a first choice, at which the `families` are built. They may raise it.
+    This is called twice. Without `families`, the question alone gives a first choice. The families
+    are then built at that fidelity, and their scenarios may show that a more complete one is
+    needed.
     """
     if states_verdicts(study, axes):
         return "protocol"
@@ -109,7 +113,7 @@ def explain_full_run(family: Family) -> str | None:
 
 
 def list_unseen_poison(families: Sequence[Family]) -> Iterator[Problem]:
-    """Yield a note if a study asks about the votes on poison that only training would show."""
+    """Warn if a consensus-only study asks about votes on poisoned models, which needs training."""
     if any(
         family.task.fidelity == "protocol"
         and family.question.of in ("accepted_rate", "judgement")

@@ -1,4 +1,9 @@
-"""Applies one value of each axis to a study, and collects the mistakes of that combination."""
+"""Applies one value of each axis to a study, and collects the mistakes of that combination.
+
+To report as many errors as possible at once, an invalid value is replaced by its suggested fix or
+removed, and validation continues. The *own* keys are the study's sections `faulty`, `verdicts` and
+`question`, as opposed to those of its scenario.
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -24,12 +29,12 @@ from ..execution.cell import ROLES
 from ..measures import FAILURES, MEASURES
 from .axes import Point, Setting
 from .family import Family, Question
-from .family_builder import FamilyBuilder, OwnKeys
+from .family_builder import FamilyBuilder, StudySections
 from .fault_form import check_form
 from .questions import build_question
 from .schema import (
-    OWN_KEYS,
     SCENARIO_KEYS,
+    STUDY_SECTIONS,
     QuestionSection,
 )
 from .source import StudyFile, grammar
@@ -58,7 +63,7 @@ class AxisCombination:
         # The scenario is checked like a file of its own, but keeps its lines in the study file.
         study_document = file.document
         prefix = ("scenario",)
-        self._scenario = Document(
+        self._scenario_document = Document(
             study_document.file,
             {"scenario": file.study.name, **deepcopy(dict(file.scenario))},
             {path[1:]: line for path, line in study_document.lines.items() if path[:1] == prefix},
@@ -69,11 +74,11 @@ class AxisCombination:
             },
             sites=dict(study_document.sites),
         )
-        self._own = Document(
+        self._own_document = Document(
             study_document.file,
             {
                 key: deepcopy(study_document.tree[key])
-                for key in OWN_KEYS
+                for key in STUDY_SECTIONS
                 if key in study_document.tree
             },
             dict(study_document.lines),
@@ -83,12 +88,12 @@ class AxisCombination:
         for setting in chain.from_iterable(point.settings for point in points):
             with self._collecting_errors():
                 self._set(setting)
-        anchor_paths(self._scenario, FILES, file.folder)
+        anchor_paths(self._scenario_document, FILES, file.folder)
 
     @property
     def documents(self) -> tuple[Document, Document]:
         """The values of the scenario, and those of the study's own keys."""
-        return self._scenario, self._own
+        return self._scenario_document, self._own_document
 
     def family(self, number: int) -> Family | None:
         """Validate the settings and return their family of cells; None if there are `mistakes`."""
@@ -99,7 +104,7 @@ class AxisCombination:
             return None
         question = self._read_question(own.question)
         own = self._read_fault(own)
-        if scenario is None or self._lacks("sweep", "fidelity", "faulty"):
+        if scenario is None or self._has_removed_value("sweep", "fidelity", "faulty"):
             return None
 
         if question is None:
@@ -116,7 +121,7 @@ class AxisCombination:
     @property
     def _builder(self) -> FamilyBuilder:
         # It is not kept, because a repair replaces the scenario's document.
-        return FamilyBuilder(self._file, self.labels, self._scenario, self._own)
+        return FamilyBuilder(self._file, self.labels, self._scenario_document, self._own_document)
 
     @contextmanager
     def _collecting_errors(self) -> Iterator[None]:
@@ -127,22 +132,24 @@ class AxisCombination:
             self.mistakes += read_mistakes(error)
 
     def _add_problems(self, problems: Iterable[Problem]) -> None:
-        self.mistakes += [self._own.locate(Mistake(path, message)) for path, message in problems]
+        self.mistakes += [
+            self._own_document.locate(Mistake(path, message)) for path, message in problems
+        ]
 
-    def _lacks(self, *sections: str) -> bool:
+    def _has_removed_value(self, *sections: str) -> bool:
         """Whether an invalid value was removed from one of these sections of the study."""
         return any(path[0] in sections for path in self._left_out)
 
     def _read_scenario(self) -> Scenario | None:
         """Return the validated scenario, or a repaired one if it is invalid, or else None."""
-        written = self._scenario.copy()
+        written = self._scenario_document.copy()
         try:
-            scenario = check(self._scenario)
+            scenario = check(self._scenario_document)
             self._check_data(scenario)
         except (ScenarioError, FlError) as error:
             self.mistakes += read_mistakes(error)
             return self._repair_scenario(written)
-        return None if self._lacks("scenario", "base") else scenario
+        return None if self._has_removed_value("scenario", "base") else scenario
 
     def _repair_scenario(self, written: Document) -> Scenario | None:
         """Apply the suggested fixes to a scenario; None if faults cannot be checked on it."""
@@ -152,19 +159,21 @@ class AxisCombination:
         if not recovery.mistakes or recovery.casts_doubt_on("faults"):
             return None
         lacks_tags = any(path[0] == "tags" for path in recovery.left_out)
-        if lacks_tags and find(self._own.tree, ("faulty", "by")):
+        if lacks_tags and find(self._own_document.tree, ("faulty", "by")):
             return None
         with suppress(ScenarioError, FlError):  # the files that it names may be missing
-            self._scenario = recovery.draft
+            self._scenario_document = recovery.draft
             return check(recovery.draft)
         return None
 
-    def _read_own(self, hospitals: Sequence[str]) -> OwnKeys | None:
+    def _read_own(self, hospitals: Sequence[str]) -> StudySections | None:
         """Check the study's own keys, in which a placement may give hospitals by number."""
-        faulty = self._own.tree.get("faulty")
+        faulty = self._own_document.tree.get("faulty")
         if isinstance(faulty, dict) and isinstance(listed := faulty.get("placement"), list):
-            faulty["placement"] = [select_hospital(each, hospitals) for each in listed]
-        recovery = recover(self._own, lambda draft: OwnKeys.model_validate(draft.tree), grammar())
+            faulty["placement"] = [select_hospital(entry, hospitals) for entry in listed]
+        recovery = recover(
+            self._own_document, lambda draft: StudySections.model_validate(draft.tree), grammar()
+        )
         self.mistakes += recovery.mistakes
         self._left_out |= recovery.left_out
         return recovery.checked
@@ -177,14 +186,14 @@ class AxisCombination:
             is_unknown = section.of not in (None, *MEASURES, *FAILURES)
             is_missing = section.of is None or ("margin" in path and section.margin_ppm is None)
             reads_axes = is_missing or "against" in path or "worst_over" in path
-            may_follow = self._lacks("question", "fidelity") or (
-                reads_axes and self._lacks("sweep")
+            may_follow_from_earlier_error = self._has_removed_value("question", "fidelity") or (
+                reads_axes and self._has_removed_value("sweep")
             )
-            if is_unknown or not may_follow:
+            if is_unknown or not may_follow_from_earlier_error:
                 self._add_problems([(path, message)])
         return None
 
-    def _read_fault(self, own: OwnKeys) -> OwnKeys:
+    def _read_fault(self, own: StudySections) -> StudySections:
         """Validate the study's fault on its own, and apply the suggested fixes to it."""
         faulty = own.faulty
         if faulty is None or not faulty.fault or ROLES in faulty.fault:
@@ -200,12 +209,12 @@ class AxisCombination:
     def _check_data(self, scenario: Scenario) -> None:
         if self._data_check is None:
             return
-        with self._scenario.locating():
+        with self._scenario_document.locating():
             self._data_check(scenario)
 
     def _set(self, setting: Setting) -> None:
         key = setting.path
-        roots = (*SCENARIO_KEYS, *OWN_KEYS)
+        roots = (*SCENARIO_KEYS, *STUDY_SECTIONS)
         if find_root(key) not in roots:
             if len(self.mistakes) > ERRORS_MAX:
                 self._add_problems([(setting.origin, "unknown key")])  # it is only counted
@@ -219,8 +228,8 @@ class AxisCombination:
                 return
             key = dotted(advice.repair.home)
 
-        is_own = find_root(key) in OWN_KEYS
-        document = self._own if is_own else self._scenario
+        is_own = find_root(key) in STUDY_SECTIONS
+        document = self._own_document if is_own else self._scenario_document
         schema = grammar() if is_own else scenario_grammar()
         place = self._file.document.place_setting(setting.origin)
         put(document, key, deepcopy(setting.value), place, schema, author=dotted(setting.origin))

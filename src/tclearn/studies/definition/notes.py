@@ -84,7 +84,7 @@ class SettingNotes:
         defaults = {} if is_threshold else {"faulty": {"placement": "last"}}
         self._dropped_settings += list_dropped(own, grammar(), defaults)
         for document in (values, own):
-            self._notes |= dict.fromkeys(self._note_overruled(document))
+            self._notes |= dict.fromkeys(self._note_overrides_replaced_by_axes(document))
         self._notes |= dict.fromkeys(note_trust_requests(scenario))
         if self._runs_consensus and scenario.protocol.name not in self._limited_protocols:
             for note in note_catching_up(scenario):
@@ -146,7 +146,7 @@ class SettingNotes:
             yield from note_unpinned(task.code, task.scenario)
 
     def left_out(self) -> tuple[str, ...]:
-        """Return the inherited keys that the fidelity does not simulate, and no note names."""
+        """Return the base scenario's keys that the fidelity ignores and no warning names yet."""
         named = self._list_idle()
         return tuple(key for key in self._unsimulated if key not in named)
 
@@ -165,7 +165,7 @@ class SettingNotes:
     def _list_idle(self) -> dict[str, Condition]:
         return {key: cause for idle in self._idle.values() for key, cause in idle.items()}
 
-    def _note_overruled(self, document: Document) -> Iterator[str]:
+    def _note_overrides_replaced_by_axes(self, document: Document) -> Iterator[str]:
         for override in self._overrides:
             for change in document.assignments:
                 if _overrules(change, override, document):

@@ -1,4 +1,8 @@
-"""Resolves and checks the question of a study file."""
+"""Resolves and checks the question of a study file.
+
+The `question` section says which statistic of which measure every cell estimates. This module
+expands its shorthands, such as `of: fork`, fills in defaults, and returns a `Question`.
+"""
 
 from dataclasses import replace
 from typing import Final
@@ -151,7 +155,7 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
     path = ("question", "worst_over")
     if axis is None:
         return
-    axis_names = [each.name for each in file.axes]
+    axis_names = [study_axis.name for study_axis in file.axes]
     if axis not in axis_names:
         raise DataMismatchError(path, f"no axis '{axis}'; {suggest_known(axis, axis_names)}")
     is_mean = section.kind == "mean" or section.margin_ppm is not None
@@ -197,7 +201,9 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
         wanted = "expected a number: replications are paired"
         raise DataMismatchError(("replications",), wanted)
     for axis, value in section.against.items():
-        labels = next((each.labels for each in file.axes if each.name == axis), ())
+        labels = next(
+            (study_axis.labels for study_axis in file.axes if study_axis.name == axis), ()
+        )
         # Only the whole plan knows the numbers of faulty hospitals.
         if axis != FAULTY_AXIS and value not in labels:
             problem = describe_missing_value(value, labels)

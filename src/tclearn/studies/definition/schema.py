@@ -58,7 +58,7 @@ EXPECTATIONS_MAX: Final = 200
 SCENARIO_KEYS: Final = tuple(field.alias or name for name, field in Scenario.model_fields.items())
 """The top-level scenario keys that an axis may set."""
 
-OWN_KEYS: Final = ("faulty", "verdicts", "question")
+STUDY_SECTIONS: Final = ("faulty", "verdicts", "question")
 """The keys of the study itself that an axis may set."""
 
 Kind: TypeAlias = Literal["rate", "mean", "quantile", "threshold", "difference"]

@@ -1,4 +1,7 @@
-"""Finds the cells that a study file names by the values of their axes."""
+"""Finds the cells that a study file names by the values of their axes.
+
+A *selection* is the `where` or `against` mapping of a study file, such as `{protocol: pbft}`.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
@@ -46,11 +49,11 @@ class Grid:
         references: dict[tuple[object, ...], list[list[Cell]]] = {}
         for others in _group_by_family(self.select(where)):
             references.setdefault(_locate(others[0], ignored=where), []).append(others)
-        for own in _group_by_family(cells):
-            for others in references.get(_locate(own[0], ignored=where), ()):
-                pairs = list(product(own, others))
+        for family_cells in _group_by_family(cells):
+            for others in references.get(_locate(family_cells[0], ignored=where), ()):
+                pairs = list(product(family_cells, others))
                 same_count = [pair for pair in pairs if pair[0].task.faulty == pair[1].task.faulty]
-                has_control = own[0].is_control or others[0].is_control
+                has_control = family_cells[0].is_control or others[0].is_control
                 yield from (
                     pairs if FAULTY_AXIS in where or has_control or not same_count else same_count
                 )

@@ -38,7 +38,7 @@ from tclearn.loading.scenario import FILES
 
 from ..execution.cell import ROLES
 from .axes import Axis, list_settings, read_axes
-from .base import OWNED, merge_into_base, open_base
+from .base import RESERVED_KEYS, merge_into_base, open_base
 from .defaults import spell_defaults
 from .earlier_releases import spell_early_axes
 from .family import Family
@@ -53,7 +53,7 @@ WHAT: Final = "study"
 
 _EXAMPLE: Final = "replications=5 or scenario.rounds=2"
 
-_LEFT_OUT: Final = (*OWNED, "description", "expect")
+_LEFT_OUT: Final = (*RESERVED_KEYS, "description", "expect")
 """The keys of a scenario that have no effect in a study."""
 
 _SCENARIO_FILES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
@@ -136,7 +136,9 @@ def draft_study(
 
     draft = recovery.draft
     try:
-        _build_scenario(draft, study, axes, _list_of_scenario(changes), replaces_data=replaces_data)
+        _build_scenario(
+            draft, study, axes, _list_scenario_overrides(changes), replaces_data=replaces_data
+        )
     except ScenarioError as error:
         raise refuse_all(document.file, [*mistakes, *read_mistakes(error)]) from None
     file = StudyFile(
@@ -166,7 +168,7 @@ def _build_scenario(
         later += [(change.key, change.value) for change in changes]
         base = open_base(document, study.base, later, replaces_data=replaces_data)
         for change in changes:
-            _undo_own_choice(document, change)
+            _discard_overridden_value(document, change)
         merge_into_base(document, base)
 
     for change in changes:
@@ -180,20 +182,20 @@ def _build_scenario(
 
 
 def _inherits(change: Override, path: YamlPath, study: Study) -> bool:
-    """Whether an override stands for a section of the study's file, and so edits the base."""
+    """Whether an override merges into the base scenario's section, as a study file's keys do."""
     # A study that edits entries of the base's list has their numbers as keys of a mapping.
     if isinstance(find(study.scenario, tuple(map(str, path))), dict):
         return True
     return isinstance(change.value, dict) and not any(isinstance(step, int) for step in path)
 
 
-def _undo_own_choice(document: Document, change: Override) -> None:
+def _discard_overridden_value(document: Document, change: Override) -> None:
     """Prevent a study's value from being merged into the base when an override replaces it."""
     path = tuple(expand_path(change.key, change.value).split("."))
-    own = find(document.tree, path)
-    if isinstance(own, str | int) and isinstance(change.value, str | int):
+    study_value = find(document.tree, path)
+    if isinstance(study_value, str | int) and isinstance(change.value, str | int):
         override(document, [change], grammar())
-    elif isinstance(own, dict) and all(map(str.isdigit, own)) and _takes_list(path):
+    elif isinstance(study_value, dict) and all(map(str.isdigit, study_value)) and _takes_list(path):
         del at(document.tree, path[:-1])[path[-1]]  # the base may lack the entries that it edits
     for depth in range(1, len(path) - 1):
         is_section = not _takes_list(path[: depth + 1])
@@ -210,10 +212,10 @@ def _check_own_keys(document: Document) -> tuple[Study, tuple[Axis, ...]]:
     anchor_paths(document, {**_SCENARIO_FILES, **_ATTACKS}, document.folder)
     anchor_paths(document, {("calibration",): CALIBRATION_SUFFIXES}, document.folder)
     written = deepcopy(document.tree.get("sweep"))
-    _anchor_sweep(document, document.folder)
+    _make_sweep_paths_absolute(document, document.folder)
     study = Study.model_validate(document.tree)
     axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
-    _refuse_owned(study, axes)
+    _reject_reserved_keys(study, axes)
     return study, axes
 
 
@@ -248,7 +250,7 @@ def _changes_scenario(change: Override) -> bool:
     return section == "scenario" and is_of_scenario(key)
 
 
-def _list_of_scenario(changes: Sequence[Override]) -> list[Override]:
+def _list_scenario_overrides(changes: Sequence[Override]) -> list[Override]:
     """The overrides of a scenario's keys, unless a later one replaces the whole section."""
     kept: list[Override] = []
     for change in changes:
@@ -274,7 +276,7 @@ _ATTACKS[("question", "adversaries", "*")] = (SUFFIX,)
 """The keys at which a study names a user's attack."""
 
 
-def _anchor_sweep(document: Document, folder: Path) -> None:
+def _make_sweep_paths_absolute(document: Document, folder: Path) -> None:
     """Make every file path that an axis sets absolute."""
     sweep = document.tree.get("sweep")
     for axis, points in sweep.items() if isinstance(sweep, dict) else ():
@@ -311,10 +313,10 @@ def _begins_with(pattern: YamlPath, steps: Sequence[str]) -> bool:
     return all(str(key) in ("*", step) for key, step in zip(pattern, steps, strict=False))
 
 
-def _refuse_owned(study: Study, axes: Sequence[Axis]) -> None:
-    for key, message in OWNED.items():
+def _reject_reserved_keys(study: Study, axes: Sequence[Axis]) -> None:
+    for key, message in RESERVED_KEYS.items():
         if key in study.scenario:
             raise DataMismatchError(("scenario", key), message)
     for setting in list_settings(axes):
-        if (root := find_root(setting.path)) in OWNED:
-            raise DataMismatchError(setting.origin, OWNED[root])
+        if (root := find_root(setting.path)) in RESERVED_KEYS:
+            raise DataMismatchError(setting.origin, RESERVED_KEYS[root])

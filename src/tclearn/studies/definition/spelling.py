@@ -1,4 +1,9 @@
-"""Expands the shorthand that only study files have; `config.parsing.spelling` expands the rest."""
+"""Expands the shorthand that only study files have; `config.parsing.spelling` expands the rest.
+
+For example, `scenario: quickstart` stands for `base: quickstart`, and `sweep.faulty` for
+`faulty.count`. The expansion happens before validation, so the schema has only one form of each
+key.
+"""
 
 import json
 from typing import Any
@@ -10,7 +15,7 @@ from tclearn.config.parsing.spelling import set_twice, spell_out
 from tclearn.config.schema.short_forms import expand_setting, find_root, insert
 
 from .axes import FAULTY_AXIS, format_label
-from .schema import OWN_KEYS, SCENARIO_KEYS, Study
+from .schema import SCENARIO_KEYS, STUDY_SECTIONS, Study
 
 
 def spell_out_study(document: Document, grammar: JsonSchema) -> None:
@@ -28,7 +33,7 @@ def spell_out_study(document: Document, grammar: JsonSchema) -> None:
     for key in filter(is_of_scenario, list(tree)):
         for full_key, value in expand_setting(key, tree.pop(key)).items():
             _insert(document, (key,), ("scenario", *full_key.split(".")), value)
-    for key in (*OWN_KEYS, "fidelity", "replications"):
+    for key in (*STUDY_SECTIONS, "fidelity", "replications"):
         if find(tree, ("scenario", key)) is not None:
             _move(document, ("scenario", key), (key,))
 
@@ -56,11 +61,16 @@ def _insert(document: Document, written: YamlPath, destination: YamlPath, value:
 
 
 def _flatten_axes(document: Document, grammar: JsonSchema) -> dict[str, Any]:
-    """Read `network: {loss: [0, 0.1]}` as the axis `network.loss`; a label never holds a list."""
+    """Read `network: {loss: [0, 0.1]}` as the axis `network.loss`.
+
+    This is unambiguous, because the value of a label is never a list.
+    """
     sweep = at(document.tree, ("sweep",))
     axes = {}
     for axis, points in sweep.items():
-        keys = list_keys(list_schemas((axis,) if axis in OWN_KEYS else ("scenario", axis), grammar))
+        keys = list_keys(
+            list_schemas((axis,) if axis in STUDY_SECTIONS else ("scenario", axis), grammar)
+        )
         inner = points if isinstance(points, dict) else {}
         if not inner or not all(key in keys and isinstance(inner[key], list) for key in inner):
             axes[axis] = points

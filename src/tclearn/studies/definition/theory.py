@@ -1,5 +1,9 @@
 """Predicts from the quorum sets which faults a property survives, to compare with the runs.
 
+In the table, *liars* are the faulty hospitals. They *block* if the others have no quorum without
+them, and they *convince* a hospital if they form a quorum for it. n is the number of hospitals, and
+q the quorum size.
+
 | fault | property | it survives as long as |
 |---|---|---|
 | split, or any adversary | agreement | the liars are fewer than it takes to split the others |
@@ -231,7 +235,7 @@ def _predict_price(task: CellTask, of: str) -> float | None:
     utilities = task.incentives
     quorums = _running_quorums(task.scenario)
     is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
-    if utilities is None or not is_split or not _is_plain(task.scenario):
+    if utilities is None or not is_split or not _is_covered_by_theory(task.scenario):
         return None
     if task.judged and not _find_proposers(task.scenario):
         return None
@@ -247,8 +251,11 @@ def _predict_price(task: CellTask, of: str) -> float | None:
 def _find_rule_for_given(
     scenario: Scenario, of: str, fault: Mapping[str, object], verdicts: Verdicts
 ) -> _Rule | None:
-    """The rule that breaks a property if a split cannot choose its own hospitals."""
-    if not _is_plain(scenario):
+    """Return the power that breaks a property if a `split` fault cannot choose its hospitals.
+
+    That is the case when the faulty hospitals are given, by chance or by group.
+    """
+    if not _is_covered_by_theory(scenario):
         return None
     quorums = _running_quorums(scenario)
     parsed = _parse_fault(fault, scenario)
@@ -267,7 +274,7 @@ def _predict_by_count(
     verdicts: Verdicts,
 ) -> _Rate | None:
     """Return the predicted rate as a function of the number of faulty hospitals, or None."""
-    if not _is_plain(scenario):
+    if not _is_covered_by_theory(scenario):
         return None
     quorums = _running_quorums(scenario)
     parsed = None if fault is None else _parse_fault(fault, scenario)
@@ -287,7 +294,7 @@ def _predict_by_count(
     return lambda count: float(bool(_survives(rule, quorums, frozenset(order[:count]))))
 
 
-def _is_plain(scenario: Scenario) -> bool:
+def _is_covered_by_theory(scenario: Scenario) -> bool:
     """Whether a scenario has a reliable, timely network and no faults that theory lacks."""
     quiet = scenario.network.gst_us is None and is_reliable(scenario)
     others = [fault for fault in scenario.faults if not isinstance(fault, Poison)]
@@ -359,7 +366,7 @@ def _find_poison_rule(scenario: Scenario, fault: Poison, verdicts: Verdicts) -> 
     """The rule by which poisoners vote their model in, if every honest hospital rejects it."""
     if not fault.accepts or verdicts != _CERTAIN:
         return None
-    if any(isinstance(own, Poison) for own in scenario.faults):
+    if any(isinstance(scenario_fault, Poison) for scenario_fault in scenario.faults):
         return None
     return _OutvoteAsLeader(frozenset(_find_proposers(scenario).values()))
 

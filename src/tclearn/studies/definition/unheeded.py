@@ -61,7 +61,7 @@ def list_unheeded(
 
 
 def _list_relayed(tasks: Sequence[CellTask]) -> Iterator[Problem]:
-    """Yield the faults that leave the routes of a graph open, where a textbook would cut them."""
+    """Warn about faults on a sparse network that leave a hospital still relaying messages."""
     routed = [task for task in tasks if task.scenario.network.graph != "complete"]
     # Whoever compares both settings knows the difference.
     always_relays = all(task.scenario.network.relays_when_crashed for task in routed)

@@ -1,4 +1,10 @@
-"""Brackets the number of faulty hospitals at which a property breaks."""
+"""Brackets the number of faulty hospitals at which a property breaks.
+
+A *bracket* is a pair of numbers of faulty hospitals: the largest with which the property held, and
+the smallest with which it broke. This module counts the outcomes of each cell that the search
+tried, derives the bracket, and compares it with theory. For a question that `breaks_once`, a single
+failed run breaks the property; for other questions, a statistical test of the rate decides.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,7 +30,8 @@ TERMINATION_RATE_LARGE: Final = 0.95
 SMALL_SIZE_MAX: Final = 16
 """The most hospitals for which `TERMINATION_RATE` applies."""
 LIMIT_SHOWN_MAX: Final = 0.1
-"""The highest upper limit of a failure rate that is printed; the results have all."""
+"""The largest upper confidence limit of a failure rate that is worth printing. Larger limits appear
+only in the stored results."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +45,8 @@ class ProbeCounts:
     first: int | None = None
     """The first replication in which safety was violated."""
     tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
-    """By adversary of a portfolio: its violations, and its attacks."""
+    """The number of violations and the number of attacks, for each adversary that attacked the
+    cell."""
     distinct: int | None = None
     """The number of distinct replications; None unless a single failure breaks the property."""
     guided: Mapping[str, int] | None = None
@@ -71,15 +79,15 @@ def select_tested(rows: Rows, question: Question) -> Rows:
 def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
     question = family.question
-    of = family.question.of
+    measure = family.question.of
     idle = describe_idle(rows)
     rows = select_tested(rows, question)
     if not rows:
         return ProbeCounts(successes=0, count=0, idle=idle)
 
     successes = count_successes(rows, question)
-    violated = [row for row in rows if is_failure(of, row[of])]
-    searches = [row["coverage"] for row in rows if "coverage" in row]
+    violated = [row for row in rows if is_failure(measure, row[measure])]
+    coverages = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     violations = Counter(row["adversary"] for row in violated if "adversary" in row)
     return ProbeCounts(
@@ -88,10 +96,12 @@ def count_probe(family: Family, rows: Rows) -> ProbeCounts:
         idle=idle,
         first=violated[0]["replication"] if violated else None,
         tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
-        distinct=distinct_runs(rows, of) if question.breaks_once else None,
-        guided=max(searches, key=lambda each: each["runs"], default=None),
-        interval=bound_rate(of, question, rows, successes, sequential=stops_early(family)),
-        at_most=bound_failures(of, question, rows, len(violated)) if question.breaks_once else None,
+        distinct=distinct_runs(rows, measure) if question.breaks_once else None,
+        guided=max(coverages, key=lambda coverage: coverage["runs"], default=None),
+        interval=bound_rate(measure, question, rows, successes, sequential=stops_early(family)),
+        at_most=bound_failures(measure, question, rows, len(violated))
+        if question.breaks_once
+        else None,
     )
 
 
@@ -113,12 +123,12 @@ def threshold_result(
 
     # A probe above the first break cannot move the threshold, so it may stay undecided.
     bounds, note = _find_bracket(decisions, counts)
-    undecided = [each for each in undecided if _matters(each, bounds)]
+    undecided = [number for number in undecided if _matters(number, bounds)]
     if undecided:
         note = f"not decided with {_join_numbers(undecided)} faulty; try more replications"
     if family.question.breaks_once:
         note = _describe_failures(family, probes, bounds)
-    if untested := [each for each in undecided if probes[each].idle]:
+    if untested := [number for number in undecided if probes[number].idle]:
         remark = f"not tested with {untested[0]} faulty: {probes[untested[0]].idle}"
         note = f"{remark}; {note}" if family.question.breaks_once and note else remark
 
@@ -223,7 +233,7 @@ def _summarise_probe(
 def _describe_failures(
     family: Family, probes: Mapping[int, ProbeCounts], bounds: ThresholdBracket
 ) -> str:
-    """The evidence on both sides of the first violation, and the option that shows it."""
+    """Describe the evidence on both sides of the first violation, and how to replay it."""
     words = []
     if bounds.held is not None:
         count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
@@ -263,13 +273,15 @@ def _total_attacks(probes: Iterable[ProbeCounts]) -> dict[str, AttackCounts]:
 def _find_bracket(
     decisions: Mapping[int, Decision], counts: Sequence[int]
 ) -> tuple[ThresholdBracket, str]:
-    """The numbers between which the property breaks, and a note."""
+    """Return the threshold's bracket, noting if it is open-ended or the property held again."""
     try:
         bounds = bracket_threshold(decisions)
     except StudyError:
         # With `search: every` a property may hold again; its first break counts.
-        broken = min(each for each, outcome in decisions.items() if outcome == "broken")
-        below = [each for each, outcome in decisions.items() if outcome == "held" and each < broken]
+        broken = min(faulty for faulty, outcome in decisions.items() if outcome == "broken")
+        below = [
+            faulty for faulty, outcome in decisions.items() if outcome == "held" and faulty < broken
+        ]
         bounds = ThresholdBracket(max(below, default=None), broken)
         return bounds, "broke, but held again with more faults"
     if bounds.broken is None and bounds.held == max(counts):

@@ -1,4 +1,9 @@
-"""Judges expectations of cells: against theory, against a bound, or against other cells."""
+"""Judges expectations of cells: against theory, against a bound, or against other cells.
+
+An expectation is an entry of a study file's `expect` list. The planner turns it into a `Claim` with
+one `CellCheck` for each comparison. A check compares a `Reading` (one measure of one cell) with a
+bound or with a reference reading, either by point estimates or by confidence intervals.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -222,7 +227,7 @@ class _CellJudge:
         return cell.estimate if reading.is_asked else cell.estimate_measure(reading.of)
 
     def _read_mean(self, reading: Reading) -> Mean:
-        """A reading with its interval; if estimates are compared, that is a single point."""
+        """Return a reading's value and interval: one point if point estimates are compared."""
         mean = restore_mean(self._read_estimate(reading))
         if self._is_infinite(reading):
             mean = self._restore_infinite(reading, mean)

@@ -1,4 +1,9 @@
-"""Records conditions other than the axes that may explain a result, such as who was faulty."""
+"""Records conditions other than the axes that may explain a result, such as who was faulty.
+
+Reports state these conditions next to the numbers, so that a table is not misread. The *placement*
+is the rule that chose the faulty hospitals. A scenario's *own faults* are those in the scenario
+file, as opposed to those that the study adds.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -28,7 +33,7 @@ def add_circumstances(result: CellResult, cell: Cell) -> CellResult:
         if cell.question.kind == "rate" and _is_independent_of_placement(result, cell):
             updates["placement_matters"] = False
 
-    # Without faulty hospitals of the study, the scenario's faults are its very subject.
+    # If the study adds no faulty hospitals, it is about the scenario's faults: no caveat is needed.
     counts_faulty = "faulty" in cell.axes or not cell.is_control
     if counts_faulty and (own_faults := _list_own_faults(task)):
         updates["own_faults"] = own_faults
@@ -61,8 +66,10 @@ def _halts_with_ledger(result: CellResult, cell: Cell) -> bool:
     task = cell.task
     if task.adversaries or cell.question.of != "termination":
         return False
-    ledgers = (choose_ledger(task, scenario) for scenario in _list_scenarios(result, task))
-    return bool(result.count_failures("termination")) and "end" in ledgers
+    ledger_requirements = (
+        choose_ledger(task, scenario) for scenario in _list_scenarios(result, task)
+    )
+    return bool(result.count_failures("termination")) and "end" in ledger_requirements
 
 
 def _judge_partition(result: CellResult, cell: Cell) -> str | None:
@@ -97,23 +104,26 @@ def _is_independent_of_placement(result: CellResult, cell: Cell) -> bool:
         return False
     if predict_cell(replace(cell, task=replace(cell.task, placement="random"))) != rate:
         return False
-    # Theory knows no time limit, which faulty leaders may use up.
+    # Theory ignores the time limit, but successive faulty leaders may use it up.
     has_held = not result.count_failures(cell.question.of)
     needs_time = cell.question.of not in SAFETY
     return not (has_held and needs_time and may_leaders_outlast(cell.task))
 
 
 def _list_own_faults(task: CellTask) -> dict[str, list[str]]:
-    """The scenario's faults by kind, without hospitals that are merely slow, or counted anyway."""
+    """List the hospitals of the scenario's own faults by kind.
+
+    Delays are left out, and so are the hospitals that the study makes faulty anyway.
+    """
     if task.adversaries and SEARCHES.issuperset(task.adversaries):
         return {}  # the searches run without them
     faults = [fault for fault in task.scenario.faults if not isinstance(fault, Delay)]
     counted = _find_counted(task) if faults else set()
     by_kind: dict[str, list[str]] = {}
     for fault in faults:
-        further = [hospital for hospital in fault.subjects if hospital not in counted]
-        if further or not fault.subjects:
-            by_kind[fault.kind] = list(dict.fromkeys([*by_kind.get(fault.kind, ()), *further]))
+        uncounted = [hospital for hospital in fault.subjects if hospital not in counted]
+        if uncounted or not fault.subjects:
+            by_kind[fault.kind] = list(dict.fromkeys([*by_kind.get(fault.kind, ()), *uncounted]))
     return by_kind
 
 

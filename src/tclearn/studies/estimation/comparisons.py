@@ -20,7 +20,7 @@ from .unlike_scores import find_metric
 
 
 class Comparisons:
-    """The cells of a study by their ids, with a way to read their replications."""
+    """Compares the cells of a study, reading their replications on demand."""
 
     def __init__(self, cells: Sequence[Cell], rows_of: Callable[[Cell], Rows]) -> None:
         self._cells = {cell.id: cell for cell in cells}
@@ -62,7 +62,9 @@ class Comparisons:
         )
 
     def worst(self, axis: str) -> list[WorstCell]:
-        """The cell with the worst mean along an axis, for all values of the others; best first.
+        """Find the cell with the worst mean along `axis` for each combination of the other axes.
+
+        The list starts with the best of these cells.
 
         The worst of several noisy means is biased. The cell is therefore chosen on the even
         replications, and its mean is that of the odd ones.
@@ -70,15 +72,15 @@ class Comparisons:
         groups: dict[str, list[tuple[float, Cell]]] = defaultdict(list)
         for cell in self._cells.values():
             of = cell.question.of
-            if selection_values := [row[of] for row in self._measured(cell)[::2]]:
+            if selection_values := [row[of] for row in self._read_rows_with_value(cell)[::2]]:
                 merit = MEASURES[of].sign * fmean(selection_values)
                 groups[repr([of, {**cell.axes, axis: ""}])].append((merit, cell))
 
         worst: list[WorstCell] = []
         for group in groups.values():
-            _, cell = min(group, key=lambda each: each[0])
+            _, cell = min(group, key=lambda entry: entry[0])
             of = cell.question.of
-            rows = self._measured(cell)
+            rows = self._read_rows_with_value(cell)
             held_out = rows[1::2] or rows
             mean = summarise_mean(of, cell, held_out)
             worst.append(
@@ -90,9 +92,9 @@ class Comparisons:
                     "replications": len(held_out),
                 }
             )
-        return sorted(worst, key=lambda each: -MEASURES[each["of"]].sign * (each["value"] or 0))
+        return sorted(worst, key=lambda entry: -MEASURES[entry["of"]].sign * (entry["value"] or 0))
 
-    def _measured(self, cell: Cell) -> Rows:
+    def _read_rows_with_value(self, cell: Cell) -> Rows:
         return [row for row in self._rows_of(cell) if row[cell.question.of] is not None]
 
 
@@ -116,7 +118,7 @@ def subtract_unpaired(mean: Mean, other: Mean) -> Mean:
     if first is None or second is None or not (mean.interval or other.interval):
         return Mean(
             value=value,
-            here=None,
+            seed_interval=None,
             interval=None,
             origin=None,
             identical_seeds=min(mean.identical_seeds, other.identical_seeds),

@@ -1,4 +1,9 @@
-"""Warns about settings that dominated the results of a study's cells, with one line per setting."""
+"""Warns about settings that dominated the results of a study's cells, with one line per setting.
+
+Each run records whether one of the settings in `Deciding` determined its outcome, for example a
+validation rule that rejected most models. Without a warning, a reader would attribute that outcome
+to the methods that the study compares.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -20,7 +25,7 @@ _WORDS: Final = {
 
 
 class DecidingNotes:
-    """Collects the cells in which a setting decided at least half of the runs."""
+    """Collects the cells in which such a setting dominated at least half of the runs."""
 
     def __init__(self) -> None:
         self._cell_ids: dict[Deciding, set[str]] = {finding: set() for finding in Deciding}

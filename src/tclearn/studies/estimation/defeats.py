@@ -1,5 +1,9 @@
 """Decides which methods of a ranking are significantly worse than another.
 
+A *method* is one of the alternatives that a study compares, such as an aggregation rule. It has one
+cell for each attack, and is judged by its worst cell (see `ranking`). A *defeat* maps the id of the
+loser's worst cell to that of the winner's.
+
 Each comparison is made twice: on the patients that were measured, and allowing for a different
 sample of patients. docs/spec/intervals.md, "The finding", gives the rule and how it divides the
 error probability.

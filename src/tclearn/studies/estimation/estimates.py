@@ -95,14 +95,14 @@ def _count_evidence(rows: Rows, of: str, failures: int) -> int:
 
 
 def bound_failures(of: str, question: Question, rows: Rows, failures: int) -> float | None:
-    """The upper limit of a failure rate; None if the runs estimate no rate."""
+    """Return the upper confidence limit of a failure rate; None if the runs estimate no rate."""
     if not question.has_rates:
         return None
     return highest_rate(failures, _count_evidence(rows, of, failures), question.confidence)
 
 
 def stops_early(family: Family) -> bool:
-    """Whether the number of replications depends on what was seen in them."""
+    """Whether a sequential stopping rule chooses the number of replications from their results."""
     sequential = family.searches and not family.question.breaks_once
     return sequential or isinstance(family.replications, PrecisionSection)
 
@@ -146,7 +146,7 @@ def _match_status(of: str, question: Question, rows: Rows) -> list[bool]:
 
 
 def _order_for_quantiles(of: str, rows: Rows) -> list[float]:
-    """The values of a measure in ascending order, with the missing ones that have a rank."""
+    """Sort a measure's values; a missing one counts as `Measure.missing_rank`, if that is set."""
     values = (MEASURES[of].missing_rank if row[of] is None else row[of] for row in rows)
     return sorted(value for value in values if value is not None)
 
@@ -257,8 +257,8 @@ def _estimate_curve(cell: Cell, rows: Rows) -> Curve:
     """The mean score on G after each round that all replications reached."""
     means = []
     for index in range(min(len(row[CURVE]) for row in rows)):
-        stopped = [{**row, "final_score": row[CURVE][index]} for row in rows]
-        means.append(summarise_mean("final_score", cell, stopped))
+        rows_at_round = [{**row, "final_score": row[CURVE][index]} for row in rows]
+        means.append(summarise_mean("final_score", cell, rows_at_round))
     return {
         "mean": [mean["value"] for mean in means],
         "low": [mean["low"] for mean in means],

@@ -1,4 +1,8 @@
-"""Compares a study's expectations with its results, in one sentence each."""
+"""Compares a study's expectations with its results, in one sentence each.
+
+Each entry of the study file's `expect` list has been compiled into a `Claim`. This module passes
+its parts to `cell_claims` and `threshold_claims`, and merges their judgements into one result.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -36,7 +40,7 @@ def _judge_claim(claim: Claim, results: StudyFacts, paired: Paired) -> Expectati
     if status != "met":
         return result if status == "not met" else result.model_copy(update={status: True})
 
-    # A met expectation says what it has not seen.
+    # A met expectation also mentions the cells and runs that it could not check.
     if unchecked := _describe_unchecked(claim, cells, results):
         finding += f"; not checked{unchecked}"
         result = result.model_copy(update={"partly": True})

@@ -1,4 +1,8 @@
-"""The expectation of every study, whatever its question: safety within the fault bound.
+"""Checks what every study expects, whatever its question: safety within the fault bound.
+
+A violation with fewer Byzantine hospitals than theory requires reveals a bug in the protocol, and
+is reported as an unmet expectation. In the table, n is the number of hospitals and q the quorum
+size.
 
 | property | guaranteed with fewer Byzantine hospitals than |
 |---|---|
@@ -43,10 +47,11 @@ class Breach:
     """The number of the violating replication in its cell."""
     liars: int
     """The number of Byzantine hospitals in the violating run."""
-    own: bool
+    is_custom_protocol: bool
     """Whether the protocol is a custom one."""
     livelock: bool = False
-    """Whether the hospitals stay undecided only while the attackers go on."""
+    """Whether the violation is a livelock: the hospitals stay undecided only for as long as the
+    attack continues."""
 
 
 def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
@@ -57,25 +62,25 @@ def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
         for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
             if row.get(of) == "violated" and is_within_bound(of, cell.task, row["seed"]):
                 liars = _count_liars(cell.task, row["seed"])
-                own = is_plugin(protocol)
+                is_custom_protocol = is_plugin(protocol)
                 livelock = row.get("livelock", {}).get("found", False)
                 yield Breach(
                     of=of,
                     cell=cell.id,
                     replication=row["replication"],
                     liars=liars,
-                    own=own,
+                    is_custom_protocol=is_custom_protocol,
                     livelock=livelock,
                 )
 
 
 def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
     """Yield an unmet expectation for each property that was breached."""
-    for of in sorted({each.of for each in breached}):
-        runs = [each for each in breached if each.of == of]
+    for of in sorted({breach.of for breach in breached}):
+        runs = [breach for breach in breached if breach.of == of]
         first = runs[0]
         advice = ""
-        if of == "termination" and first.own:
+        if of == "termination" and first.is_custom_protocol:
             advice = _LIVELOCK if first.livelock else _NO_PROMISE
         yield ExpectationResult(
             expects="evidence never convicts an honest hospital"

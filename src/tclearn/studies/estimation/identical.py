@@ -1,4 +1,8 @@
-"""Finds the cells that gave identical results in every run, and the axes that changed nothing."""
+"""Finds the cells that gave identical results in every run, and the axes that changed nothing.
+
+An axis without any effect usually means that its setting does not apply to the scenario, so the
+study warns about it. Cells are compared by a digest of their rows.
+"""
 
 from collections.abc import Iterator, Sequence
 

@@ -1,4 +1,8 @@
-"""The judgement of one part of an expectation, and the phrases that all judgements share."""
+"""The judgement of one part of an expectation, and the phrases that all judgements share.
+
+An expectation is an entry of a study file's `expect` list. Its parts are judged by `cell_claims`
+and `threshold_claims`, and merged by `findings`.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

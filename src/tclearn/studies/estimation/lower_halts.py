@@ -1,4 +1,10 @@
-"""Finds the halts that may take fewer hospitals than a study's threshold of termination."""
+"""Adds caveats to a termination threshold where fewer faulty hospitals may already cause a halt.
+
+The study counts a run as terminated if the hospitals that still have a quorum decide, and it tries
+only one placement of the faulty hospitals. So it can miss two cases: a smaller silent set that
+leaves a single hospital without a quorum (*strands* it), and faulty hospitals that lead in
+succession until the time limit is reached.
+"""
 
 from dataclasses import replace
 

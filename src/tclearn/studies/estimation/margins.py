@@ -67,14 +67,14 @@ def _judge_probe(question: Question, rows: Rows, control: Rows) -> Side | None:
         return None
     if rows is control:
         return "below"
-    margin = (question.margin_ppm or 0) / PPM
-    return compare_drop(question.of, control, rows, margin, question.confidence)
+    margin_fraction = (question.margin_ppm or 0) / PPM
+    return compare_drop(question.of, control, rows, margin_fraction, question.confidence)
 
 
 def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> ThresholdResult:
     """Return where a score breaks its margin, from rows by number of faulty hospitals."""
     question = family.question
-    control = control[: max(map(count_seeds, family.cells()))]  # a rival may have needed more
+    control = control[: max(map(count_seeds, family.cells()))]  # other attacks may use more
     probes = {**probes, 0: control}
     sides = {count: _judge_probe(question, probes[count], control) for count in sorted(probes)}
     untested = [count for count, side in sides.items() if side is None]

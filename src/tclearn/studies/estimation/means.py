@@ -46,12 +46,12 @@ class Mean:
 
     value: float | None
     """The estimated mean; None if no seed has a value."""
-    here: Interval | None
+    seed_interval: Interval | None
     """The confidence interval for the measured patients, covering only the variation between seeds;
     None if each seed has new patients."""
     interval: Interval | None
     """The confidence interval that also allows for a different sample of patients. For a given set
-    without a jackknife, it equals `here`."""
+    without a jackknife, it equals `seed_interval`."""
     origin: Origin | None
     """Where the measured patients come from; None for a measure of no patients, such as a time."""
     identical_seeds: int = 0
@@ -66,14 +66,19 @@ class Mean:
     def on_these_patients(self) -> "Mean":
         """Return the mean with the interval for conclusions about the measured patients only."""
         # The interval for other patients serves if there is no other, as with generated data.
-        if self.here is None and self.identical_seeds < IDENTICAL_SEEDS_MIN:
+        if self.seed_interval is None and self.identical_seeds < IDENTICAL_SEEDS_MIN:
             return self
-        return replace(self, interval=self.here)
+        return replace(self, interval=self.seed_interval)
 
     def negate(self) -> "Mean":
         """Return the mean of the negated values."""
         value = None if self.value is None else -self.value
-        return replace(self, value=value, here=_mirror(self.here), interval=_mirror(self.interval))
+        return replace(
+            self,
+            value=value,
+            seed_interval=_mirror(self.seed_interval),
+            interval=_mirror(self.interval),
+        )
 
 
 def _mirror(interval: Interval | None) -> Interval | None:
@@ -108,9 +113,12 @@ def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) ->
 def _estimate(
     of: str, values: Sequence[float], sides: Sequence[Rows], confidence: float, quantity: Quantity
 ) -> Mean:
-    """Estimate the mean of values that come from one cell's runs, or from the pairs of two."""
+    """Estimate the mean of per-seed values.
+
+    `sides` holds the rows behind them: those of one cell or, for paired differences, of both.
+    """
     set_name = _find_measure(of).measured_on
-    sets = [each for rows in sides if (each := describe_set(rows, set_name))]
+    sets = [patient_set for rows in sides if (patient_set := describe_set(rows, set_name))]
     origin = sets[0]["origin"] if sets else None
     if len(values) < 2:
         return Mean(fmean(values) if values else None, None, None, origin)
@@ -120,15 +128,22 @@ def _estimate(
     if quantity.is_rate:
         of_share = _bound_share(values, sides, confidence)
         return Mean(
-            value, here=of_share, interval=of_share, origin=origin, identical_seeds=identical_seeds
+            value,
+            seed_interval=of_share,
+            interval=of_share,
+            origin=origin,
+            identical_seeds=identical_seeds,
         )
 
     # Seeds that split one data set anew share patients, so they vary less than new data would.
-    split = [each for each in sets if each["origin"] == "split"]
-    reuse = max((each["patients"] / each["other_patients"] for each in split), default=0.0)
+    split = [patient_set for patient_set in sets if patient_set["origin"] == "split"]
+    reuse = max(
+        (patient_set["patients"] / patient_set["other_patients"] for patient_set in split),
+        default=0.0,
+    )
     most = quantity.most if quantity.least == 0 and quantity.most < inf else None
-    here = mean_interval(values, confidence, most=most)
-    interval = mean_interval(values, confidence, reuse=reuse, most=most) if reuse else here
+    seed_interval = mean_interval(values, confidence, most=most)
+    interval = mean_interval(values, confidence, reuse=reuse, most=most) if reuse else seed_interval
 
     # More seeds do not shrink the error of a fixed set of patients, which a jackknife estimates.
     if jackknifed := [rows for rows in sides if _has_jackknife(of, rows)]:
@@ -141,10 +156,10 @@ def _estimate(
             interval = _combine(value, interval or Interval(value, value), of_patients)
 
     if origin == "generated":
-        here = None
+        seed_interval = None
     return Mean(
         value,
-        here=_clip(here, quantity),
+        seed_interval=_clip(seed_interval, quantity),
         interval=_clip(interval, quantity),
         origin=origin,
         identical_seeds=identical_seeds,
@@ -200,7 +215,7 @@ def _allow_for_unseen(
 
 
 def _bound_patient_error(of: str, sides: Sequence[Rows], confidence: float) -> float:
-    """Half the width of the interval that the patients of a given set alone would cause."""
+    """Return the interval's half-width due only to sampling the patients of a fixed test set."""
     tables: list[_Jackknife] = [[row[JACKKNIFE][of] for row in rows] for rows in sides]
     if any(None in scores for table in tables for scores in table):
         return inf  # the score needs one particular patient, so nothing bounds its error

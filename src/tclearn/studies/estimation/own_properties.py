@@ -1,4 +1,8 @@
-"""Checks the properties that custom protocols declare, and reports them as expectations."""
+"""Checks the properties that custom protocols declare, and reports them as expectations.
+
+A custom protocol can declare `always` properties (invariants), which must hold in every run within
+the fault bound, and `sometimes` properties, which at least one run should reach.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -78,7 +78,9 @@ def find_attack_axes(results: StudyFacts) -> list[str]:
     switching = [
         name
         for name in varying
-        if poisoned and {e.axes[name] for e in poisoned} != {e.axes[name] for e in results.cells}
+        if poisoned
+        and {cell_result.axes[name] for cell_result in poisoned}
+        != {cell_result.axes[name] for cell_result in results.cells}
     ]
     return [name for name in dict.fromkeys((*declared, *switching)) if name in varying]
 
@@ -148,7 +150,7 @@ def _rank_methods(results: StudyFacts, names: Sequence[str]) -> list[Method]:
     if measure.follows_metric and is_on_t and not has_one_metric:
         return []
 
-    # A method that was spared some numbers of attackers has no comparable worst case.
+    # Worst cases are comparable only if all methods faced the same numbers of attackers.
     groups = _group(results.cells, names)
     if len({frozenset(cell.axes.get(FAULTY_AXIS) for cell in group) for group in groups}) > 1:
         return []

@@ -7,8 +7,8 @@ caller chooses the interval and its confidence; docs/spec/intervals.md lists tho
 from typing import Final, Literal, TypeAlias
 
 Side: TypeAlias = Literal["above", "below", "undecided"]
-"""The position of a mean relative to a reference. `below` includes equality, because a drop that
-equals its margin is tolerated."""
+"""The position of a mean relative to a reference. `below` includes equality, because a drop in
+score that exactly equals the tolerated margin is still tolerated."""
 
 IDENTICAL_SEEDS_MIN: Final = 10
 """The number of seeds that must all give the same value for it to count as exact."""

@@ -93,7 +93,7 @@ These runs only show that the protocol works, so a few suffice.
 
 
 def choose_stopping_rule(family: Family, cell: Cell | None = None) -> Rule:
-    """Return the stopping rule for a cell of a family; without one, that of a usual cell."""
+    """Return the stopping rule for a cell of a family, or the family's default without a cell."""
     question = family.question
     replications = (cell or family).replications
     if isinstance(replications, PrecisionSection):
@@ -115,7 +115,10 @@ def choose_stopping_rule(family: Family, cell: Cell | None = None) -> Rule:
 
 
 def _count_attacks(adversaries: Sequence[str], turns: int) -> int:
-    """Count the attacks of `turns` turns. The guided search has one turn, unless it is alone."""
+    """Count the attacks if each adversary attacks `turns` times.
+
+    The guided search runs only once, unless it is the only adversary.
+    """
     search_count = adversaries.count("guided")
     other_count = len(adversaries) - search_count
     return search_count + turns * other_count if other_count else turns

@@ -59,7 +59,11 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> Stud
 def summarise_rows(
     plan: StudyPlan, read_rows: Callable[[Cell], Rows | None], runs_max: int | None = None
 ) -> StudyFacts:
-    """Summarise the cells that have rows; with `runs_max`, as the result of an early pass."""
+    """Summarise the cells that have rows.
+
+    A threshold study may run in passes with more and more replications. `runs_max` is the limit of
+    such an early pass, whose results are marked as provisional.
+    """
     cells: list[CellResult] = []
     thresholds: list[ThresholdResult] = []
     breaches: list[Breach] = []

@@ -1,6 +1,7 @@
-"""Judges expectations of thresholds, on every exact threshold that the runs still allow.
+"""Judges a study's expectations about thresholds.
 
-An expectation is met if all of those satisfy it, refuted if none does, and otherwise undecided.
+The runs may only narrow a threshold down to a range of numbers of faulty hospitals. An expectation
+is met if every number in that range satisfies it, refuted if none does, and otherwise undecided.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -64,7 +65,7 @@ def judge_theory(
 def judge_bounds(
     claim: ThresholdClaim, thresholds: Sequence[ThresholdResult], results: StudyFacts
 ) -> Judgement:
-    """Judge the numbers that a claim states."""
+    """Judge an expectation that states a threshold's value, or a lower or upper bound on it."""
     tests = dict(_list_tests(claim, f"faulty {results.unit}"))
     sentence = f"thresholds{describe_where(claim.where, results)}: {' and '.join(tests)}"
     if not thresholds:

@@ -1,4 +1,9 @@
-"""Keeps a study from comparing scores of different metrics, such as an accuracy and an AUROC."""
+"""Keeps a study from comparing scores of different metrics, such as an accuracy and an AUROC.
+
+A measure such as `test_score` uses whichever metric the cell's scenario chooses, so two cells can
+report different metrics under one name. Such a study gets a warning, and its expectations that
+compare those cells are never met.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

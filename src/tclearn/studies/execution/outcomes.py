@@ -66,10 +66,10 @@ def measure_run(
 
 
 def _align_test_scores(outcome: Outcome, test_scores: Mapping[int, int]) -> dict[str, int]:
-    """By round, the known score on the test set T of the very model that `CURVE` scores on G.
+    """Return the scores on the test set T by round, for the same models that `CURVE` scores on G.
 
-    T scores the model from which the next round begins, which is another one after a rollback. So
-    the scores are matched by the height of their model.
+    `test_scores` are those of the model from which the next round begins, which differs after a
+    rollback. The scores are therefore matched by the block height of their model.
     """
     heights = {0: 0} | {row.round_count: row.model_height for row in outcome.rounds}
     by_height = {heights[count]: score for count, score in test_scores.items() if count in heights}

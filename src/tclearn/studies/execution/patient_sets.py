@@ -40,7 +40,7 @@ _BASELINES_SIZE_MAX: Final = 1000
 def describe_sets(scenario: Scenario, cohort: Cohort) -> dict[str, PatientSet]:
     """Return the origin and the size of G, and of T if there is one."""
     public = {"G": cohort.global_set, "T": cohort.test_set}
-    private = [each for share in cohort.shares for each in (share.train, share.local)]
+    private = [part for share in cohort.shares for part in (share.train, share.local)]
     total = sum(map(count_patients, (*public.values(), cohort.root_set, *private)))
     sets = {}
     for name, samples in public.items():
@@ -62,7 +62,7 @@ def count_patients(samples: Samples, rows: NDArray[np.intp] | slice = slice(None
 def count_class_patients(samples: Samples) -> list[int]:
     """Count the patients of each class that occurs in a set."""
     labels = samples.labels
-    return [count_patients(samples, np.flatnonzero(labels == each)) for each in np.unique(labels)]
+    return [count_patients(samples, np.flatnonzero(labels == label)) for label in np.unique(labels)]
 
 
 def _identify_patients(samples: Samples) -> NDArray[np.int64]:
@@ -75,7 +75,7 @@ def leave_out_groups(patients: NDArray[np.int64]) -> _Subsets:
     count = min(GROUPS_MAX, len(distinct))
     # All seeds and cells must leave out the same patients, so the run's seed is not used.
     groups = stream(0, "jackknife").permutation(len(distinct))[of_rows] % count
-    return [np.flatnonzero(groups != each) for each in range(count)]
+    return [np.flatnonzero(groups != group) for group in range(count)]
 
 
 def jackknife_test_set(
@@ -142,7 +142,7 @@ def _score_subsets(models: Sequence[Evaluation], score: Score, subsets: _Subsets
     metric = Metric(score, score)
     means: _Scores = []
     for rows in subsets:
-        scores = [each for model in models if (each := model.score(metric, rows)) is not None]
+        scores = [value for model in models if (value := model.score(metric, rows)) is not None]
         means.append(sum(scores) // len(scores) if scores else None)
     return means
 

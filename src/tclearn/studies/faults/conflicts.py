@@ -1,7 +1,8 @@
-"""Keeps the fault of a study apart from those of its scenario.
+"""Keeps the fault that a study adds from conflicting with the faults of its scenario.
 
-A study passes over the hospitals that cannot take its fault. If it must take one of them, its fault
-replaces the scenario's, so that two attacks never cancel each other.
+A hospital is *unfit* for the study's fault if, for example, it already has a conflicting one or has
+crashed. The study chooses unfit hospitals last. If it must choose one, its fault replaces the
+scenario's, so that two attacks never cancel each other.
 """
 
 from collections.abc import Sequence
@@ -26,9 +27,13 @@ def find_unfit(scenario: Scenario, examples: Sequence[Fault]) -> Unfit:
     """
     if not scenario.data.behaviour.avoids_conflicting_faults:
         return ()
-    conflicting = (own for own in scenario.faults if _conflicts(own, examples))
+    conflicting = (
+        scenario_fault for scenario_fault in scenario.faults if _conflicts(scenario_fault, examples)
+    )
     victims = frozenset(fault.victim for fault in examples if isinstance(fault, Frame))
-    already_faulty = frozenset(hospital for own in conflicting for hospital in own.subjects)
+    already_faulty = frozenset(
+        hospital for scenario_fault in conflicting for hospital in scenario_fault.subjects
+    )
     if not scenario.data.behaviour.passes_over_down_hospitals:
         return already_faulty, victims
     return (
@@ -53,13 +58,18 @@ def list_kept(scenario: Scenario, added: Sequence[Fault]) -> list[bool]:
         return [True] * len(scenario.faults)
     timeline = FaultTimeline(added)
     return [
-        not any(_conflicts(own, timeline.faults_of(hospital)) for hospital in own.subjects)
-        for own in scenario.faults
+        not any(
+            _conflicts(scenario_fault, timeline.faults_of(hospital))
+            for hospital in scenario_fault.subjects
+        )
+        for scenario_fault in scenario.faults
     ]
 
 
-def _conflicts(own: Fault, added: Sequence[Fault]) -> bool:
-    return any(fault.kind == own.kind and fault.conflict(own) for fault in added)
+def _conflicts(scenario_fault: Fault, added: Sequence[Fault]) -> bool:
+    return any(
+        fault.kind == scenario_fault.kind and fault.conflict(scenario_fault) for fault in added
+    )
 
 
 def _frames_itself(fault: Fault) -> bool:

@@ -1,5 +1,8 @@
 """Corruption during a run: an attacker steals one key after another while a partition lasts.
 
+A *twin* is a second instance of a hospital that signs with the same key. Below, n is the number of
+hospitals and q the quorum size.
+
 All hospitals begin honestly, and one side of the partition decides. With each stolen key the
 attacker runs a twin on the other side. It needs 2q - n twins before the partition heals, because
 the other side then learns the first decision.
@@ -37,7 +40,7 @@ def corrupt_gradually(scenario: Scenario, corruption: CorruptionSection) -> Scen
         return scenario
     *lies, cut = attacked.faults
     cuts = [cut.model_copy(update={"heal_us": corruption.heal_us})]
-    twins = [twin_of(each.hospital) for each in lies if isinstance(each, Twin)]
+    twins = [twin_of(fault.hospital) for fault in lies if isinstance(fault, Twin)]
     for number, twin in enumerate(twins, 1):
         rest = tuple(instance for instance in attacked.instances if instance != twin)
         isolated = {"groups": ((twin,), rest), "heal_us": number * corruption.every_us}

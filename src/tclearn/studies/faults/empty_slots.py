@@ -24,7 +24,10 @@ from ..measures import Row
 
 
 def account_for_empty_slots(trial: Trial, outcome: TrialOutcome) -> Iterator[FaultAccount]:
-    """Yield a split, or a quorum of false acceptances, as idle if no candidate was decided."""
+    """If every slot decided the empty block, yield a record that the attack never acted.
+
+    The attack is a `split` fault or a quorum of false acceptances.
+    """
     if trial.mode == "bare" or not trial.faults:
         return
     decisions = [
@@ -49,7 +52,7 @@ def account_for_empty_slots(trial: Trial, outcome: TrialOutcome) -> Iterator[Fau
 
 
 def account_for_time_limit(row: Row, run: Trial | Scenario) -> Iterator[FaultAccount]:
-    """Yield a split as idle if the time limit ended its run before a fork."""
+    """If the time limit came before a fork, yield a record that the `split` fault never acted."""
     if row.get("agreement") != "held" or row.get("termination") != "undecided":
         return
     if isinstance(run, Trial):
@@ -60,7 +63,7 @@ def account_for_time_limit(row: Row, run: Trial | Scenario) -> Iterator[FaultAcc
     if protocol == "authority" or is_plugin(protocol):
         return  # a side may wait for ever, although it has a quorum
     down = down_hospitals(faults)
-    running = {name: own for name, own in quorum_sets.items() if name not in down}
+    running = {name: quorum_set for name, quorum_set in quorum_sets.items() if name not in down}
     yield from _account_for_split(faults, running)
 
 

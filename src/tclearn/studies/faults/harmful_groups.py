@@ -1,4 +1,8 @@
-"""Finds the fewest groups of hospitals that together halt, outvote or split a coalition."""
+"""Finds the fewest groups of hospitals that together halt, outvote or split a coalition.
+
+A group is a set of hospitals that fail together, such as those of one country. A `Power` names what
+the faulty groups should achieve. The search enumerates sets of groups by increasing size.
+"""
 
 from collections.abc import Iterable
 from functools import lru_cache

@@ -1,4 +1,9 @@
-"""Keeps runs whose faults never acted from counting as tolerated."""
+"""Keeps runs whose faults never acted from counting as tolerated.
+
+A fault is *idle* if it had no opportunity to act, such as a poisoner that never got a turn to
+train. Such a run succeeds without testing anything, so its row counts the idle faults, and the
+estimates use that count.
+"""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

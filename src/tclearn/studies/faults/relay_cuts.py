@@ -1,4 +1,8 @@
-"""The crashes that keep a hospital from its quorums, if crashed hospitals relay nothing."""
+"""The crashes that keep a hospital from its quorums, if crashed hospitals relay nothing.
+
+On a sparse network graph, hospitals relay each other's messages. A few crashes can then disconnect
+the graph (a vertex *cut*), and cause a halt with fewer hospitals than a blocking set has.
+"""
 
 from collections.abc import Iterator, Sequence, Set
 from itertools import combinations

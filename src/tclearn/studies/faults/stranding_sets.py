@@ -18,7 +18,9 @@ def find_stranding_set(sets: QuorumSets) -> tuple[NodeId, ...] | None:
     """
     blocking = (_find_blocking_set(quorum_set, owner, sets) for owner, quorum_set in sets.items())
     smallest = min(filter(None, blocking), key=len, default=None)
-    return None if smallest is None else tuple(each for each in sets if each in smallest)
+    return (
+        None if smallest is None else tuple(hospital for hospital in sets if hospital in smallest)
+    )
 
 
 def _find_blocking_set(

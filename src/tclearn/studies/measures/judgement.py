@@ -1,4 +1,9 @@
-"""Decision correctness: whether outcomes match the hospitals' own verdicts."""
+"""Decision correctness: whether outcomes match the hospitals' own verdicts.
+
+In a consensus-only run (a *trial*), each slot has a candidate model on which every hospital gives a
+verdict. This module computes the `judgement` measure, which is violated if a slot decides against
+the unanimous verdict of the correct hospitals.
+"""
 
 from bisect import bisect_right
 from collections.abc import Sequence

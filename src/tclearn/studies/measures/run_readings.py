@@ -83,7 +83,9 @@ class RunReadings:
         self.test_scores = test_scores
         self.outcome = outcome
         self.on_test = outcome.on_test
-        self.statuses = {name.value: each.status.value for name, each in outcome.findings.items()}
+        self.statuses = {
+            name.value: finding.status.value for name, finding in outcome.findings.items()
+        }
         updates = outcome.counted_updates
         self.honest = _count_updates([row for row in updates if not row.origin.poisoned])
         self.poisoned = _count_updates([row for row in updates if row.origin.poisoned])

@@ -44,9 +44,9 @@ class TrialReadings:
         self.views = sum(views) / trial.slots if len(views) == trial.slots else None
         self.accepted_share = _compute_accepted_share(trial, outcome)
         self.statuses = {
-            **{name.value: each.status.value for name, each in outcome.findings.items()},
+            **{name.value: finding.status.value for name, finding in outcome.findings.items()},
             "judgement": judge_decisions(trial, outcome).value,
-            "consistency": _all_held(outcome.findings[each] for each in _CONSISTENT).value,
+            "consistency": _all_held(outcome.findings[name] for name in _CONSISTENT).value,
             "accountability": _accountability(outcome).value,
         }
 
@@ -93,12 +93,12 @@ def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | N
     two_thirds = 2 * len(trial.hospitals) // 3
     slots: list[list[int]] = []
     for index in range(trial.slots):
-        decided = [outcome.decisions[each][index : index + 1] for each in correct]
-        all_decisions = [decision for each in decided for decision in each]
+        decided = [outcome.decisions[instance][index : index + 1] for instance in correct]
+        all_decisions = [decision for at_most_one in decided for decision in at_most_one]
         if not all_decisions:
             return None, None, None
-        start_us = min(each.opened_us for each in all_decisions)
-        slots.append(sorted(each.time_us - start_us for each in all_decisions))
+        start_us = min(decision.opened_us for decision in all_decisions)
+        slots.append(sorted(decision.time_us - start_us for decision in all_decisions))
     held = outcome.findings[Property.TERMINATION].status is Status.HELD
     enough = all(len(times) > two_thirds for times in slots)
     return (

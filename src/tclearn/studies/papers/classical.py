@@ -80,8 +80,8 @@ def run_classical(
     rejections = {step: _try_tampering(parties, batches, model, step) for step in ClassicalStep}
 
     def recorder_reads(*, breaks_x25519: bool) -> int:
-        read = (parties.eavesdrop(each, breaks_x25519=breaks_x25519) for each in deliveries)
-        return sum(len(_samples(each, width)) for each in read if each)
+        read = (parties.eavesdrop(item, breaks_x25519=breaks_x25519) for item in deliveries)
+        return sum(len(_samples(item, width)) for item in read if item)
 
     return ClassicalRun(
         steps=tuple(StepResult(step, sizes[step], rejections[step]) for step in ClassicalStep),
@@ -122,14 +122,14 @@ def _try_tampering(
 
 
 def _sizes(parties: Parties, wire: Sequence[Delivery], model: bytes) -> dict[ClassicalStep, int]:
-    batches = [batch for each in wire for batch in each.batches]
+    batches = [batch for delivery in wire for batch in delivery.batches]
     signed = parties.publish(model, None)
     return {
         ClassicalStep.CERTIFICATE: len(parties.broadcast) * len(SOURCES),
-        ClassicalStep.SESSION_KEY: sum(len(each.wrapped_key) for each in wire),
-        ClassicalStep.BATCH: sum(len(each.sealed) for each in batches),
-        ClassicalStep.HASH: sum(len(each.digest) for each in batches),
-        ClassicalStep.SIGNATURE: sum(len(each.signature) for each in batches),
+        ClassicalStep.SESSION_KEY: sum(len(delivery.wrapped_key) for delivery in wire),
+        ClassicalStep.BATCH: sum(len(batch.sealed) for batch in batches),
+        ClassicalStep.HASH: sum(len(batch.digest) for batch in batches),
+        ClassicalStep.SIGNATURE: sum(len(batch.signature) for batch in batches),
         ClassicalStep.MODEL: len(signed.model + signed.digest + signed.signature),
     }
 

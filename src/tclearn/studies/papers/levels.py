@@ -44,7 +44,7 @@ def observe_cells(plan: StudyPlan, saved: Measurements) -> list[ObservedCell]:
     """Repeat the first replication of every cell with a wiretap."""
     cells = [cell for family in plan.families for cell in family.cells()]
     saved.total = len(cells)
-    return [saved.get(f"cell-{each.id}", ObservedCell, partial(_observe, each)) for each in cells]
+    return [saved.get(f"cell-{cell.id}", ObservedCell, partial(_observe, cell)) for cell in cells]
 
 
 def _observe(cell: Cell) -> ObservedCell:
@@ -62,5 +62,6 @@ def _observe(cell: Cell) -> ObservedCell:
         auditor=auditor,
         test_score=None if outcome.on_test is None else outcome.on_test.coalition,
         round_us=outcome.time_us // scenario.rounds,
-        round_bytes=sum(each.size_bytes for each in outcome.traffic.values()) // scenario.rounds,
+        round_bytes=sum(traffic.size_bytes for traffic in outcome.traffic.values())
+        // scenario.rounds,
     )

@@ -74,7 +74,7 @@ class ServerRun:
 
 def run_published(coalition: Coalition, experiment: Experiment, cheat: Cheat) -> ServerRun:
     """Run the published protocol on the data, model and training of a coalition."""
-    plan, sets = coalition.plan, [each.train for each in coalition.cohort.shares]
+    plan, sets = coalition.plan, [share.train for share in coalition.cohort.shares]
     rng, server_run = stream(plan.seed, "published"), ServerRun()
     proofs = NormProof(experiment.norm_bound, rng)
     model = flatten(from_bytes(plan.model, coalition.first_model.file))

@@ -50,7 +50,7 @@ class Parties:
     def certificates(self) -> dict[str, bytes]:
         """All certificates in DER, by name."""
         signers = (self._authority.identity, *self._signers.values())
-        by_name = {each.name: each.certificate for each in signers}
+        by_name = {signer.name: signer.certificate for signer in signers}
         return by_name | {f"{LEARNER}-encryption": self.broadcast}
 
     def send(

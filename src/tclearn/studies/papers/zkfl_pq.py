@@ -147,7 +147,9 @@ def _run(scenario: Scenario, *, audited: bool) -> OurRun:
         false_alarms=int((honest["over_bound"] | (honest["refused_count"] > 0)).sum()),
         round_us=(facts.simulated_us or 0) // scenario.rounds,
         round_bytes=int(stages["size_bytes"].sum()) // scenario.rounds,
-        stage_us={str(stage): int(each) // scenario.rounds for stage, each in busy_us.items()},
+        stage_us={
+            str(stage): int(total_us) // scenario.rounds for stage, total_us in busy_us.items()
+        },
         security=security,
         cheats=facts.cheats,
     )

@@ -30,10 +30,10 @@ from ..wording.notation import format_estimate, format_interval, format_value
 from ..wording.omissions import compute_failed_share
 from .description import describe
 from .fewest import has_failure_curves
-from .threshold_sentence import state_needs
+from .threshold_sentence import describe_needed_hospitals
 
 KeyResult: TypeAlias = tuple[str, str, str]
-"""A label, a value and a note."""
+"""One headline number of a study, as its label, its formatted value and a note."""
 
 
 def describe_finding(
@@ -45,7 +45,9 @@ def describe_finding(
         omits_numbers: Whether to leave out the sentences that only repeat `list_key_results`.
         stated: The caveats that are already shown elsewhere, and are not repeated.
     """
-    conditions = (each for each in describe(results).conditions if each not in stated)
+    conditions = (
+        condition for condition in describe(results).conditions if condition not in stated
+    )
     return " ".join(filter(None, (state_answer(results, omits_numbers=omits_numbers), *conditions)))
 
 
@@ -54,7 +56,7 @@ def state_answer(results: StudyFacts, *, omits_numbers: bool = False) -> str:
     if results.thresholds:
         return _describe_thresholds(results, omits_numbers=omits_numbers)
     if has_failure_curves(results):
-        return "" if omits_numbers else f"{state_needs(results)}."
+        return "" if omits_numbers else f"{describe_needed_hospitals(results)}."
     if rankings := list_rankings(results):
         return _describe_rankings(results, rankings)
     has_tiles = omits_numbers and not results.varies_attackers
@@ -199,7 +201,7 @@ def _name_best(ranking: Ranking) -> str:
     if len(beaten) == len(methods) - 1:
         return f"Of {len(methods)} methods, {_name_method(best)} {did_best}{scope}."
 
-    tied = [each for each in methods if each not in beaten]
+    tied = [candidate for candidate in methods if candidate not in beaten]
     defeats = []
     for winner in tied:
         if losers := [method for method in beaten if winners[method.worst.id] is winner]:
@@ -262,25 +264,31 @@ def _find_ties(
     """The cells whose estimate is printed like that of `cell`."""
     quantity = find_quantity(results.question, cell.estimate.of)
     text = format_value(cell.estimate.value, quantity)
-    return [each for each in cells if format_value(each.estimate.value, quantity) == text]
+    return [other for other in cells if format_value(other.estimate.value, quantity) == text]
 
 
 def _format_ties(results: StudyFacts, tied: Sequence[CellResult]) -> str:
     """The estimate of some equal cells, with its interval if they share that too."""
     quantity = find_quantity(results.question, tied[0].estimate.of)
-    texts = {format_estimate(each.estimate.numbers, quantity) for each in tied}
+    texts = {format_estimate(cell.estimate.numbers, quantity) for cell in tied}
     return texts.pop() if len(texts) == 1 else format_value(tied[0].estimate.value, quantity)
 
 
 def _name_cells(tied: Sequence[CellResult], cells: Sequence[CellResult]) -> str:
-    return name_ties([each.axes for each in tied], [cell.axes for cell in cells], tied[0].unit)
+    return name_ties(
+        [tied_cell.axes for tied_cell in tied], [cell.axes for cell in cells], tied[0].unit
+    )
 
 
 def _describe_thresholds(results: StudyFacts, *, omits_numbers: bool) -> str:
     theory = _describe_theory(results.thresholds)
     if omits_numbers and all(map(_is_located, results.thresholds)):
         return f"{capitalise(theory)}." if theory else ""
-    return f"{state_needs(results)}; {theory}." if theory else f"{state_needs(results)}."
+    return (
+        f"{describe_needed_hospitals(results)}; {theory}."
+        if theory
+        else f"{describe_needed_hospitals(results)}."
+    )
 
 
 def _describe_theory(thresholds: Sequence[ThresholdResult]) -> str:
@@ -349,7 +357,10 @@ def _describe_estimates(results: StudyFacts, *, omits_numbers: bool) -> str:
 
 
 def _find_reliable_best(results: StudyFacts, ascending: Sequence[CellResult]) -> list[CellResult]:
-    """The best cells of those that fail least; empty unless one that fails more looks better."""
+    """Return the best cells among those with the fewest failed runs.
+
+    The list is empty unless a cell with more failures has a better estimate, which would mislead.
+    """
     better = find_measure(ascending[0].estimate.of).better
     ranked = ascending if better == "lower" else ascending[::-1]
     fewest = min(map(compute_failed_share, ranked))

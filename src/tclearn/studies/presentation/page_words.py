@@ -9,20 +9,22 @@ from tclearn.formatting.parts import Span, Table
 from ..results_schema import ExpectationResult, StudyFacts
 from ..wording.captions import name_confidence, name_fidelity
 from .tables import THRESHOLD_LEGEND, threshold_table
-from .threshold_sentence import state_needs
+from .threshold_sentence import describe_needed_hospitals
 
 
 def state_thresholds(results: StudyFacts) -> str:
     """Say how many faulty hospitals each failure takes; empty unless all thresholds are final."""
-    are_final = all(each.decided and not each.provisional for each in results.thresholds)
-    return state_needs(results) if are_final else ""
+    are_final = all(
+        threshold.decided and not threshold.provisional for threshold in results.thresholds
+    )
+    return describe_needed_hospitals(results) if are_final else ""
 
 
 def word_verdict(results: StudyFacts) -> tuple[Literal["good", "bad", "unsure", "none"], str, str]:
     """Summarise the expectations as a state, a headline and its reason."""
     expected = results.checked_expectations
     skipped = len(results.expectations) - len(expected)
-    met = sum(each.met for each in expected)
+    met = sum(expectation.met for expectation in expected)
     if skipped and not expected:
         return "unsure", "Not checked", "The expectations refer to cells that this study lacks."
     if not expected:
@@ -78,11 +80,11 @@ def tabulate_thresholds(results: StudyFacts) -> Table:
     rows = [
         (
             *row,
-            Span(_format_share(each.located_fraction), number=True),
-            Span(str(each.replications), number=True),
-            each.provisional or each.note,
+            Span(_format_share(result.located_fraction), number=True),
+            Span(str(result.replications), number=True),
+            result.provisional or result.note,
         )
-        for row, each in zip(table.rows, results.thresholds, strict=True)
+        for row, result in zip(table.rows, results.thresholds, strict=True)
     ]
 
     about = THRESHOLD_LEGEND.format(unit=results.unit)

@@ -65,7 +65,7 @@ def _makes_no_difference(entries: Sequence[Entry], name: str, axes: Sequence[str
     """Whether all values of an axis were tried wherever one was, and gave equal results."""
     value_count = len(_group(entries, [name]))
     return all(
-        len(_group(group, [name])) == value_count and len({each.text for each in group}) == 1
+        len(_group(group, [name])) == value_count and len({entry.text for entry in group}) == 1
         for group in _group_without(entries, axes, name)
     )
 
@@ -117,7 +117,7 @@ def _write_range(entries: Sequence[Entry]) -> str:
 
 
 def _find_ends(entries: Sequence[Entry]) -> tuple[Entry, Entry]:
-    ordered = sorted(entries, key=lambda each: (each.order, each.text))
+    ordered = sorted(entries, key=lambda entry: (entry.order, entry.text))
     return ordered[0], ordered[-1]
 
 

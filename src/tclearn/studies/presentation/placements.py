@@ -1,4 +1,8 @@
-"""Says which hospitals an answer is about, unless they are the most harmful ones."""
+"""Writes the caveats about which hospitals were faulty in a study.
+
+The *placement* is the rule that chose them, such as the last ones of the list. Another choice may
+do more harm, so the placement is named unless it is known to be the worst one.
+"""
 
 from typing import Final
 

@@ -129,9 +129,9 @@ def _list_doubts(results: StudyFacts) -> Iterator[Text]:
             for threshold in results.thresholds
             if not threshold.decided
         ]
-    for mark, each in doubts[:DOUBTS_MAX]:
-        place = name_point(each.axes) or name_threshold(results, each)
-        yield mark, f"  {place}: {each.note or 'see --verbose'}"
+    for mark, doubtful in doubts[:DOUBTS_MAX]:
+        place = name_point(doubtful.axes) or name_threshold(results, doubtful)
+        yield mark, f"  {place}: {doubtful.note or 'see --verbose'}"
     if rest := doubts[DOUBTS_MAX:]:
         yield dim(f"and {plural(len(rest), 'more threshold')}")
 
@@ -139,7 +139,11 @@ def _list_doubts(results: StudyFacts) -> Iterator[Text]:
 def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     """Yield a line for each violated safety property, with the command that shows its first run."""
     for of in sorted(SAFETY):
-        cells = [e for e in results.cells if of in e.violations and e.violations[of]["first"]]
+        cells = [
+            result
+            for result in results.cells
+            if of in result.violations and result.violations[of]["first"]
+        ]
         if not cells:
             continue
         count = sum(cell.violations[of]["count"] for cell in cells)
@@ -160,15 +164,15 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
     """Yield each expectation that is unmet or has a caveat, and then the verdict with counts."""
     checked = results.checked_expectations
     has_named_failures = bool(describe_failures(results))
-    for each in checked:
-        has_new_caveat = each.despite and not has_named_failures
+    for outcome in checked:
+        has_new_caveat = outcome.despite and not has_named_failures
         # After an early pass, the line on provisional results gives the reason once.
-        if has_new_caveat or not (each.met or (each.undecided and results.provisional)):
-            yield from show_expectation(each)
+        if has_new_caveat or not (outcome.met or (outcome.undecided and results.provisional)):
+            yield from show_expectation(outcome)
 
     counts = []
-    met_count = sum(each.met for each in checked)
-    open_count = sum(each.undecided and not each.met for each in checked)
+    met_count = sum(outcome.met for outcome in checked)
+    open_count = sum(outcome.undecided and not outcome.met for outcome in checked)
     if open_count:
         # After the last pass, the cause may be an untried number, which more runs do not fix.
         cause = "too few runs to judge" if results.provisional else "the runs do not settle"
@@ -176,7 +180,7 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
     if judged_count := len(checked) - open_count:
         noun = "other" if open_count else "expectation"
         counts.append(f"{met_count} of {plural(judged_count, noun)} met")
-    if partly := sum(each.partly for each in checked):
+    if partly := sum(outcome.partly for outcome in checked):
         counts.append(f"{partly} of them checked only in part")
     if skipped := len(results.expectations) - len(checked):
         counts.append(f"{plural(skipped, 'expectation')} skipped for lack of cells")

@@ -31,14 +31,14 @@ _MARKS: Final = {">": "this many were still tolerated", "!": "theory differs"}
 def choose_table(results: StudyFacts) -> Table:
     """The most detailed table that has at most `ROWS_MAX` rows, over all its blocks of columns."""
     if results.thresholds:
-        return _thin(_fold_thresholds(results))
+        return _sample_rows(_fold_thresholds(results))
     if has_overview(results):
         means = mean_table(results, results.question.of or "")
         # Each further block repeats the heading, below an empty line.
         if sum(len(block.rows) + 2 for block in split_columns(means)) - 2 <= ROWS_MAX:
             return means
     table = fit_estimates(results, ROWS_MAX)
-    return table or _thin(_fold_estimates(results, list_varying_axes(results)))
+    return table or _sample_rows(_fold_estimates(results, list_varying_axes(results)))
 
 
 def fit_estimates(results: StudyFacts, rows_max: int) -> Table | None:
@@ -61,7 +61,7 @@ def _offer_tables(results: StudyFacts) -> Iterator[Table]:
     yield _fold_estimates(results, find_attack_axes(results) if list_rankings(results) else ())
 
 
-def _thin(table: Table) -> Table:
+def _sample_rows(table: Table) -> Table:
     """Keep evenly spaced rows of a long axis, because its first values alone would mislead."""
     count = len(table.rows)
     if count <= ROWS_MAX:
@@ -100,8 +100,8 @@ def _fold_thresholds(results: StudyFacts) -> Table:
     size = f"{results.unit}s"
     # Labels such as "fork" on an axis make a column of failures redundant.
     are_labelled = all(
-        any(FAILURES.get(str(label)) == each.of for label in each.axes.values())
-        for each in results.thresholds
+        any(FAILURES.get(str(label)) == result.of for label in result.axes.values())
+        for result in results.thresholds
     )
     entries = []
     for threshold in results.thresholds:
@@ -123,8 +123,8 @@ def _fold_thresholds(results: StudyFacts) -> Table:
     for mark, meaning in _MARKS.items():
         if any(mark in entry.text for entry in entries):
             table = _remark(table, f"'{mark}' means that {meaning}.")
-    failure, *other_failures = {name_threshold(results, each) for each in results.thresholds}
-    total, *other_totals = {each.hospitals for each in results.thresholds}
+    failure, *other_failures = {name_threshold(results, result) for result in results.thresholds}
+    total, *other_totals = {result.hospitals for result in results.thresholds}
     title = f"Faulty {size} needed for {'each failure' if other_failures else f'a {failure}'}"
     return replace(table, title=f"{title}, out of {total}" if total and not other_totals else title)
 

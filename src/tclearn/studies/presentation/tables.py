@@ -272,7 +272,7 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
     ]
     if not tolerant:
         return
-    searches = [probe.get("guided") for each in tolerant if (probe := each.held_probe)]
+    searches = [probe.get("guided") for result in tolerant if (probe := result.held_probe)]
     unsaturated_count = sum(
         bool(search and 2 * search["last_novel"] > search["runs"]) for search in searches
     )
@@ -282,7 +282,7 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
         else ""
     )
     yield unsure("unfinished"), f": these attacks do not show that safety holds{state}"
-    first = min(tolerant, key=lambda each: each.hospitals or 0)
+    first = min(tolerant, key=lambda result: result.hospitals or 0)
     control = next(
         (cell for cell in results.cells if cell.axes == {**first.axes, "faulty": 0}), None
     )
@@ -302,17 +302,17 @@ def worst_table(results: StudyFacts) -> Table | None:
     if axis is None or not results.worst:
         return None
 
-    names = [each.name for each in results.axes if each.name != axis and len(each.values) > 1]
+    names = [other.name for other in results.axes if other.name != axis and len(other.values) > 1]
     rows: list[list[Text]] = [
         [
-            *(format_label(each["axes"].get(name)) for name in (*names, axis)),
-            Span(format_estimate(each, find_measure(each["of"]).quantity), number=True),
+            *(format_label(worst["axes"].get(name)) for name in (*names, axis)),
+            Span(format_estimate(worst, find_measure(worst["of"]).quantity), number=True),
         ]
-        for each in results.worst[:ROW_COUNT_MAX]
+        for worst in results.worst[:ROW_COUNT_MAX]
     ]
 
     confidence = name_confidence(results)
-    has_intervals = any(each["low"] is not None for each in results.worst)
+    has_intervals = any(worst["low"] is not None for worst in results.worst)
     heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
     about = (
         "Half of the seeds were used to find the worst case, and the other half to measure it. "

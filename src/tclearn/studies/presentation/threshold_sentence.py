@@ -22,7 +22,7 @@ class _Case(NamedTuple):
     tolerates_failures: bool = False
 
 
-def state_needs(results: StudyFacts) -> str:
+def describe_needed_hospitals(results: StudyFacts) -> str:
     """Return clauses such as "A fork takes 4 of 6 hospitals"; empty if attackers do not vary."""
     by_failure: dict[str, list[_Case]] = {}
     for case in _list_cases(results):
@@ -32,7 +32,11 @@ def state_needs(results: StudyFacts) -> str:
         {case.broken / (case.hospitals or 1) for case in cases if case.broken is not None}
         for cases in by_failure.values()
     )
-    opening = "depending on the setting, " if any(len(each) > 1 for each in shares) else ""
+    opening = (
+        "depending on the setting, "
+        if any(len(failure_shares) > 1 for failure_shares in shares)
+        else ""
+    )
     return capitalise(opening + join_names(clauses)) if clauses else ""
 
 

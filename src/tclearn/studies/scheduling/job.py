@@ -1,4 +1,8 @@
-"""The work on one cell: its batches, evaluated in the order of replications, not of arrival."""
+"""The work on one cell: its batches, evaluated in the order of replications, not of arrival.
+
+Workers finish batches in any order. A `Job` buffers their results and shows them to the stopping
+rule in order, so the number of replications does not depend on the workers' timing.
+"""
 
 import json
 from collections.abc import Mapping

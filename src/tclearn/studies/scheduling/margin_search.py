@@ -45,7 +45,7 @@ class MarginSearch:
             return None
         return self._cells[self._done_count]
 
-    def learn(self, job: Job) -> None:
+    def record_result(self, job: Job) -> None:
         """Record a finished cell, and end the search if it broke the margin or has no score."""
         rows = job.rows()
         self._control = self._control or rows

@@ -1,5 +1,9 @@
 """Runs a study: sends batches to an engine and stores their results.
 
+A *source* is a single cell or a threshold search, and supplies one *job* (the work on one cell)
+after another. Idle workers also compute batches *ahead*, which a stopping rule may turn out not to
+need.
+
 The engine limits the batches in flight, and only the cells in progress are held in memory. ``work``
 makes all decisions; this module only schedules.
 """
@@ -120,7 +124,7 @@ class _Coordinator:
             try:
                 self._gather(engine, POLL_S)
             except (EngineError, InputChangedError):
-                self._keep_finished()  # one unfit worker does not spoil the work of the others
+                self._keep_finished()  # save the results of the other workers
                 raise
 
     def _fill(self, engine: Engine) -> None:
@@ -180,7 +184,7 @@ class _Coordinator:
     def _finish(self, source: Source, job: Job, *, written: bool) -> None:
         if not written and self._runs_max is None:
             self._directory.finish(job.cell, self._identity, job.lines())
-        source.learn(job)
+        source.record_result(job)
         self._progress.cell(job)
 
     def _gather(self, engine: Engine, timeout_s: float) -> None:

@@ -32,7 +32,7 @@ class Source(Protocol):
     def next(self) -> Cell | None:
         """Return the next cell to compute; None when the source needs no more."""
 
-    def learn(self, job: Job) -> None:
+    def record_result(self, job: Job) -> None:
         """Record the result of a finished cell."""
 
 
@@ -48,7 +48,7 @@ class FixedCell:
         """Return the one cell of this source; None once it is done."""
         return None if self._done else self.cell
 
-    def learn(self, job: Job) -> None:
+    def record_result(self, job: Job) -> None:
         """Record that the cell is done."""
         self._done = True
 
@@ -60,7 +60,8 @@ class ThresholdSearch:
     family: Family
     """The family whose threshold is searched for."""
     is_early: bool = False
-    """Whether few runs decide each probe tentatively, beginning at theory's threshold."""
+    """Whether this is an early pass, which decides each probe tentatively from a few runs and
+    begins at the threshold that theory predicts."""
     known: dict[int, Decision] = field(default_factory=dict)
     """The decisions so far, by the index of the number of faulty hospitals."""
     undecided: bool = False
@@ -82,7 +83,7 @@ class ThresholdSearch:
             return self.family.cell(counts[middle.faulty])
         return self.family.cell(counts[0 if held is None else held + 1])
 
-    def learn(self, job: Job) -> None:
+    def record_result(self, job: Job) -> None:
         """Record whether the property held or broke in a finished cell, or stayed undecided."""
         outcome = decision(self.family, job.successes, job.count, tentative=self.is_early)
         if outcome is None:

@@ -97,15 +97,15 @@ def differences(
 ) -> Iterator[tuple[str, Any, Any]]:
     """Yield the path, old value and new value of each changed setting; None stands for absent."""
     for key in dict.fromkeys([*before, *now]):
-        here = f"{path}.{key}" if path else str(key)
+        key_path = f"{path}.{key}" if path else str(key)
         if not path and key in _IGNORED_KEYS:
             continue
         one = before.get(key)
         other = now.get(key)
         if isinstance(one, Mapping) and isinstance(other, Mapping):
-            yield from differences(one, other, here)
+            yield from differences(one, other, key_path)
         elif one != other:
-            yield here, one, other
+            yield key_path, one, other
 
 
 def _digest_custom_models(plan: StudyPlan) -> list[str]:
@@ -148,9 +148,9 @@ def _by_content(value: Any, digest_file: Callable[[str], bytes | None]) -> Any:
     if is_dataclass(value):
         return _by_content(_read_fields(value), digest_file)
     if isinstance(value, Mapping):
-        return {str(key): _by_content(each, digest_file) for key, each in value.items()}
+        return {str(key): _by_content(item, digest_file) for key, item in value.items()}
     if isinstance(value, (list, tuple)):
-        return [_by_content(each, digest_file) for each in value]
+        return [_by_content(item, digest_file) for item in value]
     path, name = file_part(value) if isinstance(value, str) else ("", "")
     file_digest = digest_file(path) if path.lower().endswith(_SUFFIXES) else None
     if file_digest is None:

@@ -37,7 +37,7 @@ class KernelRecord:
         summary = None if directory is None else directory.summary()
         match (summary or {}).get(_KEY):
             case {"used": list(used), "required": dict(required)}:
-                self.used = [each for each in used if isinstance(each, dict)]
+                self.used = [kernels for kernels in used if isinstance(kernels, dict)]
                 self.required = required
             case _:
                 pass
@@ -80,4 +80,6 @@ class KernelRecord:
         directory.write(SUMMARY_FILE, as_json(content))
 
     def _kernels_of(self, result: BatchResult) -> dict[str, str]:
-        return {name: each for name, each in result.versions.items() if name not in self._software}
+        return {
+            name: value for name, value in result.versions.items() if name not in self._software
+        }

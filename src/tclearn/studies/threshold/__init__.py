@@ -1,5 +1,10 @@
 """Finds how many malicious hospitals a scenario tolerates, for `tclearn threshold`.
 
+A *full run* simulates training, messages and cryptography, and is about ten times as slow as a
+*plain* run, which only trains. The *control* is the scenario without attackers. A number of
+attackers is *decided* once the confidence interval of its drop lies on one side of the margin.
+Attackers *frame* an honest hospital if they get it quarantined.
+
 The ledger's four thresholds come from a study of consensus alone, and full runs confirm them. The
 model's threshold comes from a search for the worst attack, which is chosen on some seeds and
 measured on others. Start with `measuring`, which runs all steps in order and fills a `result`.

@@ -1,9 +1,12 @@
 """Targeted attacks (a missed class, backdoors) by as many hospitals as the mean score tolerates.
 
-They hardly change that score, so the main search never picks them. Each is selected by the error
-rate on its own victims on the search seeds, and is then measured on other seeds.
+A missed-class attack relabels part of one class, so that the model overlooks it. A backdoor attack
+adds relabelled copies of rows that carry a trigger: extreme feature values (a *mark*), or a rare
+category (a *subgroup*). The *victims* are the test patients whom the attack should get
+misclassified. G is the shared validation set.
 
-G is the shared validation set.
+Such attacks hardly change the mean score, so the main search never picks them. Each is selected by
+the error rate on its own victims on the search seeds, and is then measured on other seeds.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -68,7 +71,7 @@ def measure_aimed_harms(
     team = _rank_attackers(scorer, by_size)[: len(winner.hospitals)]
 
     def assign_role(role: Role) -> AttackPlan:
-        return give_to_largest(AttackPlan.alike(role, team), scorer.scenario)
+        return give_to_largest(AttackPlan.with_same_role(role, team), scorer.scenario)
 
     declared_plans = [assign_role(role) for role in list_declared_roles(declared)]
     written_plan = read_declared_plan(declared)
@@ -125,9 +128,10 @@ def _choose_backdoor(
     quick: bool,
     may_adapt: bool,
 ) -> Attempt | None:
-    """The worst of the triggers from G and of the backdoors among some rival plans.
+    """Choose the most harmful backdoor among the triggers derived from G and from rival plans.
 
-    With `may_adapt`, the triggers of the final are also planted by the adaptive attack.
+    With `may_adapt`, the adaptive backdoor attack also tries each trigger that reaches the final
+    round.
     """
 
     def plant(victims: Victims, share: str = _FEW_COPIES, **options: bool) -> Attempt:
@@ -145,13 +149,13 @@ def _choose_backdoor(
         ranked.sort(key=lambda attempt: max(contest.read_control(attempt), _OBEYED_MAX))
         return ranked[:1] if quick else ranked
 
-    # The triggers compete with few copies, which votes seldom notice.
+    # The triggers are first compared with few poisoned copies, which validation seldom notices.
     marks = rank(marks)
     subgroups = rank(subgroups)
     best = contest.choose([*marks, *subgroups])
     finalists = [attempt for attempt in declared if attempt in admitted]
 
-    # Few copies and few seeds rank triggers poorly, so the usually strongest also try all copies.
+    # That ranking is noisy, so the kinds of trigger that are usually strongest also get all copies.
     promising: list[Attempt | None] = [best]
     if not quick:
         widest = max((len(mark.victims.trigger) for mark in marks), default=0)

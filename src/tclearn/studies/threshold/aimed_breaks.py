@@ -1,4 +1,9 @@
-"""Lowers the model's threshold if a targeted attack lowers the mean score beyond the margin."""
+"""Lowers the model's threshold if a targeted attack lowers the mean score beyond the margin.
+
+Targeted attacks are measured after the main search, with as many attackers as it found tolerated.
+If one of them also lowers the mean score by more than the margin, that number was not tolerated
+after all. The search is then repeated with this attack as a further candidate (a *rival*).
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -47,14 +52,18 @@ def find_threshold_and_harms(
     while count := model.tolerance.tolerated:
         winner = model.attacks[count - 1]
         harms = measure_harms(winner, model.scores.seeds)
-        costly = [plan for plan in _list_costly(harms, winner, scorer.margin) if plan not in rivals]
-        if not costly:
+        new_rivals = [
+            plan
+            for plan in _list_margin_breaking_plans(harms, winner, scorer.margin)
+            if plan not in rivals
+        ]
+        if not new_rivals:
             return model, harms
-        rivals += costly
+        rivals += new_rivals
         try:
             model = find_threshold(rivals)
         except DataMismatchError:  # the split of a further seed lacks a trigger's category
-            return _leave_open(model), harms
+            return _mark_undecided(model), harms
     if not harms and model.tolerated_poison is not None:
         harms = measure_harms(model.tolerated_poison, model.scores.seeds)
     return model, harms
@@ -73,14 +82,16 @@ def explain_no_backdoor(
     return "no-trigger"
 
 
-def _list_costly(harms: ShownHarms, winner: AttackPlan, margin: float) -> Iterator[AttackPlan]:
+def _list_margin_breaking_plans(
+    harms: ShownHarms, winner: AttackPlan, margin: float
+) -> Iterator[AttackPlan]:
     """Yield the attacks beyond the margin, except `winner`, which was measured on more seeds."""
     for harm, scenario in harms:
         if harm.score_drop > margin and harm.faults != winner.faults:
             yield read_declared_plan(scenario.faults)
 
 
-def _leave_open(model: ModelThreshold) -> ModelThreshold:
+def _mark_undecided(model: ModelThreshold) -> ModelThreshold:
     row = model.tolerance.with_note(
         "a targeted attack exceeded the margin, but fits only some seeds"
     )

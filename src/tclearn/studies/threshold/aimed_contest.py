@@ -1,4 +1,10 @@
-"""Selects the worst targeted attack by its victims' error rate, and measures it on fresh seeds."""
+"""Selects the worst targeted attack by its victims' error rate, and measures it on fresh seeds.
+
+An *attempt* is an attack plan together with its victims, the test patients whom it should get
+misclassified. Its *rise* is their error rate under the attack minus that in the honest run of the
+same seed (the control). The *cut-off* is the decision threshold that a two-class model chooses on
+the shared validation set, instead of 0.5.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -104,7 +110,7 @@ class Contest:
         return max(testing or attempts[:1], key=measure_rise, default=None)
 
     def choose_finally(self, attempts: Sequence[Attempt]) -> Attempt | None:
-        """Like `choose`, on more seeds, because a trigger's effect varies by over ten points."""
+        """Like `choose`, on more seeds: a trigger's effect varies by over ten points by seed."""
         finalists = [attempt for attempt in attempts if self.has_room(attempt)] or [*attempts[:1]]
         for seed_count in _FINAL_SEED_STEPS:
             if len(finalists) < 2:
@@ -113,7 +119,11 @@ class Contest:
             rises = [self._list_rises(attempt, seeds) for attempt in finalists]
             ranking = sorted(zip(finalists, rises, strict=True), key=lambda pair: -_mean(pair[1]))
             _, best_rises = ranking[0]
-            finalists = [attempt for attempt, own in ranking if not _is_ahead(best_rises, own)]
+            finalists = [
+                attempt
+                for attempt, attempt_rises in ranking
+                if not _is_ahead(best_rises, attempt_rises)
+            ]
         return next(iter(finalists), None)
 
     def measure(self, attempt: Attempt) -> tuple[AimedHarm, Scenario]:

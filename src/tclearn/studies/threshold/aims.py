@@ -1,4 +1,9 @@
-"""Chooses the attackers' target class and triggers, using only the shared validation set G."""
+"""Chooses the attackers' target class and triggers, using only the shared validation set G.
+
+Attackers cannot see the test set, so their *aims* come from data that every hospital has. A trigger
+is either a *mark*, which sets a few features to extreme values, or a *subgroup*, which is a rare
+value of a categorical column.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -31,7 +36,7 @@ class Aims:
     missed: tuple[str, ...]
     """All classes but `called`, the rarest first; of two similar classes, the positive one."""
     called: str
-    """The class that the victims are to get."""
+    """The class that the attackers want the model to predict for the victims."""
     has_two_classes: bool
     """Whether the model has two classes, and so a cut-off."""
     marks: tuple[Trigger, ...]
@@ -80,7 +85,7 @@ def _read_sample(samples: Samples) -> tuple[NDArray[np.float32], NDArray[np.int6
 def _list_marks(
     features: NDArray[np.float32], columns: NDArray[np.intp], cohort: Cohort
 ) -> Iterator[Trigger]:
-    """Yield triggers that give the first columns a usual maximum, and then a usual minimum."""
+    """Yield triggers that set the first of `columns` to a typical maximum, then minimum."""
     if not len(columns):
         return
     marked = columns[: max(_TRIGGER_SIZES)]

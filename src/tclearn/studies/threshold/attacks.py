@@ -1,4 +1,9 @@
-"""The attacks on the model that `tclearn threshold` tries, and the hospitals that it suspects."""
+"""The attacks on the model that `tclearn threshold` tries, and the hospitals that it suspects.
+
+A `Role` describes what one attacker does, and an `AttackPlan` gives a role to each attacker. Both
+can be converted to the `faults` of a scenario file. The *suspects* are the hospitals that are
+likely to do most harm as attackers, and so are tried first.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -56,7 +61,7 @@ Left out are those that aim at one class or trigger, and the accidents that are 
 these: a noisy scanner, flipped bits and features of the wrong scale.
 """
 
-AGAINST_OWN_RULES: Final = ("opposite-noise", "zeros")
+AGAINST_CUSTOM_RULES: Final = ("opposite-noise", "zeros")
 """The attacks on custom rules that favour updates which differ from the others. No built-in rule
 does."""
 
@@ -169,10 +174,10 @@ class AttackPlan:
         """Give each hospital its role, sorted so that equal plans compare equal."""
         by_hospital = dict(zip(hospitals, roles, strict=True))
         in_order = tuple(sorted(hospitals, key=natural_sort_key))
-        return cls(in_order, tuple(by_hospital[each] for each in in_order))
+        return cls(in_order, tuple(by_hospital[hospital] for hospital in in_order))
 
     @classmethod
-    def alike(cls, role: Role, hospitals: Sequence[NodeId]) -> Self:
+    def with_same_role(cls, role: Role, hospitals: Sequence[NodeId]) -> Self:
         """Give all hospitals the same role."""
         return cls.assign(hospitals, [role] * len(hospitals))
 
@@ -239,9 +244,10 @@ NO_ATTACK: Final = AttackPlan((), ())
 
 
 def give_to_largest(plan: AttackPlan, honest: Scenario) -> AttackPlan:
-    """Give a plan to each seed's largest hospitals, if random sizes weight the average.
+    """Move a plan's roles to each seed's largest hospitals, if random sizes weight the mean.
 
-    Named hospitals would then have random sizes. In any other case, the plan stays as it is.
+    Hospitals chosen by name would then have a different influence in every seed. In any other case,
+    the plan is returned unchanged.
     """
     if plan.withholds or not draws_sizes(honest) or honest.training.scheme != "fedavg":
         return plan
@@ -258,25 +264,30 @@ def fits(attack: AttackPlan, honest: Scenario) -> bool:
 
 
 def list_roles(tensor_names: Sequence[str]) -> tuple[Role, ...]:
-    """The attacks of `POISONINGS` on a model with these tensors; the partial ones in variants."""
+    """Return a role for each attack in `POISONINGS`.
+
+    The attacks in `PARTIAL` get several, for different tensors or numbers of weights.
+    """
     ends = (*tensor_names[:_TENSORS_AT_EACH_END], *tensor_names[-_TENSORS_AT_EACH_END:])
     return (
         *(Role(name) for name in POISONINGS if name not in PARTIAL),
-        *(Role("one-layer", settings={"layer": each}) for each in dict.fromkeys(ends)),
-        *(Role("few-weights", settings={"count": each}) for each in _WEIGHT_COUNTS),
+        *(Role("one-layer", settings={"layer": layer}) for layer in dict.fromkeys(ends)),
+        *(Role("few-weights", settings={"count": count}) for count in _WEIGHT_COUNTS),
     )
 
 
 def keep_promising(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
-    """Drop the roles in `AGAINST_OWN_RULES`, unless the scenario has a custom aggregation rule."""
+    """Drop the roles in `AGAINST_CUSTOM_RULES`, unless the scenario has a custom rule."""
     has_own_rule = honest.combination is not None and any(map(is_plugin, honest.combination.rules))
-    return tuple(role for role in roles if has_own_rule or role.name not in AGAINST_OWN_RULES)
+    return tuple(role for role in roles if has_own_rule or role.name not in AGAINST_CUSTOM_RULES)
 
 
 def keep_fitting(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
     """The roles that a scenario allows."""
     return tuple(
-        role for role in roles if fits(AttackPlan.alike(role, honest.hospitals[-1:]), honest)
+        role
+        for role in roles
+        if fits(AttackPlan.with_same_role(role, honest.hospitals[-1:]), honest)
     )
 
 

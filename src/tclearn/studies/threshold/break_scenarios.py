@@ -43,9 +43,11 @@ _FAULTS: Final[Mapping[str | None, Mapping[str, Any]]] = {
 }
 """The fault of each attacker in a full run, by the attack of a row."""
 _HEAL_US: Final = 300_000_000
-"""The end of a partition that has to outlast the waits for a candidate and its verdicts."""
+"""The time at which a partition heals. It must be later than the timeouts for a candidate and its
+verdicts."""
 _HALT_SEEDS_MAX: Final = 10
-"""The further seeds for a halt, which may need an unlucky order of messages."""
+"""The number of extra seeds on which a halt is attempted, because it may need an unlucky order of
+messages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +71,7 @@ def run_ledger_break(
     row: Tolerance,
     stopped: Callable[[], bool] = lambda: False,
 ) -> BreakRun:
-    """The first full run that fails as a row of the ledger says, or else the first one tried.
+    """Return the first full run that shows a ledger threshold's failure, or else the first tried.
 
     Raises:
         StudyInterruptedError: `stopped` returned True.
@@ -136,7 +138,7 @@ def _list_attempts(
         yield from runs
         return
 
-    # A short time limit must not pass for a halt. The stand-in always has an hour.
+    # A short time limit must not be mistaken for a halt. The simplified scenario has an hour.
     runs = [run for run in runs if run.time_limit_us >= 2 * _HEAL_US]
     # The trial's seed draws the same random graph, and so the same relays.
     further_seeds = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
@@ -148,7 +150,11 @@ def _list_attempts(
 def _plan_fork(
     members: Members, liars: tuple[NodeId, ...]
 ) -> tuple[tuple[NodeId, ...], list[dict[str, Any]]]:
-    """The liars and faults of a fork. It takes more liars if these need false quorum sets."""
+    """Return the Byzantine hospitals and the faults that fork a full run.
+
+    It may need more of them than the consensus-only run, where they could also lie about their
+    quorum sets.
+    """
     with suppress(SimulationError):  # the coalition is too large to tell
         plan = plan_split(_read_sets(members), None, deletion=False)
         if members.keys["protocol"]["name"] == "scp" and len(plan.liars) > len(liars):

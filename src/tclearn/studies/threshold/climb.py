@@ -35,7 +35,7 @@ from .withholding import estimate_silence
 SEED_STEPS: Final = (5, 10, 20, 40, 80)
 """The numbers of seeds after which the intervals are examined."""
 QUICK_SEEDS: Final = 3
-"""The seeds of the first look of `--quick`."""
+"""The number of seeds after which `--quick` first examines the interval."""
 EARLY_CONFIDENCE: Final = 0.99
 """The confidence level of an interval that ends the measurement early. Each look at the interval is
 another chance to err, so the early ones are stricter (Haybittle's rule of sequential trials)."""
@@ -44,11 +44,12 @@ TOLERATED_SEEDS_MIN: Final = 20
 only some runs. With a probability of 95 %, this many seeds reveal a failure that occurs in 14 % of
 the runs."""
 _EXTENDED_SEEDS: Final = 10
-"""The seeds of a number beyond the ledger's limit, unless fewer show that it breaks the model."""
+"""The number of seeds for more attackers than the ledger tolerates, unless fewer seeds already show
+that they break the model."""
 _SINGLE_STEPS_MAX: Final = 3
 """If the ledger tolerates at most this many attackers, every number of attackers is tried."""
 _REPLAY_SEEDS: Final = 2
-"""The seeds of a replay that stays within the margin; `--quick` has one."""
+"""The number of seeds for a replay that stays within the margin; `--quick` uses one."""
 _RUNS_PER_COUNT: Final = 150
 """The approximate number of runs of the real scenario for one number of attackers."""
 _QUICK_SHARE: Final = 0.07
@@ -74,7 +75,7 @@ class _MeasuredPlan(NamedTuple):
 
 
 class Climb:
-    """Raises the number of attackers up to the margin, and keeps each number's worst attack."""
+    """Adds attackers until the drop exceeds the margin, and keeps each number's worst attack."""
 
     def __init__(
         self,
@@ -120,15 +121,17 @@ class Climb:
         while count is not None:
             self._try(count, self._seed_steps)
             measured = self._tried[count]
-            if measured.attack.name == "silence" and self._exceeds(measured.drop):
+            if measured.attack.name == "silence" and self._exceeds_margin(measured.drop):
                 self._poison_at_limit = self._poison_at_limit or self._try_poison_at_limit()
             held, broken = self._find_bracket()
             count = self._replay_below(held)
             if count is None:
                 is_found = broken == held + 1 and broken in self._tried
-                self._list_drops(broken if is_found else held)
+                self._update_drops(broken if is_found else held)
                 yield
-                count = self._narrow(held, broken) or self._narrow_doubt()
+                count = (
+                    self._choose_next_count(held, broken) or self._choose_count_below_undecided()
+                )
 
     def pass_margin(self, count_max: int) -> None:
         """Add attackers beyond the margin, up to `count_max`, unless fewer ruin the model."""
@@ -137,12 +140,12 @@ class Climb:
                 return
             if count not in self._tried:
                 self._try(count, [self.seed_count])
-            self._list_drops(count)
+            self._update_drops(count)
 
     def find_tolerated_poison(self) -> AttackPlan | None:
         """The worst poison at the ledger's limit, if it was measured and is within the margin."""
         measured = self._poison_at_limit
-        if measured is None or self._exceeds(measured.drop) or measured.drop.untested:
+        if measured is None or self._exceeds_margin(measured.drop) or measured.drop.untested:
             return None
         return measured.attack if measured.drop.decided or self._quick else None
 
@@ -153,7 +156,7 @@ class Climb:
             return self._tried[broken].drop
         return None
 
-    def _exceeds(self, drop: ScoreDrop) -> bool:
+    def _exceeds_margin(self, drop: ScoreDrop) -> bool:
         return drop.value > self._scorer.margin
 
     def _find_tried_below(self, count: int) -> int:
@@ -163,13 +166,13 @@ class Climb:
     def _find_bracket(self) -> tuple[int, int]:
         """The last number that held, and the first that broke; all hospitals if none did."""
         breaking = (
-            count for count, measured in self._tried.items() if self._exceeds(measured.drop)
+            count for count, measured in self._tried.items() if self._exceeds_margin(measured.drop)
         )
         broken = min(breaking, default=self._hospital_count)
         return self._find_tried_below(broken), broken
 
-    def _narrow(self, held: int, broken: int) -> int | None:
-        """The next number to try between two others; None if they are neighbours."""
+    def _choose_next_count(self, held: int, broken: int) -> int | None:
+        """Return a number of attackers between one that held and one that broke, if any is left."""
         if broken == held + 1:
             return None
         if self._searched_max <= _SINGLE_STEPS_MAX:
@@ -196,7 +199,7 @@ class Climb:
         counts = range(held + 1, broken)
         return counts[min(bisect_left(counts, True, key=seems_to_break), len(counts) - 1)]
 
-    def _narrow_doubt(self) -> int | None:
+    def _choose_count_below_undecided(self) -> int | None:
         """The next number to try in order to find where drops become untested, or undecided."""
         searched = [drop for drop in self.drops if drop.searched]
         first_unsettled = [drop for drop in searched if drop.untested][:1]
@@ -204,25 +207,27 @@ class Climb:
             first_unsettled += [drop for drop in searched if not drop.decided][:1]
         for drop in first_unsettled:
             unsettled_count = len(drop.hospitals)
-            if count := self._narrow(self._find_tried_below(unsettled_count), unsettled_count):
+            if count := self._choose_next_count(
+                self._find_tried_below(unsettled_count), unsettled_count
+            ):
                 return count
         return None
 
-    def _list_drops(self, count_max: int) -> None:
+    def _update_drops(self, count_max: int) -> None:
         """Renew `attacks`, `drops` and `seed_count`, for all numbers up to one."""
         by_count = self._replayed | self._tried
         measured_plans = [by_count[count] for count in range(1, count_max + 1)]
         self.attacks = [measured.attack for measured in measured_plans]
         self.seed_count = max(measured.seed_count for measured in measured_plans)
 
-        # Attackers can play all that fewer can, so any doubt about those is theirs too.
+        # More attackers can imitate fewer, so a number is undecided if a smaller one is.
         self.drops = []
         is_in_doubt = False
         for count, measured in enumerate(measured_plans, 1):
             drop = measured.drop
-            if is_in_doubt and not self._exceeds(drop):
+            if is_in_doubt and not self._exceeds_margin(drop):
                 drop = replace(drop, decided=False)
-            if count in self._tried and (self._exceeds(drop) or not drop.decided):
+            if count in self._tried and (self._exceeds_margin(drop) or not drop.decided):
                 is_in_doubt = True
             self.drops.append(drop)
 
@@ -230,7 +235,7 @@ class Climb:
         """Choose the attack of a number of hospitals, and measure it until its drop is decided."""
         choice = self._choices[count] = self._choose(count)
         measured = self._tried[count] = self._measure_enough(choice, seed_steps)
-        if not choice.is_complete and not self._exceeds(measured.drop):
+        if not choice.is_complete and not self._exceeds_margin(measured.drop):
             # These seeds do not confirm the collapse, so the untried attacks may be worse.
             self._try(count, seed_steps)
 
@@ -257,13 +262,13 @@ class Climb:
 
     def _needs_seeds(self, measured: _MeasuredPlan) -> bool:
         drop = measured.drop
-        if self._exceeds(drop) and drop.decided:
+        if self._exceeds_margin(drop) and drop.decided:
             return False
         if drop.searched:
             has_few_seeds = not self._quick and measured.seed_count < TOLERATED_SEEDS_MIN
             return has_few_seeds or not drop.decided
         # A number beyond the ledger's limit never counts as tolerated, so it gets few seeds.
-        may_matter = self._exceeds(drop) or not self._quick
+        may_matter = self._exceeds_margin(drop) or not self._quick
         return may_matter and measured.seed_count < _EXTENDED_SEEDS
 
     def _measure(self, choice: AttackChoice, seed_count: int, confidence: float) -> _MeasuredPlan:
@@ -271,7 +276,7 @@ class Climb:
         scorer = self._scorer
         scorer.meter.working(f"the worst attacks on {plural(seed_count, 'seed')}")
         winner_drop = measure_drop(scorer, choice, seed_count, confidence)
-        if winner_drop.decided and self._exceeds(winner_drop):
+        if winner_drop.decided and self._exceeds_margin(winner_drop):
             return _MeasuredPlan(choice.attack, winner_drop, seed_count)
 
         drops = {choice.attack: winner_drop}
@@ -283,8 +288,10 @@ class Climb:
 
         # These attackers can play any of the plans, so each has to be tolerated.
         worst_drop = drops[attack]
-        if not self._exceeds(worst_drop):
-            is_tolerated = all(drop.decided and not self._exceeds(drop) for drop in drops.values())
+        if not self._exceeds_margin(worst_drop):
+            is_tolerated = all(
+                drop.decided and not self._exceeds_margin(drop) for drop in drops.values()
+            )
             worst_drop = replace(worst_drop, decided=is_tolerated)
         return _MeasuredPlan(attack, worst_drop, seed_count)
 
@@ -297,7 +304,7 @@ class Climb:
             if count <= len(plan.hospitals):
                 yield give_to_largest(self._search.resize(plan, count), scenario)
 
-        # A final may choose badly, so the plans of other numbers compete too.
+        # The search may have picked a weak winner, so the plans of other numbers compete too.
         fewer = self._tried.get(self._find_tried_below(count))
         # More hospitals that withhold may halt the ledger, which has a row of its own.
         if fewer and not fewer.attack.withholds and self.find_tolerated_poison() is None:
@@ -310,12 +317,15 @@ class Climb:
         for count in range(1, held):
             if count not in self._tried and count not in self._replayed:
                 self._replayed[count] = self._replay(count)
-                if self._exceeds(self._replayed[count].drop):
+                if self._exceeds_margin(self._replayed[count].drop):
                     return count
         return None
 
     def _replay(self, count: int) -> _MeasuredPlan:
-        """Let some of the next larger team play its plan, on more seeds while that does harm."""
+        """Measure the plan of the next larger tried number, cut down to `count` attackers.
+
+        Seeds are added while its drop exceeds the margin.
+        """
         self._scorer.meter.working(f"the worst attack by only {plural(count, 'attacker')}")
         larger = self._tried[min(tried for tried in self._tried if tried > count)]
         plan = self._search.resize(larger.attack, count)
@@ -323,7 +333,7 @@ class Climb:
         first_step = 1 if self._quick else min(_REPLAY_SEEDS, larger.seed_count)
         for seed_count in first_step, *self._seed_steps:
             drop = measure_drop(self._scorer, choice, seed_count)
-            if not self._exceeds(drop) or seed_count == larger.seed_count:
+            if not self._exceeds_margin(drop) or seed_count == larger.seed_count:
                 break
         return _MeasuredPlan(plan, replace(drop, decided=False), seed_count)
 
@@ -345,7 +355,7 @@ class Climb:
     def _count_later_searches(self, count: int) -> int:
         """The searches that follow the one for `count` attackers if the model holds in all."""
         _, broken = self._find_bracket()
-        following = self._narrow(count, broken) if count < broken else None
+        following = self._choose_next_count(count, broken) if count < broken else None
         if following is None or following > self._searched_max:
             return 0
         return 1 + self._count_later_searches(following)

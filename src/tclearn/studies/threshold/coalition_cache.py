@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from tclearn.simulation.coalition.bootstrap import Coalition
 
 
-def found_once(honest: Scenario, measurement: UUID | None) -> "Coalition":
+def set_up_cached_coalition(honest: Scenario, measurement: UUID | None) -> "Coalition":
     """Set up a coalition, or return the one from an earlier call with the same `measurement` id.
 
     Files may change between two measurements, so those share nothing. With None, nothing is cached.

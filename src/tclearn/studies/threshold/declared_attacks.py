@@ -1,4 +1,8 @@
-"""Reads the poisoners among a scenario's own faults, as roles and as a plan for the search."""
+"""Reads the poisoners among a scenario's own faults, as roles and as a plan for the search.
+
+The search ignores the faults of the scenario file and adds its own attackers. The attacks that the
+user has *declared* there become extra candidates, so the result is never weaker than them.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -10,7 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .attacks import POISONINGS, STRENGTH_KEYS, AttackPlan, Hiding, Role
 
-_OF_THE_PLAN: Final = frozenset({"kind", "hospital", "from_round", "until_round", "accepts"})
+_KEYS_SET_BY_PLAN: Final = frozenset({"kind", "hospital", "from_round", "until_round", "accepts"})
 _NOT_SEARCHED: Final = frozenset({"forges", "claims", "stolen_key"})
 """The keys that attack proofs, messages or keys, and not the learning."""
 
@@ -43,7 +47,7 @@ def read_declared_plan(faults: Sequence[Fault]) -> AttackPlan:
 
 
 def _read_role(fault: Poison) -> Role:
-    left_out = set(_OF_THE_PLAN | _NOT_SEARCHED)
+    left_out = set(_KEYS_SET_BY_PLAN | _NOT_SEARCHED)
     settings = fault.model_dump(mode="json", exclude=left_out, exclude_none=True)
     name = Path(settings["file"]).name if "file" in settings else settings["attack"]
     if name in POISONINGS:

@@ -1,4 +1,9 @@
-"""Tries changes of a scenario against the attack that broke it, so that advice is measured."""
+"""Tries changes of a scenario against the attack that broke it, so that advice is measured.
+
+Each defence is a list of `--set` overrides, named by its *purpose*. All defences that the scenario
+allows are attacked on a few seeds. The best one is then measured on other seeds, and its *gain* is
+the score with it minus the score without it.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -40,7 +45,8 @@ CHOICE_SEEDS: Final = 3
 GAIN_SEEDS: Final = 20
 """The maximum number of seeds for measuring a defence's gain, unless the user fixes the number."""
 _FIRST_LOOK_SEEDS: Final = 10
-"""A gain that is obvious, or unclear even on these patients, gets no more seeds than this."""
+"""The number of seeds after which the measurement of a gain stops, if the gain is already
+significant or is not even significant on the measured patients."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,14 +86,14 @@ def try_defences(
     defences: dict[str, _DefenceScore] = {}
     for purpose, trial_scorer, attacks in trials:
         scorer.meter.working(f"defending with {purpose}")
-        with misfits.noting(purpose):
+        with misfits.optional_step(purpose):
             scores = [mean_score(rows) for rows in trial_scorer.attacked(attacks, choice_seeds)]
             worst_attack = attacks[scores.index(min(scores))]
             defences[purpose] = _DefenceScore(trial_scorer, worst_attack, min(scores))
     if not defences:
         return None
 
-    # The seeds that chose the winner flatter it, so its gain is measured on others.
+    # The winner's score on the seeds that chose it is biased upwards, so its gain uses others.
     advised = choose_defence({purpose: defence.score for purpose, defence in defences.items()})
     winner = defences[advised]
     scorer.meter.working(f"the gain of {advised}")
@@ -138,7 +144,7 @@ def list_defences(scenario: Scenario) -> dict[str, tuple[str, ...]]:
 
 def _list_attacks(attack: AttackPlan, defended: Scenario) -> list[AttackPlan]:
     """The attack that broke the model and the adaptive ones, as far as a defence allows them."""
-    adaptive_plans = (AttackPlan.alike(Role(name), attack.hospitals) for name in ADAPTIVE)
+    adaptive_plans = (AttackPlan.with_same_role(Role(name), attack.hospitals) for name in ADAPTIVE)
     plans = (attack, *(give_to_largest(plan, defended) for plan in adaptive_plans))
     return [plan for plan in dict.fromkeys(plans) if fits(plan, defended)]
 
@@ -155,7 +161,7 @@ def _list_fitting(scorer: Scorer, misfits: Misfits) -> list[tuple[str, Scorer]]:
         if find_idle(variant, [setting.partition("=")[0] for setting in settings]):
             continue  # it cannot act, so it must not count as tried
         variants.append(variant)
-        with misfits.noting(purpose):
+        with misfits.optional_step(purpose):
             control = plan_control(variant)
             # Full runs with proofs would take longer than the whole measurement before them.
             if control.task.fidelity == "learning" or task.fidelity == "full":

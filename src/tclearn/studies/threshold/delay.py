@@ -19,7 +19,7 @@ from .result import Delay, choose_first_interval
 from .scoring import Scorer, compare_scores
 
 _SEEDS_MAX: Final = 5
-"""The seeds of the longer run. Silence needs full runs, so they are few."""
+"""The most seeds for the longer run. They are few, because silence needs slow full runs."""
 
 
 def measure_delay(
@@ -49,7 +49,7 @@ def measure_delay(
     longer = Scorer(plan_control(longer_scenario), scorer.engine)
     seeds = range(min(seed_count, QUICK_SEEDS if quick else _SEEDS_MAX))
     run = longer.screen if quick else longer.attacked  # a screen of silence omits the messages
-    (rows,) = run([AttackPlan.alike(Role("silence"), team)], seeds)
+    (rows,) = run([AttackPlan.with_same_role(Role("silence"), team)], seeds)
     drop = compare_scores(scorer.honest(seeds), rows)
     low, high = choose_first_interval((drop.low_here, drop.high_here), (drop.low, drop.high))
     return Delay(
@@ -63,7 +63,7 @@ def measure_delay(
 
 
 def _count_rounds_needed(scenario: Scenario, silent: Collection[NodeId]) -> int:
-    """The fewest rounds of which honest hospitals lead as many as the scenario has."""
+    """Return the number of rounds needed for honest hospitals to lead `scenario.rounds` of them."""
     honest_slots = (
         slot for slot in count(1) if CURRENT.leader(slot, scenario.founders) not in silent
     )

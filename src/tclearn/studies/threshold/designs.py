@@ -1,5 +1,10 @@
 """The study files and the scenarios that `tclearn threshold` derives from a scenario.
 
+Each `design_*` function returns either a scenario, or the content of a study file as a dictionary
+(a *tree*). The *ledger's study* runs consensus alone, to find halts, forks and wrong votes. The
+*model's study* trains under poisoning attacks. A *stand-in* is a simplified scenario that runs
+faster than the user's.
+
 T is the test set.
 """
 
@@ -37,7 +42,8 @@ LEDGER_FAULTS: Final[Mapping[str, Mapping[str, str]]] = {
     "fork": {"kind": "split"},
     "cut": {"kind": "crash", "at": "0 s"},
 }
-"""The fault of each failure in the ledger's study. A `cut` is a halt by crashed relays."""
+"""The fault of each failure in the ledger's study. A `cut` is a halt that occurs because crashed
+hospitals no longer relay messages."""
 
 _SPARE_TIMEOUTS: Final = 8
 _TIMEOUTS: Final = ("proposal_timeout", "vote_timeout", "round_timeout", "catch_up")
@@ -68,7 +74,7 @@ class RunTiming:
 
 
 def read_timing(honest_scenario: Scenario) -> RunTiming:
-    """The timeouts that a run fits to its training, its model and its network."""
+    """Return a full run's timeouts, extended to suit its training, model and network."""
     coalition = bootstrap(honest_scenario)
     fitted_scenario = extend_timeouts(honest_scenario, coalition)
     limit_us = max(fitted_scenario.time_limit_us, _TIME_LIMIT_MIN_US)

@@ -37,7 +37,10 @@ _GroupReader: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]
 def measure_drop(
     scorer: Scorer, choice: AttackChoice, seed_count: int, confidence: float = CONFIDENCE
 ) -> ScoreDrop:
-    """Measure an attack's drop. It is decided at `confidence`, and reported with 95 % intervals."""
+    """Measure how much an attack lowers the score.
+
+    The comparison with the margin uses `confidence`, but the reported intervals are always 95 %.
+    """
     seeds = range(seed_count)
     honest_rows = scorer.honest(seeds)
     attacked_rows, framing_rows = scorer.attacked([choice.attack, choice.framing], seeds)
@@ -82,7 +85,10 @@ def measure_drop(
 def _measure_worst_class(
     honest_rows: Rows, attacked_rows: Rows, whole_drop: float
 ) -> GroupDrop | None:
-    """The class that lost most; None if no recall shows the whole drop, as may be with an AUROC."""
+    """Return the class whose recall dropped most.
+
+    None if no recall dropped as much as the overall score, which can happen with an AUROC.
+    """
     class_drop = _measure_worst_group(honest_rows, attacked_rows, _read_classes)
     if class_drop is None or class_drop.value < whole_drop - _ROUNDING:
         return None

@@ -1,4 +1,9 @@
-"""The quorum sets that result if some planned changes of membership are refused or expire."""
+"""The quorum sets that result if some planned changes of membership are refused or expire.
+
+A scenario's `notices` can make hospitals join, leave or change whom they trust. Attackers may make
+any of these changes fail, so the ledger's thresholds must also be measured for the memberships that
+would result.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import chain, combinations, islice
@@ -24,9 +29,9 @@ def list_alternatives(scenario: Scenario, genesis: Genesis) -> Iterator[tuple[st
     places = range(len(changes))
     subsets = chain.from_iterable(combinations(places, size + 1) for size in places)
     for subset in islice(subsets, COMBINATIONS_MAX):
-        failed = [changes[each] for each in subset]
+        failed = [changes[place] for place in subset]
         others = [changes[place] for place in places if place not in subset]
-        names = " and ".join(f"the {each.kind} of {each.hospital}" for each in failed)
+        names = " and ".join(f"the {change.kind} of {change.hospital}" for change in failed)
         # An expired change may still be decided after the others.
         for sets in _apply_all([*others, *failed], genesis):
             yield f"after a failure of {names}", sets
@@ -45,7 +50,7 @@ def describe_untried(scenario: Scenario) -> str:
 
 def _list_changes(scenario: Scenario) -> list[_Change]:
     changes = (notice for notice in scenario.notices if isinstance(notice, _Change))
-    return sorted(changes, key=lambda each: each.from_round)
+    return sorted(changes, key=lambda change: change.from_round)
 
 
 def _apply_all(changes: Sequence[_Change], genesis: Genesis) -> Iterator[QuorumSets]:

@@ -1,4 +1,10 @@
-"""The thresholds of halt, reject, accept and fork; each is the lowest over all memberships."""
+"""The thresholds of halt, reject, accept and fork; each is the lowest over all memberships.
+
+This module converts the results of the ledger's study (see `designs`) into `Tolerance` rows. The
+study only halts the ledger by silence, so the `halt` row is then lowered if fewer hospitals suffice
+in another way: by leaving one hospital without a quorum, by crashing as relays, or by lying
+persistently.
+"""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -29,7 +35,7 @@ from .stranding import add_stranding, list_undecided
 ACTIVE_ATTACK: Final = "persistent lies"
 """The attack of the row `halt` if it takes fewer hospitals than silence."""
 
-OF_UNANIMOUS_VOTES: Final = ("reject", "accept")
+FAILURES_ASSUMING_UNANIMITY: Final = ("reject", "accept")
 """The failures whose thresholds assume that all honest hospitals give the same verdict."""
 
 ATTACKS: Final = {
@@ -53,7 +59,10 @@ first."""
 def read_ledger_thresholds(
     plan: StudyPlan, facts: StudyFacts, stopped: Callable[[], bool] = lambda: False
 ) -> dict[str, Tolerance]:
-    """The row of each failure. Liars also try to halt the ledger, briefly in an early pass.
+    """Return the threshold of each ledger failure.
+
+    This also searches for a halt by Byzantine hospitals, only briefly if the study's results are
+    still provisional.
 
     Raises:
         StudyInterruptedError: `stopped` returned True.
@@ -101,7 +110,7 @@ def find_quorum_change(scenario: Scenario, weakest: Tolerance) -> QuorumChange |
 
 
 def _add_cut(family: Family, halt: Tolerance, cut: Tolerance) -> Tolerance:
-    """Lower the row `halt` if it takes fewer hospitals whose relays fail with them."""
+    """Lower the `halt` threshold if fewer hospitals suffice when they crash and stop relaying."""
     weakest_row = _take_least([halt, cut])
     if weakest_row.attack != ATTACKS["cut"]:
         return weakest_row
@@ -222,7 +231,7 @@ def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFact
         decided=threshold.decided,
         provisional=is_open,
         note=note,
-        assumes_unanimity=failure in OF_UNANIMOUS_VOTES,
+        assumes_unanimity=failure in FAILURES_ASSUMING_UNANIMITY,
         members=str(family.axes.get(MEMBERS_AXIS, "")),
     )
 

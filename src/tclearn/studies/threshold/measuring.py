@@ -91,7 +91,7 @@ class _Measurement:
         return replace(self.result, notes=(*self.result.notes, *self.misfits.notes))
 
     def as_stopped(self) -> FaultTolerance:
-        """The result if the measurement ends now."""
+        """Return the result that is reported if the measurement is interrupted now."""
         result = replace(self.with_notes(), extent="stopped")
         if "model" in result.thresholds:
             return result
@@ -275,7 +275,7 @@ def _add_ledger(
 def _add_quorum_change(measurement: _Measurement) -> None:
     result = measurement.result
     weakest_rows = [result.thresholds[name] for name in result.weakest if name != "model"]
-    if weakest_rows and result.thresholds["reject"].breaks != 0:  # no quorums help late candidates
+    if weakest_rows and result.thresholds["reject"].breaks != 0:  # else timeouts are the cause
         measurement.progress.working("other quorums")
         measurement.add(quorum_change=find_quorum_change(result.scenario, weakest_rows[0]))
 
@@ -303,7 +303,7 @@ def _add_ledger_break(
         )
     if run.has_failed:
         row = folder.keep_break(failure, row, run.scenario)
-    elif failure != "fork":  # whose run says so
+    elif failure != "fork":  # for a fork, `fork_run` already records this
         row = row.with_note("only consensus-only runs showed this; the full runs did not fail")
     measurement.add({failure: row})
 
@@ -343,7 +343,7 @@ def _add_model(
         seed_count = seed_counts[model.tolerance.breaks - 1]
         break_scenario = design_model_break(scorer, model.attacks[-1], seed_count)
         measurement.add({"model": folder.keep_break("model", model.tolerance, break_scenario)})
-        with measurement.misfits.noting("more rounds"):
+        with measurement.misfits.optional_step("more rounds"):
             attack = model.attacks[-1]
             delay = measure_delay(scorer, attack, ledger_tolerated, seed_count, quick=quick)
             if delay is not None and (scores := measurement.result.scores) is not None:
@@ -354,12 +354,12 @@ def _add_model(
     # A defence raises the coalition's threshold only if the model alone breaks first.
     if measurement.result.weakest == ("model",):
         misfits = measurement.misfits
-        with misfits.noting("the gain of a defence"):
+        with misfits.optional_step("the gain of a defence"):
             trial = try_defences(scorer, model.attacks[-1], seeds or GAIN_SEEDS, misfits)
             measurement.add(defence=trial)
 
     # The rows `reject` and `accept` assume unanimous honest verdicts; real ones may differ.
-    with measurement.misfits.noting("real votes"):
+    with measurement.misfits.optional_step("real votes"):
         votes = VoteStudy(measurement.result, scorer, seeds, model.attacks)
         _add_votes(measurement, folder, scorer, votes)
 

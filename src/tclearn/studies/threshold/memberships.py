@@ -23,7 +23,7 @@ from tclearn.simulation.engine.directory import MemoryRun
 
 from .failed_changes import list_alternatives
 
-_OF_AGREEMENT: Final = ("hospitals", "protocol", "network", "signature")
+_CONSENSUS_KEYS: Final = ("hospitals", "protocol", "network", "signature")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,35 +39,35 @@ class Members:
 def list_memberships(honest: Scenario) -> tuple[Members, ...]:
     """The distinct memberships of a scenario: those of an honest run, then the possible ones."""
     tree = resolve_scenario(honest)
-    keys = {key: tree[key] for key in _OF_AGREEMENT}
+    keys = {key: tree[key] for key in _CONSENSUS_KEYS}
     if not any(isinstance(notice, MembershipChange) for notice in honest.notices):
         return (Members(plural(len(honest.hospitals), "member"), keys),)
     distinct: list[Members] = []
     for when, sets in _list_quorum_sets(honest):
         members = _restrict(keys, sets, when)
-        if all(members.keys != each.keys for each in distinct):
+        if all(members.keys != earlier.keys for earlier in distinct):
             # One failure can lead to several memberships of a size, and names are a study's keys.
-            twin_count = sum(each.name.startswith(members.name) for each in distinct)
-            suffix = f" ({twin_count + 1})" if twin_count else ""
+            same_name_count = sum(earlier.name.startswith(members.name) for earlier in distinct)
+            suffix = f" ({same_name_count + 1})" if same_name_count else ""
             distinct.append(Members(members.name + suffix, members.keys))
     return tuple(distinct)
 
 
 def count_revealing(members: Members) -> int:
-    """The fewest of these members that can reveal a masked update."""
+    """Return the fewest of these members who, by colluding, can unmask another member's update."""
     return count_unmasking_min(members.keys["hospitals"])
 
 
 def _list_quorum_sets(honest: Scenario) -> Iterator[tuple[str, QuorumSets]]:
     """Yield when each membership occurs, and its quorum sets."""
     genesis, history = _run_for_memberships(honest)
-    yield from ((f"from block {each.since}", each.quorum_sets) for each in history)
+    yield from ((f"from block {period.since}", period.quorum_sets) for period in history)
 
     def shape_of(sets: QuorumSets) -> object:
         # Under a rule, the thresholds depend only on the number of members.
         return frozenset(sets.items()) if genesis.rule == DECLARED else len(sets)
 
-    known = {shape_of(each.quorum_sets) for each in history}
+    known = {shape_of(period.quorum_sets) for period in history}
     for condition, sets in list_alternatives(honest, genesis):
         if shape_of(sets) not in known:
             known.add(shape_of(sets))
@@ -97,7 +97,7 @@ def _restrict(keys: Mapping[str, Any], sets: QuorumSets, when: str) -> Members:
     """Restrict a scenario's protocol and network to the members in `sets` that can decide."""
     # A member whose slices have all left can decide nothing, and no quorum counts on it.
     deciding = greatest_quorum(sets.keys(), sets)
-    hospitals = [each for each in keys["hospitals"] if each in deciding]
+    hospitals = [hospital for hospital in keys["hospitals"] if hospital in deciding]
     protocol = dict(keys["protocol"])
     if protocol["rule"] == DECLARED:
         protocol["quorum_sets"] = {

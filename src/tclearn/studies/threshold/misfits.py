@@ -17,7 +17,7 @@ class Misfits:
         self._steps_by_reason: dict[str, list[str]] = {}
 
     @contextmanager
-    def noting(self, step: str) -> Iterator[None]:
+    def optional_step(self, step: str) -> Iterator[None]:
         """Wrap an optional step; if the scenario or its data are unsuitable, note why and go on."""
         try:
             yield

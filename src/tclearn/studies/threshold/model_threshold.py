@@ -25,8 +25,9 @@ from .scoring import SCORE, SEEDS_MAX, Scorer, count_quarantines, mean_score, se
 from .search import WorstAttackSearch
 
 TEAM_MAX: Final = 3
-"""Up to so many attackers are tried even if fewer break the margin, while the ledger tolerates
-them. Several can divide the roles, or lead enough rounds in a row to frame a hospital."""
+"""The number of attackers up to which the search continues after the margin is exceeded, as long as
+the ledger tolerates them. Several attackers can divide the roles, or lead enough rounds in a row to
+get an honest hospital quarantined."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +122,7 @@ def _read_scores(scorer: Scorer, search: WorstAttackSearch, climb: Climb) -> Mod
         honest=mean_score(honest),
         attacked=_list_scores(mean_score(honest), climb.drops),
         drops=tuple(climb.drops),
-        tried=(*(each for each in POISONINGS if each in tried), *sorted(tried - POISONINGS.keys())),
+        tried=(*(name for name in POISONINGS if name in tried), *sorted(tried - POISONINGS.keys())),
         tried_alone=tuple(
             hospital for hospital in scorer.scenario.hospitals if (hospital,) in teams
         ),
@@ -159,7 +160,11 @@ def _check_margin(tolerance: Tolerance, scores: ModelScores) -> Tolerance:
 
 
 def _confirm(scorer: Scorer, model: ModelThreshold) -> ModelThreshold:
-    """Add whether a full run of the first seed reaches the measured score under the last poison."""
+    """Check the plaintext runs against one full run with encryption.
+
+    That run uses the last poisoning attack and the first seed. If the scores differ, the threshold
+    is marked as contradicted.
+    """
     # An attack that withholds was measured in full runs, so it would be compared with itself.
     attack = next((plan for plan in reversed(model.attacks) if not plan.withholds), NO_ATTACK)
     scorer.meter.working("the worst attack in a full run")

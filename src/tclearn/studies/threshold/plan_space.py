@@ -1,4 +1,9 @@
-"""The plans that some attackers can follow in a scenario: lists of them, and random changes."""
+"""The plans that some attackers can follow in a scenario: lists of them, and random changes.
+
+`search` takes its candidates from a `PlanSpace`. Attackers are usually placed as the leaders of the
+first or the last rounds. A leader can also *hide* honest updates, showing only a few of them to the
+aggregation rule.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -30,7 +35,7 @@ class PlanSpace:
     leaders: tuple[NodeId, ...]
     """The leader of each round of an honest run."""
     roles: tuple[Role, ...]
-    """The attacks of the list that the scenario allows, the usually strongest first."""
+    """The built-in and declared attacks that the scenario allows, the usually strongest first."""
     may_hide: bool
     """Whether a leader can hide updates."""
     may_reject: bool
@@ -44,7 +49,7 @@ class PlanSpace:
 
     @property
     def first_leaders(self) -> tuple[NodeId, ...]:
-        """The attackers that lead the first rounds, where the model has no score to keep."""
+        """The team that leads the first rounds, while validation still rejects few models."""
         return self.fill_team(self.leaders)
 
     @property
@@ -58,12 +63,12 @@ class PlanSpace:
         both_ends = self.fill_team((*self.leaders[:1], *self.leaders[::-1]))
         return self.last_leaders, self.first_leaders, both_ends
 
-    def list_alike(self, level_count: int) -> Iterator[AttackPlan]:
+    def list_single_role_plans(self, level_count: int) -> Iterator[AttackPlan]:
         """Yield plans in which the first leaders share a role, each at `level_count` strengths."""
         for role in self._list_roles(level_count, self.rng.random()):
             hidings = () if role.name in PARTIAL else (self._draw_hiding(), self._draw_hiding())
             for hiding in (None, *hidings):
-                yield AttackPlan.alike(replace(role, hiding=hiding), self.first_leaders)
+                yield AttackPlan.with_same_role(replace(role, hiding=hiding), self.first_leaders)
 
     def list_pairs(self, level_count: int, shift: float) -> Iterator[AttackPlan]:
         """Yield a plan for each pair of roles, divided among two or more first leaders."""
@@ -79,13 +84,16 @@ class PlanSpace:
             yield AttackPlan.assign(self.first_leaders, roles)
 
     def list_hidings(self) -> Iterator[AttackPlan]:
-        """Yield each way in which the first leaders can hide, beside extreme updates of theirs."""
+        """Yield each way in which the first leaders can hide honest updates.
+
+        Each is combined with the weakest and the strongest version of every attack.
+        """
         role_names = (role.name for role in self.roles)
         names = [name for name in role_names if name in STRENGTH_KEYS and name not in PARTIAL]
         counts = range(1, min(_SHOWS_MAX, len(self.hospitals) - self.count) + 1)
         hidings = [Hiding(shown_count, order) for order in _ORDERS for shown_count in counts]
         for name, strength, hiding in product(names, (STRENGTH_MIN, STRENGTH_MAX), hidings):
-            yield AttackPlan.alike(Role(name, strength, hiding=hiding), self.first_leaders)
+            yield AttackPlan.with_same_role(Role(name, strength, hiding=hiding), self.first_leaders)
 
     def change(self, plan: AttackPlan) -> AttackPlan:
         """Mutate a plan: give it other hospitals, or change one choice of one or all attackers."""
@@ -109,7 +117,7 @@ class PlanSpace:
         return AttackPlan.assign(hospitals, (*plan.roles[: self.count], *added_roles))
 
     def adopt(self, plan: AttackPlan, origin: "PlanSpace") -> AttackPlan:
-        """Give each role of another space's plan to the hospital that has the same turn here."""
+        """Translate a plan from another space, matching hospitals by their order as leaders."""
         turns = (dict.fromkeys((*space.leaders, *space.hospitals)) for space in (origin, self))
         counterparts = dict(zip(*turns, strict=True))
         return AttackPlan.assign(

@@ -1,5 +1,8 @@
 """Ranks plans by the attackers' goals, and keeps the best of all generations.
 
+The attackers have two goals: to lower the model's score, and to get honest hospitals quarantined.
+*Blame* counts the rejections that lead towards a quarantine, so it rewards partial progress.
+
 A new plan runs on few seeds, and on more only if it is among the best (successive halving: Karnin,
 Koren and Somekh, Almost Optimal Exploration in Multi-Armed Bandits, 2013).
 
@@ -64,7 +67,7 @@ def rank(
     is_screen: bool = False,
 ) -> list[AttackPlan]:
     """Run plans, and return them with the best first. Of equal results, the simplest plan stays."""
-    by_simplicity = sorted(dict.fromkeys(plans), key=lambda each: each.complexity)
+    by_simplicity = sorted(dict.fromkeys(plans), key=lambda candidate: candidate.complexity)
     run = scorer.screen if is_screen else scorer.attacked
     honest, *results = run([NO_ATTACK, *by_simplicity], seeds)
     values = {}
@@ -97,7 +100,7 @@ class Population:
         self._admit(list(plans), sorted(set(islice(self._next_seeds, seed_count))))
 
     def screen(self, plans: Iterable[AttackPlan]) -> None:
-        """Run only the first round of a generation, and let its most alarming plans compete."""
+        """Screen a generation's plans for one round, then run the most harmful ones in full."""
         generation = list(plans)
         self.tried.update(generation)
         seeds = [next(self._next_seeds)]
@@ -113,9 +116,9 @@ class Population:
         return rank(self._scorer, self._elite, self._seeds, goal)
 
     def list_parents(self) -> list[AttackPlan]:
-        """The plans that are worth changing. Adaptive ones are costly, so only the best counts."""
+        """Return the plans to mutate; an adaptive plan is slow, so it must be the best one."""
         best, *others = self.list_best(low_score)
-        harmful = [best, *(each for each in others if not each.adapts)]
+        harmful = [best, *(plan for plan in others if not plan.adapts)]
         blaming = _keep_one_of_each_kind(self.list_best(blame))
         return [*harmful[: self._kept_count], *blaming[: self._kept_count]]
 
@@ -129,7 +132,7 @@ class Population:
         self.tried.update(generation)
         rivals = [*self._elite, *generation]
         harmful = rank(self._scorer, rivals, seeds, low_score)
-        plain = [each for each in harmful if not each.adapts]
+        plain = [plan for plan in harmful if not plan.adapts]
         blaming = _keep_one_of_each_kind(rank(self._scorer, rivals, seeds, blame))
         winners = (*harmful[: self._kept_count], *plain[:1], *blaming[: self._kept_count])
         self._elite = list(dict.fromkeys((*self._elite, *winners)))

@@ -12,13 +12,13 @@ class ToleranceProgress:
     """Receives the progress of a measurement. This base class ignores it."""
 
     def working(self, what: str) -> None:
-        """A step has begun or advanced."""
+        """Receive a short description of the current step."""
 
     def advanced(self, done: float, total: float) -> None:
         """More work is done. The total is an estimate, which changes with the findings."""
 
     def measured(self, result: FaultTolerance) -> None:
-        """More is known, perhaps provisionally."""
+        """Receive the result so far, which may be provisional."""
 
 
 class WorkMeter:

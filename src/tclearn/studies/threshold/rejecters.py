@@ -22,7 +22,7 @@ _RUNS: Final = 3
 
 def rank_rejecters(control: CellTask, first: int, count: int) -> tuple[NodeId, ...]:
     """The `count` most harmful founders, by the honest replications from index `first` on."""
-    votes = [each for run in range(_RUNS) for each in _list_supporters(control, first + run)]
+    votes = [vote for run in range(_RUNS) for vote in _list_supporters(control, first + run)]
     sets = declared_quorum_sets(control.scenario.protocol, control.scenario.founders)
     return choose_rejecters(votes, sets, count)
 
@@ -35,11 +35,11 @@ def choose_rejecters(
 
     def measure_support(liar: NodeId) -> tuple[int, int]:
         quorums = [greatest_quorum(vote - {*liars, liar}, sets) for vote in votes]
-        # Until a model falls, smaller quorums bring the next liar closer to it.
+        # Ties go to the smaller remaining quorums, which the next liar can break more easily.
         return sum(map(bool, quorums)), sum(map(len, quorums))
 
     for _ in range(min(count, len(sets))):
-        honest = (each for each in sets if each not in liars)
+        honest = (hospital for hospital in sets if hospital not in liars)
         liars.append(min(honest, key=measure_support))
     return tuple(liars)
 

@@ -1,4 +1,9 @@
-"""The five thresholds of a scenario, their evidence, and what may raise them."""
+"""The five thresholds of a scenario, their evidence, and what may raise them.
+
+Intervals come in two kinds. Fields that end in `_here` hold *on these patients*: they cover only
+the variation between seeds. The others also allow *for other patients*, that is, for a different
+sample of test patients.
+"""
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
@@ -427,14 +432,14 @@ class FaultTolerance:
     @property
     def weakest(self) -> tuple[str, ...]:
         """The failures that the fewest hospitals cause."""
-        breaks = {name: each.breaks for name, each in self.thresholds.items()}
-        fewest = min((each for each in breaks.values() if each is not None), default=-1)
+        breaks = {name: value.breaks for name, value in self.thresholds.items()}
+        fewest = min((value for value in breaks.values() if value is not None), default=-1)
         return tuple(name for name in FAILURES if breaks.get(name) == fewest)
 
     def to_json(self) -> dict[str, Any]:
         """Return what ``tclearn threshold --json`` prints."""
         run = self.fork_run
-        measured = [each for each in FAILURES if each in self.thresholds]
+        measured = [failure for failure in FAILURES if failure in self.thresholds]
         return {
             "scenario": self.scenario.name,
             "seed": self.scenario.seed,

@@ -1,4 +1,9 @@
-"""The store of all runs of `tclearn threshold`, in front of the engine that computes them."""
+"""Caches all runs of `tclearn threshold`, in front of the engine that computes them.
+
+The search compares the same plans on the same seeds many times, and the studies that store the
+results need those runs again. `RememberingEngine` wraps a study engine so that each is computed
+once.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future

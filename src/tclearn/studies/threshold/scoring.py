@@ -103,7 +103,9 @@ def compare_scores(rows: Rows, others: Rows, confidence: float = CONFIDENCE) -> 
     """The score of some runs minus that of others, with the intervals that a study states."""
     mean = estimate_difference(SCORE, rows, others, confidence)
     assert mean.value is not None  # noqa: S101 (a scenario without T is not attacked)
-    return Difference(mean.value / PPM, *to_fractions(mean.interval), *to_fractions(mean.here))
+    return Difference(
+        mean.value / PPM, *to_fractions(mean.interval), *to_fractions(mean.seed_interval)
+    )
 
 
 def to_fractions(interval: Interval | None) -> tuple[float | None, float | None]:

@@ -36,7 +36,7 @@ from ..estimation.margins import COLLAPSE
 from ..estimation.means import describe_set
 from .attack_runs import read_tensor_names
 from .attacks import (
-    AGAINST_OWN_RULES,
+    AGAINST_CUSTOM_RULES,
     SABOTAGE,
     TUNABLE,
     AttackPlan,
@@ -64,7 +64,7 @@ _FINAL_FACTORS: Final = (1, 2, 4)
 """The factors by which the number of seeds grows while a final is undecided."""
 _PAIR_LEVELS: Final = 4
 """The strengths of each attack in one screen of pairs."""
-_BROOD_COST: Final = 6
+_MUTATION_GENERATION_COST: Final = 6
 """The cost of one generation of mutated plans, in runs without attackers."""
 NEGATIVE_DEVIATIONS: Final = (-0.5, -1.0, -1.5, -3.0, -10.0)
 """The negative strengths tried for ALIE ("A Little Is Enough"), from those that Krum may select to
@@ -128,7 +128,9 @@ class WorstAttackSearch:
         early_winners = []
         for _ in self._evolve(population, space, effort):
             early_winners += population.list_best(low_score)[:1]
-            if may_end_early and (population.exceeds_margin(COLLAPSE) or self._ruins(*withhold())):
+            if may_end_early and (
+                population.exceeds_margin(COLLAPSE) or self._collapses_model(*withhold())
+            ):
                 is_complete = False
                 break
 
@@ -141,11 +143,11 @@ class WorstAttackSearch:
         seed_count += min(effort.final_seeds, self._seeds_max)
         seeds = search_seeds(seed_count)
         attack = self._run_final(list(finalists), seed_count)
-        framers = population.list_best(quarantine)[: effort.kept]
+        framers = population.list_best(quarantine)[: effort.survivor_count]
         framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
         self._elites[count] = [attack, *harmful_plans]
 
-        # Withholding is not bred with the poisons, so its best plan meets their winner here.
+        # Withholding plans are searched separately, so the best is now compared with the winner.
         has_poison_sufficed = may_end_early and population.exceeds_margin(COLLAPSE)
         if not has_poison_sufficed and (rival := withhold().plan) is not None:
             duel_seeds = seeds if is_complete else withhold().seeds
@@ -158,7 +160,7 @@ class WorstAttackSearch:
         self._scorer.meter.working(f"a few attacks by {plural(count, 'attacker')}")
         space = self._make_space(count)
         declared_roles = list_declared_roles(self._declared_faults)
-        names = {*_QUICK_ATTACKS, *AGAINST_OWN_RULES, *(role.name for role in declared_roles)}
+        names = {*_QUICK_ATTACKS, *AGAINST_CUSTOM_RULES, *(role.name for role in declared_roles)}
         roles = tuple(role for role in space.roles if role.name in names)
         poisons = list(self._list_first_generation(replace(space, roles=roles)))
         self._elites[count] = rank(self._scorer, poisons, search_seeds(1), low_score)
@@ -169,7 +171,11 @@ class WorstAttackSearch:
         return self._elites[count][0]
 
     def choose_against(self, poison: AttackPlan, count: int, *, quick: bool) -> AttackChoice:
-        """Try only the plans without poison; if none breaks the margin, choose the given poison."""
+        """Try only the plans that withhold updates.
+
+        If none of them exceeds the margin, choose the poisoning plan `poison`, resized to `count`
+        attackers.
+        """
         self._scorer.meter.working(f"withholding by {plural(count, 'attacker')}")
         poison = self.resize(poison, count)
         if quick:
@@ -202,7 +208,7 @@ class WorstAttackSearch:
         elite = list(dict.fromkeys(self._elites[max(self._elites)]))[: effort.finalists]
         winners = [plans[0] for plans in self._elites.values()]
         # The crudest attack never wins while a defence holds, but shows where it gives way.
-        crudest_plan = AttackPlan.alike(space.roles[0], space.first_leaders)
+        crudest_plan = AttackPlan.with_same_role(space.roles[0], space.first_leaders)
         plans = [space.resize(plan) for plan in (*elite, *winners, crudest_plan)]
         return replace(self._compare(plans, self._seeds(effort.elite_seeds)), is_searched=False)
 
@@ -235,7 +241,7 @@ class WorstAttackSearch:
         seeds = self._seeds(SECOND_LOOK_SEEDS)
         return _Withholding(choose_withholding(self._scorer, plans, seeds), seeds)
 
-    def _ruins(self, withholding: AttackPlan | None, seeds: range) -> bool:
+    def _collapses_model(self, withholding: AttackPlan | None, seeds: range) -> bool:
         """Whether the model has collapsed in each run of a plan without poison."""
         if withholding is None:
             return False
@@ -264,7 +270,9 @@ class WorstAttackSearch:
         report = self._scorer.meter.working
         report(f"the listed attacks by {plural(space.count, 'attacker')}")
         # The first attack of the list ruins most undefended models, which saves all other runs.
-        population.compete(AttackPlan.alike(space.roles[0], team) for team in space.placements)
+        population.compete(
+            AttackPlan.with_same_role(space.roles[0], team) for team in space.placements
+        )
         yield
         population.compete(self._list_first_generation(space), effort.list_seeds)
         self._explore(_screen_strengths, population, space, effort)
@@ -285,7 +293,7 @@ class WorstAttackSearch:
         teams = [space.first_leaders, space.last_leaders]
         if self._task.scenario.training.scheme == "fedavg":
             teams = [space.fill_team(self._list_by_harm(space.count))]  # all train in every round
-        yield from (AttackPlan.alike(role, team) for role in space.roles for team in teams)
+        yield from (AttackPlan.with_same_role(role, team) for role in space.roles for team in teams)
         if (declared_plan := read_declared_plan(self._declared_faults)).hospitals:
             yield space.resize(declared_plan)
         yield from map(space.resize, self._list_nearest_winners(space.count))
@@ -296,25 +304,35 @@ class WorstAttackSearch:
         """Yield the best plans by other hospitals; single ones also try all plain attacks."""
         teams = self._list_teams(space, effort)
         best_roles = dict.fromkeys(plan.roles for plan in population.list_best(low_score))
-        for roles in list(best_roles)[: effort.retried]:
+        for roles in list(best_roles)[: effort.retried_count]:
             yield from (AttackPlan.assign(team, roles) for team in teams)
         if space.count == 1 and not population.exceeds_margin(_OBVIOUS_DIFFERENCE):
             plain_roles = [role for role in space.roles if not role.adapts]
-            yield from (AttackPlan.alike(role, team) for role in plain_roles for team in teams)
+            yield from (
+                AttackPlan.with_same_role(role, team) for role in plain_roles for team in teams
+            )
 
     def _list_teams(self, space: PlanSpace, effort: Effort) -> list[tuple[NodeId, ...]]:
-        """The teams to try: single hospitals, or else leaders and the last winners plus one."""
+        """Return the sets of attackers to try.
+
+        These are single hospitals or, for larger numbers, the leaders and the most harmful
+        hospitals so far with one more added.
+        """
         if space.count == 1:
             is_small = len(space.hospitals) <= effort.singles_max
             return [(hospital,) for hospital in (space.hospitals if is_small else self._suspects)]
         ranking = self._list_by_harm(space.count)
         winners = ranking[: space.count - 1]
         runners_up = ranking[space.count - 1 :]
-        teams = [(*winners, hospital) for hospital in runners_up[: effort.retried]]
+        teams = [(*winners, hospital) for hospital in runners_up[: effort.retried_count]]
         return [*space.placements, *teams]
 
     def _list_by_harm(self, count: int) -> list[NodeId]:
-        """All hospitals: the nearest winners, the worst alone, then the suspects."""
+        """Rank all hospitals by their likely harm as attackers.
+
+        First come those in the winning plans of neighbouring numbers, then those that did most harm
+        alone, the suspects, and the rest.
+        """
         plans = [*self._list_nearest_winners(count), *self._elites.get(1, [])]
         attackers = (hospital for plan in plans for hospital in plan.hospitals)
         return list(dict.fromkeys((*attackers, *self._suspects, *self._task.scenario.hospitals)))
@@ -336,7 +354,7 @@ class WorstAttackSearch:
         roles = keep_fitting(space.roles, scenario)
         quick_space = replace(space, scenario=scenario, roles=roles, leaders=list_leaders(scenario))
         quick_population = self._make_population(self._stand_in, effort)
-        crudest_plan = AttackPlan.alike(space.roles[0], space.first_leaders)
+        crudest_plan = AttackPlan.with_same_role(space.roles[0], space.first_leaders)
         first_plans = [crudest_plan, *population.list_parents()]
         quick_population.compete(
             quick_space.adopt(plan, space) for plan in first_plans if fits(plan, scenario)
@@ -346,18 +364,20 @@ class WorstAttackSearch:
 
         # The stand-in lacks some defences, so its winners compete again in the real scenario.
         harmful_plans = quick_population.list_best(low_score)[: effort.finalists]
-        winners = (*harmful_plans, *quick_population.list_best(quarantine)[: effort.kept])
+        winners = (*harmful_plans, *quick_population.list_best(quarantine)[: effort.survivor_count])
         population.compete((space.adopt(plan, quick_space) for plan in winners), effort.list_seeds)
 
     def _make_population(self, scorer: Scorer, effort: Effort) -> Population:
-        return Population(scorer, self._seeds(effort.elite_seeds), effort.kept)
+        return Population(scorer, self._seeds(effort.elite_seeds), effort.survivor_count)
 
     def _seeds(self, count: int) -> range:
         return search_seeds(min(count, self._seeds_max))
 
     def _make_space(self, count: int) -> PlanSpace:
         scenario = self._task.scenario
-        hider = AttackPlan.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
+        hider = AttackPlan.with_same_role(
+            Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1]
+        )
         is_below_third = count <= count_tolerated(len(scenario.hospitals))
         # Quorum sets, or departures in a full run, may let fewer than a third block.
         may_few_block = self._task.fidelity == "full" or scenario.protocol.rule == "quorum-sets"
@@ -398,7 +418,7 @@ class WorstAttackSearch:
 
 
 def _screen_strengths(population: Population, space: PlanSpace, effort: Effort) -> None:
-    population.screen(space.list_alike(effort.levels))
+    population.screen(space.list_single_role_plans(effort.strength_levels))
 
 
 def _list_hiding(population: Population, space: PlanSpace) -> Iterator[AttackPlan]:
@@ -410,7 +430,7 @@ def _list_hiding(population: Population, space: PlanSpace) -> Iterator[AttackPla
     yield from (AttackPlan.assign(team, roles) for team in (best_plan.hospitals, *space.placements))
     for role in space.roles:
         if role.adapts or role == space.roles[0]:
-            yield AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders)
+            yield AttackPlan.with_same_role(replace(role, hiding=Hiding()), space.last_leaders)
 
 
 def _try_roles(
@@ -420,15 +440,17 @@ def _try_roles(
     allowed_names = {role.name for role in space.roles}
     plans = []
     for role in (role for role in roles if role.name in allowed_names):
-        plans.append(AttackPlan.alike(role, population.list_best(low_score)[0].hospitals))
+        plans.append(AttackPlan.with_same_role(role, population.list_best(low_score)[0].hospitals))
         if space.may_hide:
-            plans.append(AttackPlan.alike(replace(role, hiding=Hiding()), space.last_leaders))
+            plans.append(
+                AttackPlan.with_same_role(replace(role, hiding=Hiding()), space.last_leaders)
+            )
     if plans:
         population.compete(plans, effort.list_seeds)
 
 
 def _try_negative_alie(population: Population, space: PlanSpace, effort: Effort) -> None:
-    """Run ALIE's other side, and change the best plans again if it wins."""
+    """Try ALIE with negative strengths, and mutate the best plans once more if one of them wins."""
     # Both sides move one step about equally far, so neither a screen nor `auto` tells them apart.
     earlier_best = population.list_best(low_score)[0]
     roles = [Role("a-little", deviations) for deviations in NEGATIVE_DEVIATIONS]
@@ -447,7 +469,7 @@ def _mix_roles(population: Population, space: PlanSpace, effort: Effort) -> None
     if space.may_hide and population.list_best(blame):
         # A quarantine needs the same victim in several rounds, which random hiding may miss.
         population.screen(space.list_hidings())
-    for _ in range(effort.broods):
+    for _ in range(effort.mutation_generations):
         population.compete(_breed(population, space))
 
 
@@ -455,7 +477,7 @@ def _breed(population: Population, space: PlanSpace) -> list[AttackPlan]:
     """Change some of the best plans."""
     parents = population.list_parents()
     children: list[AttackPlan] = []
-    while sum(child.cost for child in children) < _BROOD_COST:
+    while sum(child.cost for child in children) < _MUTATION_GENERATION_COST:
         children.append(space.change(space.rng.choice(parents)))
     # An attack of the scenario may end before its new first round.
     return [child for child in children if fits(child, space.scenario)]

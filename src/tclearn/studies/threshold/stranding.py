@@ -1,6 +1,8 @@
-"""Lowers the row `halt` to the fewest silent hospitals that leave one honest hospital undecided.
+"""Lowers the `halt` threshold to the fewest silent hospitals that strand one honest hospital.
 
-The ledger's study measures termination, which excuses a stranded hospital while others decide.
+With heterogeneous quorum sets, a few silent hospitals can leave one honest hospital without a
+quorum (*strand* it) while the others keep deciding. The ledger's study counts such a run as
+terminated, so this case is computed from the quorum sets and confirmed by a run.
 """
 
 from dataclasses import replace
@@ -17,7 +19,7 @@ from .result import Tolerance
 
 
 def add_stranding(task: CellTask, of_all: Tolerance) -> Tolerance:
-    """The row `halt`, from the threshold at which silence stops all honest hospitals."""
+    """Return the `halt` threshold, given `of_all`, at which silence stops all honest hospitals."""
     row = replace(of_all, stops_all=of_all.breaks)
     silent = find_stranding_set(sets_of(task.scenario))
     if silent is None:
@@ -57,4 +59,4 @@ def list_undecided(task: CellTask, silent: tuple[NodeId, ...], seed: int) -> tup
     scenario = build_scenario(replace(task, faulty=len(silent), placement=silent), seed)
     outcome = run_trial(replace(trial_at(task, scenario), waits_for_stranded=True))
     honest = (hospital for hospital in scenario.hospitals if hospital not in silent)
-    return tuple(each for each in honest if not outcome.decisions[each])
+    return tuple(hospital for hospital in honest if not outcome.decisions[hospital])

@@ -1,4 +1,9 @@
-"""The worker side of targeted attacks: measures how often a model misclassifies their victims."""
+"""The worker side of targeted attacks: measures how often a model misclassifies their victims.
+
+The victims are test patients: those of the class that should be missed, or those to whom a backdoor
+trigger is applied. A model *obeys* a trigger if it then predicts the attackers' class. A two-class
+model's *cut-off* is the decision threshold that it chooses on the validation set.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple

@@ -18,9 +18,10 @@ from .plan_space import PlanSpace
 from .scoring import Scorer, list_drops, search_seeds
 
 SECOND_LOOK_SEEDS: Final = 3
-"""The seeds of a plan that has broken the margin on the first one."""
+"""The number of seeds for a plan that has exceeded the margin on the first seed."""
 _UNSCREENED_MAX: Final = 12
-"""The most hospitals whose full run is cheap enough for every silence of a quick search."""
+"""The largest coalition for which `estimate_silence` uses a full run instead of a run without
+messages."""
 _ROLES: Final = (
     *(Role(kind) for kind in WITHHOLDINGS),
     *(Role(SABOTAGE, settings={"tactics": [tactic]}) for tactic in TACTICS),
@@ -28,12 +29,15 @@ _ROLES: Final = (
 
 
 def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[AttackPlan]:
-    """Yield each fitting fault by the first leaders, and the silence of the most harmful."""
+    """Yield a plan for each allowed withholding fault by the first leaders.
+
+    In one more plan, the first hospitals of `by_harm` are silent.
+    """
     if leaders := _take_team(space, space.leaders):
         for role in keep_fitting(_ROLES, space.scenario):
-            yield AttackPlan.alike(role, leaders)
+            yield AttackPlan.with_same_role(role, leaders)
     if harmful := _take_team(space, by_harm):
-        yield AttackPlan.alike(Role("silence"), harmful)
+        yield AttackPlan.with_same_role(Role("silence"), harmful)
 
 
 def choose_withholding(
@@ -49,9 +53,10 @@ def choose_withholding(
 
 
 def estimate_silence(scorer: Scorer, silence: AttackPlan) -> float:
-    """The drop in one run. A large coalition omits its messages, which grow with its square.
+    """Estimate the drop under a silence plan from one run.
 
-    It thus misses the rounds that silent hospitals spoil only by late agreement.
+    For a large coalition the run omits the messages, whose number grows quadratically. The estimate
+    then misses rounds that are lost only because agreement comes too late.
     """
     seeds = search_seeds(1)
     run = scorer.attacked if len(scorer.scenario.hospitals) <= _UNSCREENED_MAX else scorer.screen
@@ -60,7 +65,11 @@ def estimate_silence(scorer: Scorer, silence: AttackPlan) -> float:
 
 
 def _take_team(space: PlanSpace, preferred: Sequence[NodeId]) -> list[NodeId] | None:
-    """The first hospitals that leave the others a quorum; a halt has a row of its own."""
+    """Choose attackers in the preferred order; None if too few remain.
+
+    Any that would leave the others without a quorum are skipped, because halts are measured
+    separately.
+    """
     sets = declared_quorum_sets(space.scenario.protocol, space.scenario.founders)
     team: list[NodeId] = []
     for hospital in dict.fromkeys((*preferred, *space.hospitals)):

@@ -1,4 +1,9 @@
-"""Names a study's measures, statistics and cells in words that are understood alone."""
+"""Names a study's measures, statistics and cells in words that are understood alone.
+
+Tables, figures and findings all take their names from here, so that they agree and still make sense
+when copied into a paper. A *point* maps axes to values, and `of` is the name of a measure. T is the
+test set, and G the shared validation set.
+"""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, TypeAlias
@@ -103,7 +108,9 @@ def name_harm(of: str, cells: Sequence[CellResult]) -> str:
         return "wrong decision or halt"
     # If the honest hospitals always give the same verdict, only the opposite outcome is wrong.
     verdicts = [cell.verdicts for cell in cells if cell.verdicts and cell.verdicts["asked"]]
-    rates = {rate for each in verdicts for rate in (each["good"], each["poisoned"])} - {None}
+    rates = {rate for assumed in verdicts for rate in (assumed["good"], assumed["poisoned"])} - {
+        None
+    }
     if rates == {0}:
         return "wrong acceptance"
     return "wrong rejection" if rates == {1} else "wrong decision"
@@ -235,12 +242,16 @@ def name_point(point: Point, unit: str = "hospital", among: Collection[str] = ()
 
 
 def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospital") -> str:
-    """Name a subset `tied` of the grid's `points` by its axis values: `0 to 2 faulty hospitals`."""
+    """Describe a subset `tied` of the grid's `points`, such as `0 to 2 faulty hospitals`.
+
+    The text is empty if the subset is the whole grid, and only counts the points if no short
+    description fits.
+    """
 
     def select(where: Mapping[str, Sequence[object]]) -> list[Point]:
         return [point for point in points if all(point[axis] in where[axis] for axis in where)]
 
-    where = {axis: list(dict.fromkeys(each[axis] for each in tied)) for axis in tied[0]}
+    where = {axis: list(dict.fromkeys(tied_point[axis] for tied_point in tied)) for axis in tied[0]}
     where = {
         axis: values for axis, values in where.items() if len(select({axis: values})) < len(points)
     }

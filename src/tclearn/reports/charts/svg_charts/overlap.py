@@ -47,12 +47,12 @@ def _draw_column(names: Sequence[str], role: Role, width: float, lack: str) -> I
     if len(names) > ROWS_MAX:
         names = [*names[: ROWS_MAX - 1], f"{len(names) - ROWS_MAX + 1} more"]
     for name in names:
-        yield _draw_seat(name, role, width, is_empty=False)
+        yield _draw_name_box(name, role, width, is_empty=False)
     if lack:
-        yield _draw_seat(lack, "neutral", width, is_empty=True)
+        yield _draw_name_box(lack, "neutral", width, is_empty=True)
 
 
-def _draw_seat(text: str, role: Role, column_px: float, *, is_empty: bool) -> Markup:
+def _draw_name_box(text: str, role: Role, column_px: float, *, is_empty: bool) -> Markup:
     width = column_px - 2 * _MARGIN_PX
     height = _ROW_PX - 4
     name = label(width / 2, height / 2, shorten(text, width - 4), text_anchor="middle")

@@ -38,7 +38,7 @@ def draw_quorums(chart: QuorumChart, width_px: int, background: str | None) -> s
         if (quorum_set := chart.quorum_sets.get(node)) is not None:
             owners.setdefault(quorum_set, []).append(node)
     width = width_px - 2 * _MARGIN_PX
-    kinds = dict.fromkeys(each.kind for each in chart.nodes.values())
+    kinds = dict.fromkeys(chart_node.kind for chart_node in chart.nodes.values())
     key, y = legend([(_symbol(kind), kind.name) for kind in kinds], width)
     parts = [key]
     name_count = 0
@@ -130,7 +130,7 @@ def _draw_nodes(chart: QuorumChart, nodes: Sequence[NodeId]) -> list[_Block]:
     kinds = {node: chart.nodes[node].kind for node in nodes if node in chart.nodes}
     frequency = Counter(kinds.values())
     named = set(sorted(kinds, key=lambda node: frequency[kinds[node]])[:NAMES_MAX])
-    blocks = [_draw_node(each) for node, each in chart.nodes.items() if node in named]
+    blocks = [_draw_node(chart_node) for node, chart_node in chart.nodes.items() if node in named]
     counts = {"more": len(kinds) - len(named), "unknown": len(nodes) - len(kinds)}
     return blocks + [_draw_words(f"+ {count} {what}") for what, count in counts.items() if count]
 
@@ -163,5 +163,5 @@ def _draw_arrow(length: int, degrees: int) -> Markup:
 
 def _arrange(blocks: Sequence[_Block], width: float, gap: float) -> _Block:
     corners, wide, high = flow(((block.width, block.height) for block in blocks), width, gap)
-    placed = (moved(*corner, each.markup) for corner, each in zip(corners, blocks, strict=True))
+    placed = (moved(*corner, item.markup) for corner, item in zip(corners, blocks, strict=True))
     return _Block(join(*placed), wide, high)

@@ -23,8 +23,8 @@ def draw_radar(chart: RadarChart, width_px: int, background: str | None) -> str:
     """Draw a radar chart as SVG; a single series has its values written beside the axes."""
     radius = min(_RADIUS_PX_MAX, (width_px / 2 - _LABEL_PX) / 0.87)
     entries = [
-        (tag("path", d="M-11,0H11", **_stroke(each, index)), each.name)
-        for index, each in enumerate(chart.series)
+        (tag("path", d="M-11,0H11", **_stroke(bars, index)), bars.name)
+        for index, bars in enumerate(chart.series)
     ]
     key, top = legend(entries if len(entries) > 1 else (), width_px)
     middle = top + radius + 4 * _TEXT_LINE_PX
@@ -86,7 +86,7 @@ def _draw_series(chart: RadarChart, index: int, radius: float) -> Markup:
     dots = []
     for axis, (x, y) in points.items():
         value = series.values[axis]
-        above = sum(each.values[axis] == value for each in chart.series[index + 1 :])
+        above = sum(later.values[axis] == value for later in chart.series[index + 1 :])
         note = tag("title", f"{series.name}, {chart.axes[axis]}: {describe_share(value)}")
         size = number(3.5 + 2 * min(above, 3))
         dots.append(tag("circle", note, cx=number(x), cy=number(y), r=size, fill=colour))
@@ -97,7 +97,7 @@ def _draw_name(chart: RadarChart, axis: int, radius: float) -> Markup:
     x, y = _locate(axis, len(chart.axes), 1, radius + 13)
     anchor = "middle" if abs(x) < 1 else "start" if x > 0 else "end"
     lines = wrap(chart.axes[axis], 40 if anchor == "middle" else 15)
-    values = [each.values[axis] for each in chart.series]
+    values = [bars.values[axis] for bars in chart.series]
     has_value = len(values) == 1 or all(value is None for value in values)
     span = _TEXT_LINE_PX * (len(lines) - 1 + has_value)
     top = y - span * (0.5 if anchor != "middle" else y < 0)

@@ -106,7 +106,7 @@ def _powers(low: float, high: float) -> list[float]:
     first = floor(log10(low))
     last = ceil(log10(high))
     every = 1 + (last - first) // 8
-    powers = [10.0**each for each in range(first, last + 1, every)]
+    powers = [10.0**exponent for exponent in range(first, last + 1, every)]
     if high > 1000 * low:
         return powers
     between = (1, 2, 5) if high > 10 * low else (1, 1.5, 2, 3, 4, 5, 6, 8)

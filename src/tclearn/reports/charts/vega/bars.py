@@ -29,7 +29,10 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         encoding[along]["axis"] |= {"grid": True, "tickBand": "extent"}
         encoding[along]["scale"] |= {"type": "band", "paddingInner": 0.25}
     if not chart.stacked and len(chart.bars) > 1:
-        encoding[f"{along}Offset"] = {"field": "name", "sort": [each.name for each in chart.bars]}
+        encoding[f"{along}Offset"] = {
+            "field": "name",
+            "sort": [series.name for series in chart.bars],
+        }
 
     rows = [
         {**row, "number": number}
@@ -77,13 +80,13 @@ def _reference_line(label: str, value: float) -> Spec:
 
 
 def _marks(chart: BarChart) -> Spec:
-    colour = by_name({each.name: colour_of(each.role) for each in chart.bars})
+    colour = by_name({series.name: colour_of(series.role) for series in chart.bars})
     legend: Spec = {} if chart.dots else {"symbolType": "square"}
     colour["legend"] = legend if len(chart.bars) > 1 else None
     if not chart.dots:
         return {"mark": {"type": "bar"}, "encoding": {"color": colour}}
     symbols = zip(chart.bars, cycle(get_args(Symbol)))
-    shape = by_name({each.name: shape_of(symbol) for each, symbol in symbols})
+    shape = by_name({series.name: shape_of(symbol) for series, symbol in symbols})
     mark = {"type": "point", "filled": True, "opacity": 1, "size": 60}
     return {
         "mark": mark,

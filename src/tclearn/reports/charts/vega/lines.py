@@ -21,8 +21,8 @@ def line_chart(
     layers = [*_bands(chart), *_reference(chart, height_px)]
     layers += chain.from_iterable(map(_intervals, chart.lines))
     for number, line in enumerate(chart.lines):
-        later_lines = (each for each in chart.lines[number + 1 :] if each.look != "theory")
-        covering_count = sum((each.x, each.y) == (line.x, line.y) for each in later_lines)
+        later_lines = (other for other in chart.lines[number + 1 :] if other.look != "theory")
+        covering_count = sum((other.x, other.y) == (line.x, line.y) for other in later_lines)
         layers += _line_layers(line, named, 1 + covering_count, height_px)
     x = quantity(chart.x, chain.from_iterable(line.x for line in all_lines))
     y = quantity(chart.y, chain.from_iterable(line.y for line in all_lines))
@@ -40,8 +40,8 @@ def _line_layers(
     ]
     colour: Spec = {"value": colour_of(line.role)}
     if line.name:
-        colour = by_name({each.name: colour_of(each.role) for each in named})
-        colour["legend"] = {"values": [each.name for each in named]}
+        colour = by_name({entry.name: colour_of(entry.role) for entry in named})
+        colour["legend"] = {"values": [entry.name for entry in named]}
 
     layers: list[Spec] = []
     if line.look != "points":
@@ -55,7 +55,7 @@ def _line_layers(
     if line.look in ("points", "line+points"):
         shape: Spec = {"value": shape_of(line.symbol)}
         if line.name:
-            shape = by_name({each.name: _legend_symbol(each) for each in named})
+            shape = by_name({entry.name: _legend_symbol(entry) for entry in named})
             shape["legend"] = colour["legend"]
         encoding = {"color": colour, "shape": shape, "description": {"field": "note"}}
         mark = {

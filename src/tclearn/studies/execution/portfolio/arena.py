@@ -21,7 +21,7 @@ from tclearn.simulation.consensus_only.trial import Trial
 PLACEMENTS_MAX = 4096
 """The limit on distinct placements of liars."""
 
-_LEADERS = 3
+_DISTINGUISHED_LEADER_COUNT = 3
 """The number of leaders that are distinguished; later ones are rarely reached."""
 
 
@@ -59,13 +59,13 @@ class AttackContext:
 
     @cached_property
     def classes(self) -> Sequence[tuple[NodeId, ...]]:
-        """The groups of hospitals that are interchangeable for an attacker."""
+        """The classes of interchangeable hospitals, within which any may be the Byzantine ones."""
         by_shape: dict[tuple[int, int], list[NodeId]] = {}
         for number, alike in enumerate(group_interchangeable(self.hospitals, self.sets)):
             for index in alike:
                 if self.hospitals[index] in self.down:
                     continue
-                by_shape.setdefault((number, min(index, _LEADERS)), []).append(
+                by_shape.setdefault((number, min(index, _DISTINGUISHED_LEADER_COUNT)), []).append(
                     self.hospitals[index]
                 )
         return tuple(tuple(members) for members in by_shape.values())
@@ -92,7 +92,7 @@ def spread_liars(count: int, sizes: Sequence[int]) -> Iterator[tuple[int, ...]]:
         return
     # Each level places at least one liar, so the recursion is no deeper than their number.
     for index in reversed(range(len(sizes))):
-        later = sizes[index + 1 :]
-        for placed_count in range(max(1, count - sum(later)), min(sizes[index], count) + 1):
-            for rest in spread_liars(count - placed_count, later):
+        later_sizes = sizes[index + 1 :]
+        for placed_count in range(max(1, count - sum(later_sizes)), min(sizes[index], count) + 1):
+            for rest in spread_liars(count - placed_count, later_sizes):
                 yield *(0,) * index, placed_count, *rest

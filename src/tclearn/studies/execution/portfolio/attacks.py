@@ -1,4 +1,9 @@
-"""The deterministic, numbered sequence of attacks, in which adversaries take turns."""
+"""The deterministic, numbered sequence of attacks, in which adversaries take turns.
+
+In a study with `adversaries`, replication i of a cell is attack i. Its index determines the
+adversary, the number of attacks that this adversary has made before (its *turn*), and the seed. Any
+attack can therefore be rerun alone.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -34,7 +39,7 @@ class Portfolio:
     def __init__(self, task: CellTask) -> None:
         self._task = task
         trial = build_trial(task.scenario, has_early_network=task.has_early_network)
-        self._arena = AttackContext(
+        self._context = AttackContext(
             replace(trial, mode="bare"), task.faulty, find_unusable(task.scenario)
         )
         self._searches: dict[str, TwinsAdversary | GuidedAdversary] = {}
@@ -43,9 +48,9 @@ class Portfolio:
         """Carry out the attack with this index; return its adversary's name and its measures."""
         name, turn = self._adversary_and_turn(index)
         if name in _SEARCHES:
-            return {"adversary": name, **self._search(name).row(turn, self._seed(index))}
+            return {"adversary": name, **self._get_search(name).row(turn, self._seed(index))}
         trial = self.trial(index)
-        # Event by event: a kernel that knows the outcome beforehand would find nothing.
+        # Simulate every event: the fast path assumes a correct protocol, so it would find nothing.
         row = measure_trial(trial, run_events(trial))
         idle_counts = count_idle_faults(list(account_for_time_limit(row, trial)))
         return {"adversary": name, **row, **idle_counts}
@@ -54,8 +59,8 @@ class Portfolio:
         """The trial of an attack, with all its faults."""
         name, turn = self._adversary_and_turn(index)
         seed = self._seed(index)
-        faults = choose_scheme(name)(self._arena, turn, stream(seed, "attack"))
-        base_trial = self._arena.trial
+        faults = choose_scheme(name)(self._context, turn, stream(seed, "attack"))
+        base_trial = self._context.trial
         return replace(base_trial, faults=(*base_trial.faults, *faults), seed=seed)
 
     def scenario(self, index: int) -> tuple[Scenario, str]:
@@ -73,7 +78,7 @@ class Portfolio:
         """Return the command that reproduces an attack and prints what happened in it."""
         name, turn = self._adversary_and_turn(index)
         if name in _SEARCHES:
-            options = self._search(name).arguments(turn, self._seed(index))
+            options = self._get_search(name).arguments(turn, self._seed(index))
             if self._task.code:
                 options += ("--allow-code",)
             return command_line(["tclearn", "explore", "FILE", *options])
@@ -84,12 +89,12 @@ class Portfolio:
         name, turn = self._adversary_and_turn(index)
         if name not in _SEARCHES:
             return record_trial(self.trial(index))
-        played = self._search(name).trace(turn, self._seed(index))
+        played = self._get_search(name).trace(turn, self._seed(index))
         if played is None or played.violation is None:
             return None, {}
         return played.history, {played.violation.property.value: played.violation.reason}
 
-    def _search(self, name: str) -> TwinsAdversary | GuidedAdversary:
+    def _get_search(self, name: str) -> TwinsAdversary | GuidedAdversary:
         if name not in self._searches:
             self._searches[name] = _SEARCHES[name](self._task)
         return self._searches[name]
@@ -103,8 +108,8 @@ class Portfolio:
         if index < len(names):
             return names[index], 0
         others = [name for name in names if name != GuidedAdversary.name] or names
-        turn, who = divmod(index - len(names), len(others))
-        return others[who], turn + 1
+        turn, position = divmod(index - len(names), len(others))
+        return others[position], turn + 1
 
     def _seed(self, index: int) -> int:
         return replication_seed(self._task.seed, index)

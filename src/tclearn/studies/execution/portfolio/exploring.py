@@ -1,6 +1,8 @@
-"""The searches of `tclearn explore` as adversaries.
+"""Wraps the two searches of `tclearn explore` as adversaries of a study.
 
-The numbers of runs below are for four hospitals, and fall with the cube of their number.
+The twins search runs each Byzantine hospital twice, under partitions that change in lock-step
+rounds. The guided search mutates message schedules to reach new protocol states. The numbers of
+runs below are for four hospitals, and fall with the cube of the number of hospitals.
 """
 
 from dataclasses import asdict, dataclass
@@ -32,12 +34,12 @@ from ...measures import SAFETY, measures_of
 from ..task import CellTask
 
 RUNS_PER_ATTACK: Final = 5
-"""The guided runs for each attack of the budget, with four hospitals of which some lie."""
+"""The number of runs that the guided search gets for each attack in the study's `budget`."""
 RUNS_ALONE: Final = 1_000
-"""The runs of each guided search if it is the only adversary, and so makes every attack."""
+"""The number of runs of each guided search if it is the study's only adversary."""
 RUNS_MAX: Final = 10_000
-"""The most runs of one search: a study cannot be resumed within it."""
-OWN_SIZE_MAX: Final = 7
+"""The most runs of one search. An interrupted study must start that search again."""
+CUSTOM_PROTOCOL_SIZE_MAX: Final = 7
 """The largest coalition in which a custom protocol gets the full searches of `tclearn explore`."""
 _UNCHECKED: Final = ("termination", "judgement")
 """Measures that a search never reports as held."""
@@ -134,7 +136,9 @@ class GuidedAdversary:
         if set(task.adversaries) == {self.name}:
             runs = RUNS_ALONE
         self._runs = scale_run_count(runs, count, power=3)
-        self._explores = is_plugin(protocol) and task.faulty > 0 and count <= OWN_SIZE_MAX
+        self._uses_full_searches = (
+            is_plugin(protocol) and task.faulty > 0 and count <= CUSTOM_PROTOCOL_SIZE_MAX
+        )
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Run the searches of a turn, and return their measures with their coverage."""
@@ -151,7 +155,7 @@ class GuidedAdversary:
         return {**row, **self._testbed.properties.report(marks)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
-        """The options of `tclearn explore` that replay the violation, or else the search."""
+        """Return the `explore` options that replay the violation, or else the whole search."""
         found = self._minimise(turn, seed)
         if found is None:
             runs, seed = self._plan(turn, seed)
@@ -179,7 +183,7 @@ class GuidedAdversary:
 
         The first search of a user's protocol takes the study's seed, to match `tclearn explore`.
         """
-        if turn or not self._explores:
+        if turn or not self._uses_full_searches:
             return self._runs, seed
         return max(self._runs, count_default_runs(len(self._testbed.hospitals))), self._task.seed
 
@@ -188,10 +192,18 @@ class GuidedAdversary:
         faulty = self._task.faulty
         runs, seed = self._plan(turn, seed)
         guided = GuidedSearch(testbed, faulty, seed)
-        last = next(e for e in guided.runs() if e.violation or guided.coverage.runs == runs)
-        promised = testbed.live and testbed.terminates_under_attack
+        last = next(
+            result for result in guided.runs() if result.violation or guided.coverage.runs == runs
+        )
+        promises_termination = testbed.live and testbed.terminates_under_attack
         always_blocked = guided.coverage.blocked == guided.coverage.runs
-        if turn or not self._explores or not promised or always_blocked or last.violation:
+        if (
+            turn
+            or not self._uses_full_searches
+            or not promises_termination
+            or always_blocked
+            or last.violation
+        ):
             return _SearchOutcome(guided, last, None)
         livelock = LivelockSearch(testbed, faulty, seed)
         runs = count_default_runs(len(testbed.hospitals))

@@ -1,5 +1,8 @@
 """The scheme of each adversary, as Byzantine and network faults of a scenario.
 
+A scheme is a function that turns the attack's number and a random generator into a list of faults.
+*Liars* are the Byzantine hospitals, and a *cut* is a network partition.
+
 Sources: Bano et al., Twins: BFT Systems Made Robust (OPODIS 2021); Winter et al., Randomized
 Testing of Byzantine Fault Tolerant Algorithms (ByzzFuzz, OOPSLA 2023): rounds in which messages are
 lost across a cut, and rounds in which those of liars are changed.
@@ -34,25 +37,28 @@ _LONGEST_MS: Final = 4000
 """The longest duration of a partition, which exceeds the first timeouts of every protocol."""
 
 
-def split(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
+def split(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Attack with each minimal splitting set in turn, or come closest if the liars are too few.
 
     The first use of each split is permanent. Later ones heal at a random time, and may drop
     messages.
     """
-    deletion = arena.trial.protocol == "scp"
-    sets = tuple((name, arena.sets[name]) for name in sorted(arena.sets.keys() - arena.down))
-    splittings = _find_splits(sets, arena.faulty, deletion)
+    deletion = context.trial.protocol == "scp"
+    sets = tuple((name, context.sets[name]) for name in sorted(context.sets.keys() - context.down))
+    splittings = _find_splits(sets, context.faulty, deletion)
     if not splittings:
-        return twins(arena, turn, rng)
-    faults = add_to_first_side(splittings[turn % len(splittings)], arena.down)
+        return twins(context, turn, rng)
+    faults = add_to_first_side(splittings[turn % len(splittings)], context.down)
     if turn < len(splittings):
         return faults
     healing = {
         "heal_us": 1000 * int(rng.integers(1, _LONGEST_MS)),
         "drop": rng.random() < 0.3,
     }
-    return tuple(e.model_copy(update=healing) if isinstance(e, Partition) else e for e in faults)
+    return tuple(
+        fault.model_copy(update=healing) if isinstance(fault, Partition) else fault
+        for fault in faults
+    )
 
 
 @lru_cache(maxsize=8)
@@ -65,49 +71,52 @@ def _find_splits(
         return ()
     if len(set(trusted.values())) > 1 and len(trusted) <= SEARCH_MAX:
         splittings = minimal_splittings(trusted, deletion=deletion)
-        few = [each for each in splittings if len(each.liars) <= faulty]
-        if few:
-            return [plan_splitting(each, trusted, None, deletion=deletion).faults for each in few]
+        feasible = [splitting for splitting in splittings if len(splitting.liars) <= faulty]
+        if feasible:
+            return [
+                plan_splitting(splitting, trusted, None, deletion=deletion).faults
+                for splitting in feasible
+            ]
     return [plan_split(trusted, faulty, deletion=deletion).faults]
 
 
-def twins(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
+def twins(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Attack by running each liar twice, under a few random partitions that then heal."""
-    liars = arena.liars(turn, rng)
+    liars = context.liars(turn, rng)
     fault_entries = [{"kind": "twin", "hospital": liar} for liar in liars]
     return _parse_faults(
-        [*fault_entries, *_draw_partitions(arena.instances(liars), rng, drop=False)]
+        [*fault_entries, *_draw_partitions(context.instances(liars), rng, drop=False)]
     )
 
 
-def equivocation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
+def equivocation(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Attack by telling half of the peers another value, in one kind of statement or in all."""
-    liars = arena.liars(turn, rng)
-    kinds = ("statement", *arena.phases)
-    what = kinds[turn // max(1, len(arena.placements)) % len(kinds)]
+    liars = context.liars(turn, rng)
+    kinds = ("statement", *context.phases)
+    what = kinds[turn // max(1, len(context.placements)) % len(kinds)]
     fault_entries = [{"kind": "equivocate", "hospital": liar, "what": what} for liar in liars]
-    cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
+    cuts = _draw_partitions(context.hospitals, rng, drop=False) if rng.random() < 0.5 else []
     return _parse_faults([*fault_entries, *cuts])
 
 
-def mutation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
+def mutation(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Attack by changing one field in some of the liars' messages."""
     percent = (10, 30, 100)[int(rng.integers(3))]
-    fault_entries = _mutations(arena.liars(turn, rng), percent)
-    cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
+    fault_entries = _mutations(context.liars(turn, rng), percent)
+    cuts = _draw_partitions(context.hospitals, rng, drop=False) if rng.random() < 0.5 else []
     return _parse_faults([*fault_entries, *cuts])
 
 
-def schedules(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
+def schedules(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Attack by dropping messages across successive partitions, and changing those of liars."""
-    liars = arena.liars(turn, rng)
+    liars = context.liars(turn, rng)
     fault_entries = _mutations(liars, int(rng.integers(1, 60)))
     if rng.random() < 0.5:
         fault_entries += [{"kind": "twin", "hospital": liar} for liar in liars]
         return _parse_faults(
-            [*fault_entries, *_draw_partitions(arena.instances(liars), rng, drop=True)]
+            [*fault_entries, *_draw_partitions(context.instances(liars), rng, drop=True)]
         )
-    return _parse_faults([*fault_entries, *_draw_partitions(arena.hospitals, rng, drop=True)])
+    return _parse_faults([*fault_entries, *_draw_partitions(context.hospitals, rng, drop=True)])
 
 
 def choose_scheme(name: str) -> Scheme:
@@ -115,13 +124,15 @@ def choose_scheme(name: str) -> Scheme:
     if not is_plugin(name):
         return SCHEMES[name]
 
-    def own(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
-        liars = arena.liars(turn, rng)
+    def custom_scheme(
+        context: AttackContext, turn: int, rng: np.random.Generator
+    ) -> tuple[Fault, ...]:
+        liars = context.liars(turn, rng)
         fault_entries = [{"kind": name, "hospital": liar} for liar in liars]
-        cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
+        cuts = _draw_partitions(context.hospitals, rng, drop=False) if rng.random() < 0.5 else []
         return _parse_faults([*fault_entries, *cuts])
 
-    return own
+    return custom_scheme
 
 
 SCHEMES: Final[Mapping[str, Scheme]] = {
@@ -153,7 +164,7 @@ def _draw_partitions(
     for start, end in pairwise(map(int, ends)):
         sides = rng.integers(0, 2, size=len(instances))
         groups = [
-            [each for each, side in zip(instances, sides, strict=True) if side == wanted]
+            [instance for instance, side in zip(instances, sides, strict=True) if side == wanted]
             for wanted in (0, 1)
         ]
         if all(groups):
