@@ -75,7 +75,7 @@ class Quantizer:
     """B: the norm of the integers, at most."""
     rounding: Rounding = Rounding.TRUNCATE
     layers: tuple[tuple[int, int], ...] = ()
-    """The length and the bound of each run of parameters, if they have bounds of their own."""
+    """The parameter count and the norm bound of each layer, if layers are bounded separately."""
 
     def __post_init__(self) -> None:
         if self.length < 1:
@@ -129,7 +129,10 @@ class Quantizer:
 
     @property
     def name(self) -> str:
-        """The description of the map to which a proof is bound; its parameters name the layers."""
+        """A text that binds a norm proof to this quantiser.
+
+        It omits the layers, which are part of the proof's parameters.
+        """
         return f"{self.rounding}/n={self.length}/clip={self.clip.hex()}/bound={self.bound}"
 
 

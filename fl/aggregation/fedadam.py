@@ -22,7 +22,8 @@ from ..update import apply
 _Vector = NDArray[np.float64]
 
 _GROWTH_MAX: Final = 2.0
-"""An aggregate is clipped to this multiple of the joint norm of the earlier, decayed ones."""
+"""An aggregate is clipped to this multiple of the root of the earlier aggregates' summed squared
+norms, in which older rounds count less."""
 _STALE_RATIO: Final = 3.0
 """The moments are reset if the root of the second moment exceeds an aggregate's norm by this
 factor."""
@@ -60,12 +61,12 @@ class FedAdam:
         change = aggregate.numpy().astype(np.float64)
         statistics = statistics_mask(spec)
         with np.errstate(all="ignore"):  # validation refuses a model that is not finite
-            counted = change
+            limited_change = change
             if self.limits_moments:
                 trained = np.where(statistics.numpy(), 0, change)
-                first, second, counted = self._limit(first, second, trained)
-            first = self.beta1 * first + (1 - self.beta1) * counted
-            second = self.beta2 * second + (1 - self.beta2) * (counted * counted)
+                first, second, limited_change = self._limit(first, second, trained)
+            first = self.beta1 * first + (1 - self.beta1) * limited_change
+            second = self.beta2 * second + (1 - self.beta2) * (limited_change * limited_change)
             step = self.learning_rate * first / (np.sqrt(second) + self.tau)
         if retry:
             first = np.zeros_like(first)
@@ -83,12 +84,12 @@ class FedAdam:
         longer than the earlier ones is clipped.
         """
         length = math.sqrt(np.sum(change * change))
-        remembered = math.sqrt(np.sum(np.abs(second)))
+        moment_norm = math.sqrt(np.sum(np.abs(second)))
         # Clipping cannot stop an attack in the first round, or one that grows over many rounds.
-        if remembered > _STALE_RATIO * length:
+        if moment_norm > _STALE_RATIO * length:
             return np.zeros_like(first), np.zeros_like(second), change
         # Each square entered the second moment with the factor 1 - beta2, which is undone here.
-        longest = _GROWTH_MAX * remembered / math.sqrt(1 - self.beta2)
-        if 0 < longest < length:
-            return first, second, change * (longest / length)
+        length_max = _GROWTH_MAX * moment_norm / math.sqrt(1 - self.beta2)
+        if 0 < length_max < length:
+            return first, second, change * (length_max / length)
         return first, second, change

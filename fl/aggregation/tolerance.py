@@ -1,7 +1,8 @@
-"""How many rows each built-in rule needs to tolerate f Byzantine ones. It needs no torch.
+"""How many updates each built-in rule needs to tolerate f Byzantine ones. It needs no torch.
 
-One Byzantine update spoils a whole bucket, so the rules after `bucketing` face the same f with
-fewer rows. A user's rule counts as needing one row, and as keeping their number.
+A rule receives the updates as the rows of a matrix. `bucketing` replaces groups of rows by their
+means, and one Byzantine update spoils its whole group, so later rules face the same f with fewer
+rows. A custom rule is assumed to need one row, and to leave the number of rows unchanged.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

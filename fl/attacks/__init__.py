@@ -2,6 +2,10 @@
 
 Start with the catalogue `ATTACKS` in `attack`. The attackers of `collusion` see the honest updates,
 those of `just_kept` evade loss-based filtering (`selection`), and those of `vote_attacks` evade
-validation. `adaptive_backdoor` hides a trigger from the aggregation rules. G is the shared
-validation set, which attackers know too.
+validation. `adaptive_backdoor` hides a trigger from the aggregation rules.
+
+G is the shared validation set, which attackers know too. "Colluders" are attackers who agree on
+what to submit, and `scene` is their `AttackerKnowledge`. An update "passes" if the round's
+acceptance rules would let it through. The "leader" is the hospital that proposes the round's
+candidate model. A "delta" is an update as a flat vector.
 """

@@ -88,7 +88,7 @@ def adaptive_backdoor_attack(
 
 
 def _find_direction(loss: _BackdoorLoss, model: torch.Tensor) -> torch.Tensor:
-    """The unit vector from a model to where a descent with clipped gradients ends."""
+    """Run gradient descent with clipped gradients, and return the total change as a unit vector."""
     change = torch.zeros_like(model, dtype=loss.spec.dtype)
     for _ in range(_DESCENT_STEPS):
         gradient = loss.differentiate(model + change)

@@ -1,8 +1,8 @@
-"""Tunes the strength of ALIE or IPM in each round, against the real aggregation.
+"""Tunes the strength of an attack in each round, against the real aggregation rule.
 
-The aim is that of ByzFL's `Optimal_ALittleIsEnough` and `Optimal_InnerProductManipulation`: the
-step that is farthest from the honest mean. It is greedy, so a fixed strength may do more harm over
-a whole run.
+The attacks are "a little is enough" (ALIE) and inner product manipulation (IPM). The aim is that of
+ByzFL's `Optimal_ALittleIsEnough` and `Optimal_InnerProductManipulation`: the step that is farthest
+from the honest mean. The search is greedy, so a fixed strength may do more harm over a whole run.
 """
 
 from collections.abc import Callable, Sequence
@@ -32,7 +32,7 @@ def tune_attack(
         raise SpecError("a tuned attack needs the rules of the round")
     origin = attack(scene, 0.0)
     direction = attack(scene, 1.0) - origin
-    # Under FedAdam or a guide, the step of the honest mean is not that mean itself.
+    # With FedAdam or a reference update (`proof.guide`), the step differs from the mean itself.
     honest_model = landscape.model_of_mean(scene.honest.mean(0))
     honest_step = subtract_base(landscape.spec, honest_model, landscape.base)
 

@@ -5,8 +5,11 @@ and `preprocessing` makes the features of a `cohort`. `images/` reads pictures a
 `advice/` finds likely mistakes. Nothing here needs torch.
 
 The sets are the shared validation set G, the test set T, the public root set, and each hospital's
-training set and local validation set L. A "site" is where a row was measured, a "gap" is a missing
-value, and a "remark" is a warning about the data.
+training set and local validation set L. A `Division` says which rows are in which set. A row is
+"reserved" if the source assigns it to G or T, and otherwise `FREE`. A "site" is where a row was
+measured, a "gap" is a missing value, and a "remark" is a warning about the data. `spec` is a
+`TableSpec`, the declared roles of a table's columns. `semantics` holds the compatibility switches
+with which a run of an earlier release is reproduced.
 """
 
 from .builtin_datasets import breast_cancer

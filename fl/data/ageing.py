@@ -26,24 +26,24 @@ def ageing() -> Dataset:
     """Return 600 people with 4 visits each, in order; 1 = demented at that visit."""
     rng = np.random.default_rng(SEED)
     sick = rng.random(PEOPLE) < 0.45
-    begins = np.where(sick, rng.normal(0.9, 0.6, PEOPLE), rng.normal(0.0, 0.3, PEOPLE))
+    initial_severity = np.where(sick, rng.normal(0.9, 0.6, PEOPLE), rng.normal(0.0, 0.3, PEOPLE))
     speed = np.where(sick, rng.gamma(4, 0.08, PEOPLE), 0.0)
     years = np.arange(VISITS) * 1.5
-    severity = np.maximum(begins[:, None] + speed[:, None] * years, 0)
+    severity = np.maximum(initial_severity[:, None] + speed[:, None] * years, 0)
     age = rng.uniform(61, 90, PEOPLE)[:, None] + years
     man = (rng.random(PEOPLE) < 0.43).astype(np.float64)
     education = np.clip(rng.normal(14.6, 2.9, PEOPLE), 6, 23).round()
-    status = np.clip(5.5 - education / 5 + rng.normal(0, 0.8, PEOPLE), 1, 5).round()
+    socioeconomic_status = np.clip(5.5 - education / 5 + rng.normal(0, 0.8, PEOPLE), 1, 5).round()
     skull = rng.normal(1400, 120, PEOPLE) + 190 * man
     noise = rng.normal(size=(2, PEOPLE, VISITS))
-    points = 29.2 - 2.4 * severity**1.3 + 0.08 * (education[:, None] - 14.6) + noise[0]
+    mmse_points = 29.2 - 2.4 * severity**1.3 + 0.08 * (education[:, None] - 14.6) + noise[0]
     brain = 0.745 - 0.0025 * (age - 75) - 0.016 * severity + 0.018 * noise[1]
     measured = [
         np.repeat(man, VISITS),
         age.ravel().round(),
         np.repeat(education, VISITS),
-        np.repeat(status, VISITS),
-        np.clip(points, 4, 30).ravel().round(),
+        np.repeat(socioeconomic_status, VISITS),
+        np.clip(mmse_points, 4, 30).ravel().round(),
         np.repeat(skull, VISITS).round(),
         brain.ravel().round(3),
         np.repeat(1755 / skull, VISITS).round(3),
@@ -55,5 +55,5 @@ def ageing() -> Dataset:
         _NAMES,
         ("nondemented", "demented"),
         patients=np.repeat(np.arange(PEOPLE), VISITS),
-        stratifies_by_rarest=False,  # its classes have a fixed order, in every release
+        stratifies_by_rarest=False,  # its classes have a fixed order
     )

@@ -55,14 +55,14 @@ class _SetNames(NamedTuple):
     prefix: str
     """The prefix of the set's `targets`, `sites` and `patients` arrays."""
     reserved: int
-    """The set for which the file reserves the rows."""
+    """The set for which the file reserves the rows: `FREE` (none), `FOR_G` or `FOR_T`."""
 
     def are_in(self, arrays: Mapping[str, _Array]) -> bool:
         return self.rows in arrays and (self.labels in arrays or f"{self.prefix}targets" in arrays)
 
 
 _SETS: Final = (("train", FREE), ("val", FOR_G), ("test", FOR_T))
-_FORMS: Final = (
+_LAYOUTS: Final = (
     [_SetNames("features", "labels", "", FREE)],
     [_SetNames(f"{word}_images", f"{word}_labels", f"{word}_", use) for word, use in _SETS],
     [_SetNames(f"x_{word}", f"y_{word}", f"{word}_", use) for word, use in _SETS],
@@ -131,7 +131,7 @@ def read_npz(
         parts += file_parts
         if len(files) > 1:
             site_arrays += [np.full(len(part.labels), site) for part in file_parts]
-        elif file_parts[0].sites is not None or _in_all(file_parts, "sites"):
+        elif file_parts[0].sites is not None or _all_have_array(file_parts, "sites"):
             site_arrays += [part.sites for part in file_parts if part.sites is not None]
     sites = _read_sites(parts[0].path, site_arrays, merge or {}, semantics) if site_arrays else None
     if sites is not None and len(files) == 1:
@@ -139,7 +139,7 @@ def read_npz(
     return replace(_join_parts(name, parts, sites, semantics), remarks=tuple(remarks))
 
 
-def settle_axes(dataset: Dataset, size: tuple[int, ...] | None) -> Dataset:
+def resolve_axes(dataset: Dataset, size: tuple[int, ...] | None) -> Dataset:
     """Tell images of many channels from volumes by `data.image_size`, or remark on the doubt.
 
     Raises:
@@ -164,9 +164,12 @@ def settle_axes(dataset: Dataset, size: tuple[int, ...] | None) -> Dataset:
 
 
 def _read_sites(
-    path: Path, places: Sequence[_Array], merge: Mapping[str, Sequence[str]], semantics: Semantics
+    path: Path,
+    site_arrays: Sequence[_Array],
+    merge: Mapping[str, Sequence[str]],
+    semantics: Semantics,
 ) -> Names:
-    sites = _names(path, "sites", places)
+    sites = _read_names(path, "sites", site_arrays)
     if not semantics.checks_merges_of_arrays:
         merge = {new: [old for old in olds if old in sites.texts] for new, olds in merge.items()}
     return name_sites(sites, merge, semantics, of_table=False)
@@ -184,7 +187,7 @@ def _add_held_out_sites(sites: Names, parts: Sequence[_Part]) -> Names:
     return replace(sites, codes=codes, texts=texts)
 
 
-def _in_all(parts: Sequence[_Part], what: Literal["sites", "patients", "targets"]) -> bool:
+def _all_have_array(parts: Sequence[_Part], what: Literal["sites", "patients", "targets"]) -> bool:
     """Whether the sets have an optional array.
 
     Raises:
@@ -215,8 +218,8 @@ def read_arrays(path: Path) -> dict[str, _Array]:
 
 def _read_members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
     """Read every array, after a look at all headers."""
-    members = [each for each in archive.infolist() if each.filename.endswith(".npy")]
-    size_bytes = sum(each.file_size for each in members)
+    members = [member for member in archive.infolist() if member.filename.endswith(".npy")]
+    size_bytes = sum(member.file_size for member in members)
     if size_bytes > SIZE_BYTES_MAX:
         raise DataError(
             f"{path}: {size_bytes} bytes unpacked, over the limit of {SIZE_BYTES_MAX}; use fewer "
@@ -242,16 +245,16 @@ def _read_array(file: IO[bytes], size_bytes: int) -> _Array:
     """Return the array in a member; as many bytes as its header states, and no Python objects."""
     try:
         read = _HEADERS[np.lib.format.read_magic(file)]
-        shape, by_column, kind = read(file)
+        shape, is_fortran_order, dtype = read(file)
     except (KeyError, ValueError):
         raise _MemberError("is not an array; save it again") from None
-    if kind.hasobject:
+    if dtype.hasobject:
         raise _MemberError("contains Python objects, which are never loaded; save it as numbers")
-    left = size_bytes - file.tell()
-    if math.prod(shape) * kind.itemsize != left:
+    data_bytes = size_bytes - file.tell()
+    if math.prod(shape) * dtype.itemsize != data_bytes:
         raise _MemberError(_WRONG_LENGTH)
-    flat = gather(_read_blocks(file, left), (left,), np.uint8).view(kind)
-    return flat.reshape(shape, order="F" if by_column else "C")
+    flat = gather(_read_blocks(file, data_bytes), (data_bytes,), np.uint8).view(dtype)
+    return flat.reshape(shape, order="F" if is_fortran_order else "C")
 
 
 def _read_blocks(file: IO[bytes], left: int) -> Iterator[_Array]:
@@ -264,9 +267,9 @@ def _read_blocks(file: IO[bytes], left: int) -> Iterator[_Array]:
 
 def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> list[_Part]:
     """Take the sets of a file out of its arrays; unused arrays remain."""
-    form = next((form for form in _FORMS if form[0].are_in(arrays)), None)
+    form = next((form for form in _LAYOUTS if form[0].are_in(arrays)), None)
     if form is None:
-        expected = ", or ".join(f"{first.rows} and {first.labels}" for first, *_ in _FORMS)
+        expected = ", or ".join(f"{first.rows} and {first.labels}" for first, *_ in _LAYOUTS)
         found = ", ".join(sorted(arrays)) or "nothing"
         raise DataError(f"{path}: expected {expected}; found {found}")
     parts = []
@@ -277,12 +280,12 @@ def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> lis
         elif _are_targets(arrays[labels]):
             targets = arrays.pop(labels)
         if time_series:
-            values, shape = _series(path, name, arrays.pop(name))
+            values, shape = _read_series(path, name, arrays.pop(name))
         else:
-            values, shape = _rows(path, name, arrays.pop(name), targets)
+            values, shape = _read_rows(path, name, arrays.pop(name), targets)
         columns = {"labels": labels, "sites": f"{prefix}sites", "patients": f"{prefix}patients"}
         per_row = {
-            role: _column(path, member, arrays.pop(member), len(values))
+            role: _read_column(path, member, arrays.pop(member), len(values))
             for role, member in columns.items()
             if member in arrays
         }
@@ -293,7 +296,7 @@ def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> lis
                 values=values,
                 shape=shape,
                 labels=per_row.get("labels", np.zeros(len(values), np.int64)),
-                targets=None if targets is None else _targets(path, targets, len(values)),
+                targets=None if targets is None else _read_targets(path, targets, len(values)),
                 sites=per_row.get("sites"),
                 patients=per_row.get("patients"),
                 reserved=reserved,
@@ -311,7 +314,7 @@ def _are_targets(labels: _Array) -> bool:
     return labels.ndim > 2 or bool((labels.sum(axis=1) != 1).any())  # one-hot rows are classes
 
 
-def _column(path: Path, name: str, values: _Array, count: int) -> _Array:
+def _read_column(path: Path, name: str, values: _Array, count: int) -> _Array:
     """Return one value for each row."""
     if values.ndim == 2 and values.shape[1] == 1:  # as MedMNIST has them
         values = values[:, 0]
@@ -329,7 +332,7 @@ def _column(path: Path, name: str, values: _Array, count: int) -> _Array:
     return values.astype(np.int64) if values.dtype.kind == "b" else values
 
 
-def _targets(path: Path, values: _Array, count: int) -> _Array:
+def _read_targets(path: Path, values: _Array, count: int) -> _Array:
     """Return the targets of each row: masks as uint8[n, *sides], others as float32[n, k]."""
     if values.dtype.kind not in "iubf" or values.shape[:1] != (count,):
         raise DataError(
@@ -346,7 +349,7 @@ def _targets(path: Path, values: _Array, count: int) -> _Array:
     return gather(_blocks(masks), masks.shape, np.uint8)
 
 
-def _rows(
+def _read_rows(
     path: Path, name: str, values: _Array, targets: _Array | None
 ) -> tuple[_Array, tuple[int, ...]]:
     """Return rows with channels before the sides, and the shape if they are images or volumes."""
@@ -369,7 +372,7 @@ def _rows(
     return values, values.shape[1:]
 
 
-def _series(path: Path, name: str, values: _Array) -> tuple[_Array, tuple[int, ...]]:
+def _read_series(path: Path, name: str, values: _Array) -> tuple[_Array, tuple[int, ...]]:
     """Return time series as [n, channels, steps], the order of `nn.Conv1d`, and their shape."""
     if values.dtype.kind not in "iubf" or values.ndim != 3 or not values.size:
         raise DataError(
@@ -389,7 +392,7 @@ def _concatenate(arrays: Sequence[_Array], row_shape: tuple[int, ...]) -> _Array
     shape = (sum(map(len, arrays)), *row_shape)
     if len(arrays) == 1 and arrays[0].flags.c_contiguous:
         return arrays[0].reshape(shape)
-    blocks = (block for each in arrays for block in _blocks(each))
+    blocks = (block for array in arrays for block in _blocks(array))
     return gather(blocks, shape, np.result_type(*arrays))
 
 
@@ -410,7 +413,7 @@ def _join_parts(
     count = sum(len(part.labels) for part in parts)
     if not ROW_COUNT_MIN <= count <= ROW_COUNT_MAX:
         raise DataError(f"{path}: {count} rows; give {ROW_COUNT_MIN} to {ROW_COUNT_MAX}")
-    labels = _names(path, "labels", [each.labels for each in parts])
+    labels = _read_names(path, "labels", [part.labels for part in parts])
     classes = sort_groups(f"{path}, labels", labels, as_numbers=not semantics.prefers_exact_names)
     targets = _join_targets(parts)
     if targets is None and not 2 <= len(classes.texts) <= CLASS_COUNT_MAX:
@@ -450,15 +453,15 @@ def _check_finite(part: _Part) -> None:
 
 def _join_targets(parts: Sequence[_Part]) -> _Array | None:
     """Return the targets of all sets; None if they have labels."""
-    if not _in_all(parts, "targets"):
+    if not _all_have_array(parts, "targets"):
         return None
     targets = [part.targets for part in parts if part.targets is not None]
-    for part, own in zip(parts, targets, strict=True):
-        expected = part.shape[1:] if own.ndim > 2 else targets[0].shape[1:]
-        if own.shape[1:] != expected:
+    for part, part_targets in zip(parts, targets, strict=True):
+        expected = part.shape[1:] if part_targets.ndim > 2 else targets[0].shape[1:]
+        if part_targets.shape[1:] != expected:
             raise DataError(
                 f"{part.path}: expected targets of the shape {list(expected)} for each row of "
-                f"{part.name}, found {list(own.shape[1:])}"
+                f"{part.name}, found {list(part_targets.shape[1:])}"
             )
     return _concatenate(targets, targets[0].shape[1:])
 
@@ -470,14 +473,14 @@ def _name_targets(targets: _Array) -> tuple[str, ...]:
     return tuple(f"y{column}" for column in range(targets.shape[1]))
 
 
-def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
+def _read_names(path: Path, what: str, values: Sequence[_Array]) -> Names:
     """Return the names in arrays of numbers or text.
 
     Raises:
         DataError: A name is missing.
     """
     words, codes = np.unique(
-        np.concatenate([each.astype(np.str_) for each in values]), return_inverse=True
+        np.concatenate([value.astype(np.str_) for value in values]), return_inverse=True
     )
     texts = tuple(map(normalise_text, words.tolist()))
     for text in texts:
@@ -488,14 +491,14 @@ def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
 
 def _number_patients(parts: Sequence[_Part], sites: Labels | None) -> Labels | None:
     """Return the patient number of each row; ids of different files are different patients."""
-    if not _in_all(parts, "patients"):
+    if not _all_have_array(parts, "patients"):
         return None
     per_file, count = [], 0
     for path in dict.fromkeys(part.path for part in parts):
         id_arrays = [
             part.patients for part in parts if part.path == path and part.patients is not None
         ]
-        codes = _names(path, "patients", id_arrays).codes
+        codes = _read_names(path, "patients", id_arrays).codes
         per_file.append(codes + count)
         count += int(codes.max()) + 1
     patients = np.concatenate(per_file)

@@ -1,4 +1,8 @@
-"""Assigns the rows of a divided data set to blocks, by date or at a rate, and adds drift."""
+"""Simulates patients who arrive over time, and scanners that drift.
+
+Each row of a split data set gets the number of the "block" of data in which it arrives; block 0 is
+there from the start. The numbers come from a column of dates, or from a constant rate of arrival.
+"""
 
 from typing import Final
 
@@ -67,7 +71,7 @@ def first_block(division: Division, blocks: Labels) -> Division:
     def early(rows: Rows) -> Rows:
         return rows[np.flatnonzero(blocks[rows] == 0)]
 
-    hospitals = tuple(HospitalRows(*map(early, each)) for each in division.hospitals)
+    hospitals = tuple(HospitalRows(*map(early, hospital)) for hospital in division.hospitals)
     public = division.global_rows, division.test_rows, division.root_rows
     in_global, in_test, in_root = map(early, public)
     return Division(in_global, in_test, in_root, hospitals)

@@ -45,7 +45,8 @@ class Cohort:
     image_shape: tuple[int, ...] = ()
     """The channels, height and width of an image; empty if the samples are not images."""
     expert_sets: tuple[Samples, ...] = ()
-    """For each hospital, the patients on whom only its experts rate models; usually empty."""
+    """For each hospital, the patients that are held out for its human experts to review models on;
+    usually empty."""
     task: Task = CLASSIFICATION
     """The learning task, with its constants fitted on G."""
     output_shape: tuple[int, ...] = ()
@@ -103,7 +104,7 @@ def fit_on_division(
     Raises:
         DataError: A column has no value where the preparation looks.
     """
-    trains = [each.train for each in division.hospitals]
+    trains = [hospital.train for hospital in division.hospitals]
     fit_rows = [division.global_rows] if preparation.fit == "global" else trains
     # G is small, so by its patients alone many ordinary categories would seem rare.
     counted_rows = [division.global_rows, *trains] if preparation.counts_training_sets else []

@@ -49,14 +49,14 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     first = next(iter(tables.values()))
     check_named(tables, spec)
     for table in tables.values():
-        _check_alike(first, table, spec)
-    whole = list(tables.values())
+        _check_same_columns(first, table, spec)
+    unfiltered = list(tables.values())
     tables = {site: drop_incomplete_rows(table, spec) for site, table in tables.items()}
     complete = list(tables.values())
     features = () if spec.image else list_features(complete[0], spec)
     count = sum(map(len, complete))
     if count < ROW_COUNT_MIN:
-        check_complete_rows(whole, spec)
+        check_complete_rows(unfiltered, spec)
     check_length(first.path, count)
     measurements = np.empty((count, len(features)))
     categories: dict[int, tuple[str, ...]] = {}
@@ -65,16 +65,16 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     separators = [cache(partial(infer_decimal_separator, table)) for table in complete]
     for index, feature in enumerate(features):
         if feature in spec.categories or any(feature in table.categories for table in complete):
-            measurements[:, index], categories[index], written = encode_categories(
+            measurements[:, index], categories[index], spellings = encode_categories(
                 complete, feature, spec
             )
-            merges += remark_on_merges(feature, written)
+            merges += remark_on_merges(feature, spellings)
         else:
             measurements[:, index], rules[index] = read_numbers(complete, feature, spec, separators)
         if spec.semantics.uses_codebooks:
             rules[index] = replace(rules[index], codebook=first.codebooks.get(feature, Codebook()))
         if spec.semantics.keeps_missing_ranges:
-            ranges = {own for table in complete for own in table.missing_ranges.get(feature, ())}
+            ranges = {span for table in complete for span in table.missing_ranges.get(feature, ())}
             column, names = measurements[:, index], categories.get(index)
             rules[index] = _with_ranges(rules[index], sorted(ranges), column, names)
     sites, site_names = read_sites(tables, spec)
@@ -83,8 +83,8 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     if spec.label:
         labels, class_names = read_classes(complete, spec, sites, site_names)
     are_words = bool(spec.label) and any(as_number(text) is None for text in class_names)
-    patients, unknown = read_patients(complete, spec, sites, site_names)
-    days, odd_days = (
+    patients, id_remarks = read_patients(complete, spec, sites, site_names)
+    days, date_remarks = (
         (None, ()) if spec.arrival is None else _read_days(complete, spec.arrival, spec)
     )
     reserved, overlaps = read_reserved(tables, spec, patients)
@@ -100,16 +100,16 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         sites,
         site_names,
         patients,
-        has_doubtful_ids=bool(unknown),
+        has_doubtful_ids=bool(id_remarks),
         reserved=reserved,
         has_public_source=bool(spec.public),
         has_alphabetical_classes=are_words and not spec.positive,
         targets=targets,
         target_names=spec.targets,
-        remarks=(*_remarks(complete), *merges, *unknown, *odd_days, *overlaps),
+        remarks=(*_remarks(complete), *merges, *id_remarks, *date_remarks, *overlaps),
         rules=rules,
         days=days,
-        dropped_rows=sum(map(len, whole)) - count,
+        dropped_rows=sum(map(len, unfiltered)) - count,
         file_options={key: value for key, value in options.items() if value is not None},
     )
 
@@ -120,10 +120,16 @@ def _with_ranges(
     column: Measurements,
     categories: Sequence[str] | None,
 ) -> ColumnRule:
-    """Add the declared ranges of missing values; one in which training has a value is disputed."""
+    """Add the ranges that the files declare as missing to a column's rule.
+
+    A range that contains a value of the training data is stored as "disputed", because the files
+    then disagree about it.
+    """
     values = column if categories is None else np.array([*map(as_number, categories)], np.float64)
-    disputed = tuple(own for own in ranges if ((own.low <= values) & (values <= own.high)).any())
-    agreed = tuple(own for own in ranges if own not in disputed)
+    disputed = tuple(
+        span for span in ranges if ((span.low <= values) & (values <= span.high)).any()
+    )
+    agreed = tuple(span for span in ranges if span not in disputed)
     return replace(rule, missing_ranges=agreed, disputed_ranges=disputed)
 
 
@@ -217,11 +223,11 @@ def _unnamed_index(table: Table, spec: TableSpec) -> tuple[str, ...]:
     return tuple(name for name in table.index if name not in named)
 
 
-def _check_alike(first: Table, other: Table, spec: TableSpec) -> None:
+def _check_same_columns(first: Table, other: Table, spec: TableSpec) -> None:
     """Check that two files have the same columns, in whatever order."""
     for one, two in ((first, other), (other, first)):
         allowed = {*two.names, *spec.drop, *_unnamed_index(one, spec)}
-        lacking = [each for each in one.names if each not in allowed]
+        lacking = [name for name in one.names if name not in allowed]
         if lacking:
             raise DataError(
                 f"{two.path} lacks the column {lacking[0]!r} that {one.path} has; drop it under "
@@ -250,7 +256,7 @@ def drop_if_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
     return replace(spec, drop_rows=(*spec.drop_rows, name))
 
 
-def state_reason(table: Table, error: DataError) -> str:
+def strip_file_name(table: Table, error: DataError) -> str:
     """Return the message of an error without the name of the file."""
     return str(error).removeprefix(str(table.path)).lstrip(",: ")
 
@@ -277,8 +283,10 @@ def read_numbers(
         read_column(table, name, rule, sign) for table, sign in zip(tables, shown, strict=True)
     ]
     values = np.concatenate([part for part, _ in parts])
-    _refuse_merged(tables[0], name, values)
-    separators = settle_separators([each for _, each in parts], values, spec.decimal)
+    _reject_extreme_outliers(tables[0], name, values)
+    separators = settle_separators(
+        [file_separators for _, file_separators in parts], values, spec.decimal
+    )
     return values, replace(rule, separators=separators)
 
 
@@ -311,14 +319,14 @@ def _read_categories(tables: Sequence[Table], name: str, spec: TableSpec) -> lis
     """Return the categories in each table. A marker such as 99.9 does not match the code 99.90."""
     gaps = spec.gaps(name)
     parts = [read_names(table.cells(name), gaps) for table in tables]
-    marked = {text for part in parts for text in part.missing if text}
-    meant = {text for marker in gaps.texts for text in match_name(marker, marked)}
-    if meant == marked or not spec.semantics.prefers_exact_names:
+    dropped_texts = {text for part in parts for text in part.missing if text}
+    exact_matches = {text for marker in gaps.texts for text in match_name(marker, dropped_texts)}
+    if exact_matches == dropped_texts or not spec.semantics.prefers_exact_names:
         return parts
-    return [read_names(table.cells(name), meant) for table in tables]
+    return [read_names(table.cells(name), exact_matches) for table in tables]
 
 
-def _refuse_merged(table: Table, name: str, values: Measurements) -> None:
+def _reject_extreme_outliers(table: Table, name: str, values: Measurements) -> None:
     """Refuse a column that loses half of its values when it is scaled to 32-bit floats.
 
     That happens where one value lies so far from the others that they become one.

@@ -1,6 +1,8 @@
-"""Tells a consent register from a list of withdrawals, and finds who has withdrawn in it.
+"""Finds the patients who have withdrawn their consent, in a file that the user supplies.
 
-A status that cannot be understood is an error. No message quotes a cell.
+The file is either a plain list of those patients, or a "register" of all patients with a status
+column such as `consent: given/withdrawn`. A status that cannot be understood is an error. To
+protect the patients, no message quotes a cell.
 """
 
 from collections.abc import Collection, Mapping

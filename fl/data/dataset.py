@@ -94,9 +94,9 @@ class Samples:
 
 def concatenate_samples(sets: Sequence[Samples]) -> Samples:
     """Return the rows of several sets, one after the other."""
-    features = concatenate_features([each.features for each in sets])
-    labels = np.concatenate([each.labels for each in sets])
-    targets = [each.targets for each in sets if each.targets is not None]
+    features = concatenate_features([subset.features for subset in sets])
+    labels = np.concatenate([subset.labels for subset in sets])
+    targets = [subset.targets for subset in sets if subset.targets is not None]
     return Samples(features, labels, targets=np.concatenate(targets) if targets else None)
 
 
@@ -115,7 +115,7 @@ class PixelNames(Sequence[str]):
     def __getitem__(self, index: slice) -> Sequence[str]: ...
     def __getitem__(self, index: int | slice) -> str | Sequence[str]:
         numbers = range(self.length)[index]
-        return f"x{numbers}" if isinstance(numbers, int) else [f"x{each}" for each in numbers]
+        return f"x{numbers}" if isinstance(numbers, int) else [f"x{number}" for number in numbers]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -179,22 +179,23 @@ class Dataset:
     image_profile: ImageProfile = field(default_factory=ImageProfile)
     """The resolution, bit depth and mask values of the original image files."""
     originals: Rows | None = None
-    """int64[n], the first row with the same image; None if the images were not compared."""
+    """int64[n], for each row the first row with an identical image; None if the images were not
+    compared."""
     has_doubtful_ids: bool = False
     """Whether there is a warning about the patient ids, for example because some rows have none."""
     has_public_source: bool = False
     """Whether only the rows reserved for G may be public, so that the root set is drawn from them
     too."""
     stratifies_by_rarest: bool = True
-    """Whether splits rank alphabetical classes by size, and draw a patient with several classes by
-    the rarest; otherwise by the last."""
+    """Whether a stratified split assigns a patient with rows of several classes to the rarest of
+    them, if the classes are in merely alphabetical order. Otherwise it uses the last class."""
     has_alphabetical_classes: bool = False
     """Whether the classes are words from a table's label column, in merely alphabetical order."""
     has_declared_positive: bool = False
     """Whether the user has said that the second of its two classes is the positive one."""
     counts_g_outside_t: bool = True
-    """Whether the check of a split counts G as it is drawn, from the patients who are not reserved
-    for T; otherwise from all patients."""
+    """Whether the check of a split computes the size of G from the patients who are not reserved
+    for T, as the split itself does. Otherwise it uses all patients."""
     file_options: Mapping[str, str] = field(default_factory=dict)
     """The `encoding` and the `sheet` of its tables, as far as they were declared."""
 
@@ -227,7 +228,9 @@ class Dataset:
             task = self.task  # it has the constants that the files declare
         task.output_shape(self.targets)
         strata = task.strata(self.targets)
-        names = task.stratum_names or tuple(f"stratum {each}" for each in range(strata.max() + 1))
+        names = task.stratum_names or tuple(
+            f"stratum {number}" for number in range(strata.max() + 1)
+        )
         return replace(self, labels=strata, class_names=names, task=task)
 
     def samples(self, rows: Rows, features: AnyFeatures, gaps: Measurements | None) -> Samples:

@@ -1,4 +1,7 @@
-"""Labelled patients that only a hospital's experts have."""
+"""Holds out some of each hospital's training patients for its simulated human experts.
+
+The experts rate models on these patients, on whom no model has been trained.
+"""
 
 from dataclasses import replace
 

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from ..errors import DataError
 from ..readers.cells import read_names
-from ..readers.codes import match_loosely, match_name, share_numbers
+from ..readers.codes import have_equal_numbers, match_loosely, match_name
 from ..readers.missing_values import MissingValues
 from ..readers.names import Names
 from ..readers.table import Table
@@ -23,7 +23,7 @@ from .dataset import FOR_G, FOR_T, FREE, Dataset, Labels
 from .spec import TableSpec
 
 _FILE_COLUMN: Final = "site"
-"""What `data.global` calls the site of a row, if no column holds it."""
+"""The pseudo-column by which `data.global` selects whole files, if each site has its own file."""
 
 
 def names_files(tables: Mapping[str, Table], spec: TableSpec) -> bool:
@@ -145,7 +145,7 @@ def _select_rows(
         if matches and semantics.prefers_exact_names:
             # Too many rows in T cost little, but no site may become public by a similar name.
             matches = match_name(value, texts, any_case=key == "data.test") or matches
-            if share_numbers(matches):
+            if have_equal_numbers(matches):
                 raise DataError(
                     f"{where}: {value!r} of {key} may be any of {format_names(matches)}"
                 )

@@ -1,4 +1,9 @@
-"""Gives the names and typed cells of a data set's tables one spelling, whatever their formats."""
+"""Makes the tables of several sites agree in how they spell column names and cells.
+
+Sites may use different file formats. For example, one writes `AGE` and `TRUE` in a CSV file, where
+another has `age` and a typed boolean in Parquet. Decimal separators, value labels, percentages and
+times are unified too.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -17,24 +22,26 @@ from ..readers.text import fold_text, format_names, group_spellings
 from .labelled_columns import apply_labels
 from .spec import TableSpec
 
-_TRUTHS: Final = {
+_BOOLEAN_CODES: Final = {
     **dict.fromkeys(("true", "True", "TRUE"), "1"),
     **dict.fromkeys(("false", "False", "FALSE"), "0"),
 }
-"""How programs write a boolean into a text file, and how a typed one is spelt."""
+"""Maps the spellings of booleans in text files to the codes that typed booleans are read as."""
 
 
 def harmonise(tables: Mapping[str, Table], spec: TableSpec) -> dict[str, Table]:
     """Return the tables of all sites, with each column spelt alike in all of them."""
     files = match_names(list(tables.values()), spec)
     if spec.semantics.keeps_decimals_per_file:
-        files = _settle_decimals(files)
+        files = _choose_decimal_separators(files)
     by_site = dict(zip(tables, files, strict=True))
     for name in dict.fromkeys(name for table in by_site.values() for name in table.names):
         sites = [site for site, table in by_site.items() if name in table.names]
         parts = apply_labels([by_site[site] for site in sites], name, spec)
         if spec.semantics.unifies_typed_cells:
-            parts = [_spell_typed(table, name, spec) for table in _join_truths(parts, name, spec)]
+            parts = [
+                _spell_typed(table, name, spec) for table in _unify_booleans(parts, name, spec)
+            ]
         by_site.update(zip(sites, parts, strict=True))
     return by_site
 
@@ -62,12 +69,14 @@ def _rename(table: Table, renames: Mapping[str, str]) -> Table:
         names=tuple(renames.get(name, name) for name in table.names),
         categories=frozenset(renames.get(name, name) for name in table.categories),
         labels={renames.get(name, name): labels for name, labels in table.labels.items()},
-        missing_ranges={renames.get(name, name): own for name, own in table.missing_ranges.items()},
+        missing_ranges={
+            renames.get(name, name): ranges for name, ranges in table.missing_ranges.items()
+        },
         percentages={renames.get(name, name): cells for name, cells in table.percentages.items()},
     )
 
 
-def _settle_decimals(tables: list[Table]) -> list[Table]:
+def _choose_decimal_separators(tables: list[Table]) -> list[Table]:
     """Let a file keep the decimal separator that it shows, if `data.decimal` is for another."""
     if len(tables) == 1 or tables[0].decimal is None:
         return tables
@@ -87,21 +96,21 @@ def _settle_decimals(tables: list[Table]) -> list[Table]:
     return settled
 
 
-def _join_truths(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
+def _unify_booleans(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
     """Write a boolean column as 1 and 0, if it comes in several spellings."""
     columns = [table.cells(name) for table in tables]
-    words = text_array(_TRUTHS)
+    words = text_array(_BOOLEAN_CODES)
     if not any(is_text(cells) and to_mask(compute.is_in(cells, words)).any() for cells in columns):
         return tables
     declared = [*spec.named_values(name), *spec.gaps(name).texts]
-    if any(fold_text(value) in _TRUTHS for value in declared):
+    if any(fold_text(value) in _BOOLEAN_CODES for value in declared):
         return tables  # the scenario names these words
     texts = {text for cells in columns for text in read_names(cells, spec.gaps(name)).texts}
     spellings = {plain_code(text) for text in texts if not is_likely_missing(text, texts)}
-    meanings = {_TRUTHS.get(text, text) for text in spellings}
+    meanings = {_BOOLEAN_CODES.get(text, text) for text in spellings}
     if len(spellings) == len(meanings) or not meanings <= {"0", "1"}:
         return tables
-    return [_respell(table, name, lambda text: _TRUTHS.get(text, text)) for table in tables]
+    return [_respell(table, name, lambda text: _BOOLEAN_CODES.get(text, text)) for table in tables]
 
 
 def _spell_typed(table: Table, name: str, spec: TableSpec) -> Table:

@@ -1,6 +1,9 @@
 """Compares the value labels of the sites, and makes the codebook by which a column is read.
 
-Value labels are the texts that SPSS, Stata and SAS files attach to numeric codes.
+Value labels are the texts that SPSS, Stata and SAS files attach to numeric codes, such as 1 =
+"Male". A labelled column is read by its labels, as categories, unless its numbers are needed, as
+for a measurement or a score to predict. A code is "doubtful" if its label, such as "Not tested",
+may mean either a missing value or a real answer.
 """
 
 from collections.abc import Sequence
@@ -26,7 +29,9 @@ from ..readers.value_labels import find_used_labels, read_codes, read_labels
 from .spec import TableSpec
 from .targets import plain_flag
 
-_ENDINGS: Final = frozenset({"alive", "censored", "dead", "death", "died", "recurrence", "relapse"})
+_SURVIVAL_WORDS: Final = frozenset(
+    {"alive", "censored", "dead", "death", "died", "recurrence", "relapse"}
+)
 """Words in a value label that mark a second target as a survival event, rather than a score."""
 
 
@@ -35,7 +40,7 @@ class _Coding:
     """The codes and labels that one file uses for a column."""
 
     file: str
-    stated: ValueLabels
+    declared: ValueLabels
     """All value labels that the file declares for the column."""
     used: ValueLabels
     """The labels of the codes that occur in the column."""
@@ -43,7 +48,7 @@ class _Coding:
     """The labels of the codes that occur and are not missing values."""
     unknown: set[str]
     """The codes whose label says that there is no value."""
-    bare: list[str]
+    unlabelled: list[str]
     """The values without a label."""
     numbers: list[str]
     """The values without a label that are numbers."""
@@ -64,7 +69,7 @@ def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]
         codings = _empty_outlying(codings, name, spec)
     if name == spec.label and spec.semantics.keeps_second_class:
         codings = _keep_second_class(codings, spec)
-    reason = _explain_numbers(codings, name, spec)
+    reason = _explain_why_numeric(codings, name, spec)
     uses_labels = not reason or _needs_labels(codings, name, spec)
     if spec.semantics.uses_codebooks and not any(coding.used for coding in codings):
         uses_labels = False
@@ -87,39 +92,41 @@ def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]
             table = replace(table, emptied={**table.emptied, name: emptied})
         converted.append(replace(table, codebooks={**table.codebooks, name: codebook}))
 
-    if remarks_on_numbers and (conflict := _find_other_label(codings) or _find_other_code(codings)):
+    if remarks_on_numbers and (
+        conflict := _find_label_conflict(codings) or _find_code_conflict(codings)
+    ):
         remedy = "unless they mean the same, recode one site, or list a gap in data.missing.where"
         converted[0] = converted[0].with_remark(f"in {name!r}, {conflict}: {remedy}")
     return converted
 
 
 def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
-    column, gaps, stated = table.cells(name), spec.gaps(name), table.labels.get(name, {})
-    used = find_used_labels(table, name) if stated else {}
-    bare = [text for text in read_names(column, gaps).texts if text not in stated]
-    certain = {*used, *bare}
+    column, gaps, declared = table.cells(name), spec.gaps(name), table.labels.get(name, {})
+    used = find_used_labels(table, name) if declared else {}
+    unlabelled = [text for text in read_names(column, gaps).texts if text not in declared]
+    certain = {*used, *unlabelled}
     if spec.semantics.uses_codebooks:
-        markers = {code for code in stated if code in gaps}
-        unknown, doubtful = find_unknown_codes(stated), find_doubtful_codes(stated)
+        markers = {code for code in declared if code in gaps}
+        unknown, doubtful = find_unknown_codes(declared), find_doubtful_codes(declared)
         if not spec.semantics.keeps_doubtful_codes:
             unknown |= doubtful
         if name in spec.targets:
-            unknown |= {code for code, label in stated.items() if label in gaps}
+            unknown |= {code for code, label in declared.items() if label in gaps}
         unknown -= markers  # they stay in their cells, so that "" need not be declared too
         absent = unknown | markers
         certain -= absent | doubtful
         if not spec.semantics.empties_outlying_codes and _has_range(certain):
-            absent |= find_outlying_codes(stated, certain)
+            absent |= find_outlying_codes(declared, certain)
     else:
         absent = unknown = find_unknown_codes(used, uses_codebooks=False)
     return _Coding(
         file=table.path.name,
-        stated=stated,
+        declared=declared,
         used=used,
         meanings={code: label for code, label in used.items() if code not in absent},
         unknown=unknown,
-        bare=bare,
-        numbers=[*filter(looks_like_number, bare)] if is_text(column) else bare,
+        unlabelled=unlabelled,
+        numbers=[*filter(looks_like_number, unlabelled)] if is_text(column) else unlabelled,
         certain=certain,
     )
 
@@ -131,7 +138,9 @@ def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[
         return codings  # the code may be the outcome's second class
     gaps, emptied = spec.gaps(name), []
     for coding in codings:
-        outlying = {code for code in find_outlying_codes(coding.stated, values) if code not in gaps}
+        outlying = {
+            code for code in find_outlying_codes(coding.declared, values) if code not in gaps
+        }
         meanings = {code: label for code, label in coding.meanings.items() if code not in outlying}
         emptied.append(replace(coding, meanings=meanings, unknown=coding.unknown | outlying))
     return emptied
@@ -142,11 +151,11 @@ def _has_range(values: set[str]) -> bool:
 
 
 def _keep_second_class(codings: list[_Coding], spec: TableSpec) -> list[_Coding]:
-    """Let 0 = "Not done" be a class of an outcome, if cells and labels know only one other."""
-    classes = {code for coding in codings for code in (*coding.meanings, *coding.bare)}
+    """Keep 0 = "Not done" as a class, not a missing value, if only one class would remain."""
+    classes = {code for coding in codings for code in (*coding.meanings, *coding.unlabelled)}
     for coding in codings:
-        stated = coding.stated.keys() - coding.unknown - find_doubtful_codes(coding.stated)
-        classes |= {code for code in stated if code not in spec.gaps(spec.label)}
+        declared = coding.declared.keys() - coding.unknown - find_doubtful_codes(coding.declared)
+        classes |= {code for code in declared if code not in spec.gaps(spec.label)}
     if len(classes) > 1 or spec.has_empty_class(spec.label):
         return codings
     kept = []
@@ -159,7 +168,7 @@ def _keep_second_class(codings: list[_Coding], spec: TableSpec) -> list[_Coding]
     return kept
 
 
-def _explain_numbers(codings: Sequence[_Coding], name: str, spec: TableSpec) -> str:
+def _explain_why_numeric(codings: Sequence[_Coding], name: str, spec: TableSpec) -> str:
     """Explain why value labels cannot replace a column's values; empty if they can."""
     for coding in codings:
         if coding.numbers:
@@ -178,27 +187,29 @@ def _is_score(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
         return False
     labels = {label for coding in codings for label in coding.meanings.values()}
     labels -= spec.gaps(name).texts
-    if spec.targets[1:] == (name,) and any(split_words(label) & _ENDINGS for label in labels):
+    if spec.targets[1:] == (name,) and any(
+        split_words(label) & _SURVIVAL_WORDS for label in labels
+    ):
         return False
     has_words = any(plain_flag(label) is None and not looks_like_number(label) for label in labels)
-    return has_words and any(len(labels & {*each.meanings.values()}) > 2 for each in codings)
+    return has_words and any(len(labels & {*coding.meanings.values()}) > 2 for coding in codings)
 
 
 def _needs_labels(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
     """Whether the files' codes contradict each other, so that only labels can join them."""
-    conflict = _find_other_code(codings)
+    conflict = _find_code_conflict(codings)
     if not spec.semantics.uses_codebooks:
         return bool(conflict)
 
     # A label on one of many numbers, such as a detection limit, does not make codes of the others.
-    numbers = {number for coding in codings if coding.stated for number in coding.numbers}
+    numbers = {number for coding in codings if coding.declared for number in coding.numbers}
     label_count = max(len(coding.meanings) for coding in codings)
     is_measured = len(numbers) > label_count
     if is_measured and name not in (spec.label, *spec.categories):
         return False
 
     if not conflict and _are_opposite(codings):
-        conflict = _find_other_label(codings)
+        conflict = _find_label_conflict(codings)
     named = spec.named_values(name)
     names_codes = bool(named) and all(as_number(value) is not None for value in named)
     if conflict and (names_codes or _is_score(codings, name, spec)):
@@ -207,22 +218,22 @@ def _needs_labels(codings: Sequence[_Coding], name: str, spec: TableSpec) -> boo
     return bool(conflict)
 
 
-def _find_other_code(codings: Sequence[_Coding]) -> str:
+def _find_code_conflict(codings: Sequence[_Coding]) -> str:
     """Explain which label has different codes in two files; empty if none has."""
     known: dict[str, tuple[set[str], str]] = {}
     for coding in codings:
-        own: dict[str, set[str]] = {}
+        codes_by_label: dict[str, set[str]] = {}
         for code, label in coding.meanings.items():
-            own.setdefault(fold_text(label), set()).add(code)
+            codes_by_label.setdefault(fold_text(label), set()).add(code)
         for code, label in coding.meanings.items():
-            codes = own[fold_text(label)]
+            codes = codes_by_label[fold_text(label)]
             first, file = known.setdefault(fold_text(label), (codes, coding.file))
             if first.isdisjoint(codes):
                 return f"{quote_cell(label)} is {min(first)} in {file}, but {code} in {coding.file}"
     return ""
 
 
-def _find_other_label(codings: Sequence[_Coding]) -> str:
+def _find_label_conflict(codings: Sequence[_Coding]) -> str:
     """Describe a code whose labels differ between two files, even by language; empty if none."""
     known: dict[str, tuple[str, str]] = {}
     for coding in codings:
@@ -252,7 +263,7 @@ def _make_codebook(
     categories = {label for coding in codings for label in coding.used.values() if uses_labels}
     entries = set()
     for coding in codings:
-        for code, label in coding.stated.items():
+        for code, label in coding.declared.items():
             is_gap = code in gaps or (code in coding.unknown and label not in categories)
             value = label if uses_labels else code
             entries.add(Entry(code, label, "" if is_gap else value))
@@ -261,6 +272,6 @@ def _make_codebook(
     ambiguous = {
         text for entry in entries for text in (entry.code, entry.label) if text != entry.value
     }
-    bare = {plain_code(text) for coding in codings for text in coding.bare}
-    entries.update(Entry(text, "", text) for text in bare & ambiguous)
+    unlabelled = {plain_code(text) for coding in codings for text in coding.unlabelled}
+    entries.update(Entry(text, "", text) for text in unlabelled & ambiguous)
     return Codebook(tuple(sorted(entries)), uses_labels)

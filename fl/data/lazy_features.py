@@ -41,8 +41,8 @@ class LazyFeatures:
 
     def __reduce__(self) -> tuple[type["LazyFeatures"], tuple[Any, ...]]:
         """A worker process receives these rows, and not those of other hospitals."""
-        own = self._source.restricted_to(self.rows)
-        return LazyFeatures, (own, np.arange(len(self.rows)), self.width)
+        restricted_source = self._source.restricted_to(self.rows)
+        return LazyFeatures, (restricted_source, np.arange(len(self.rows)), self.width)
 
     def __len__(self) -> int:
         return len(self.rows)

@@ -1,4 +1,9 @@
-"""Finds the values that a scenario declares in tables, and refuses a list without brackets."""
+"""Checks the values that a scenario declares for a table, such as markers of missing values.
+
+A user may forget the brackets of a YAML list, and write `-9, -99` as one text. That text matches no
+cell, so the codes would silently be read as measurements. This module finds and rejects such
+entries.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -105,8 +110,8 @@ def has_match(marker: str, tables: Sequence[Table], names: set[str], spec: Table
         for name in filter(names.__contains__, table.names):
             labels = table.labels.get(name, {})
             # In a target, a marker also empties the code of which it is the label.
-            stated = [*labels, *labels.values()] if name in spec.targets else [*labels]
-            if any(text in gaps for text in stated):
+            declared_codes = [*labels, *labels.values()] if name in spec.targets else [*labels]
+            if any(text in gaps for text in declared_codes):
                 return True
             if is_in_ranges(as_number(marker), table.missing_ranges.get(name, ())):
                 return True

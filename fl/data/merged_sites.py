@@ -22,14 +22,14 @@ def name_sites(
     """
     if not semantics.names_sites_before_merging:
         return _name_after_merging(sites, merge, semantics, of_table=of_table)
-    # Leading zeros stay beside a merged site: scenarios name hospitals such as `site-001`.
+    # Leading zeros are kept, because scenarios refer to hospitals by names such as `site-001`.
     return sort_groups(_WHERE, _merge(sort_codes(sites), merge), as_numbers=False)
 
 
 def _name_after_merging(
     sites: Names, merge: Mapping[str, Sequence[str]], semantics: Semantics, *, of_table: bool
 ) -> Names:
-    """Name the sites as stored runs without `names_sites_before_merging` did."""
+    """Merge sites first and normalise their names afterwards, as some stored runs did."""
     if of_table and merge and semantics.merges_whole_sites:
         plain = {site: plain_code(site) for site in sites.texts if plain_code(site) in sites.texts}
         sites = rename_names(sites, plain)

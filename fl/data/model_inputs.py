@@ -38,7 +38,8 @@ class ModelInputs:
     """All categories of each categorical column. They are private: a rare one may identify a
     patient."""
     disclosed: Mapping[str, int]
-    """By column, how many rare categories the description names; empty if they are pooled."""
+    """For each column, how many rare categories `description` reveals by name; empty if rare
+    categories are pooled as "other"."""
     task: Task
     """What the outputs mean, with its constants from the shared validation set G."""
     has_image_files: bool = False
@@ -116,8 +117,8 @@ def _describe(
             "decimal": rule.decimal,
         }
         columns[index] |= {key: value for key, value in declared.items() if value}
-    own_codes = {
-        index: _as_own_codes(names, data.rules.get(index))
+    numeric_codes = {
+        index: _as_numeric_codes(names, data.rules.get(index))
         for index, names in data.categories.items()
     }
     features: list[dict[str, Any]] = []
@@ -126,13 +127,13 @@ def _describe(
         if derived.category is not None:
             names = data.categories[derived.index]
             codes = columns[derived.index].setdefault("categories", {})
-            numbers = own_codes[derived.index]
+            numbers = numeric_codes[derived.index]
             code = len(codes) if numbers is None else numbers[derived.category]
             feature["equals"] = codes[names[derived.category]] = code
         elif derived.other_than is not None:
             feature["is_other"] = True
-            # Where cells are their own codes, a marker such as -9 must not pass for a category.
-            has_markers = own_codes[derived.index] is not None and derived.index in data.rules
+            # If categories keep their numbers as codes, a marker such as -9 must stay missing.
+            has_markers = numeric_codes[derived.index] is not None and derived.index in data.rules
             markers = data.rules[derived.index].gaps.numbers if has_markers else ()
             _add_other(columns[derived.index], sorted(markers))
             # A program that does not know `is_other` would take the code for a measurement.
@@ -189,13 +190,13 @@ def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
     if scaling.bounds is not None:
         statistics.update(zip(("low", "high"), scaling.bounds, strict=True))
     lists = {
-        key: [each if math.isfinite(each) else None for each in values.ravel().tolist()]
+        key: [value if math.isfinite(value) else None for value in values.ravel().tolist()]
         for key, values in statistics.items()
     }
     return {"per": "channel", **lists}
 
 
-def _as_own_codes(categories: Sequence[str], rule: ColumnRule | None) -> list[float] | None:
+def _as_numeric_codes(categories: Sequence[str], rule: ColumnRule | None) -> list[float] | None:
     """The categories as numbers, if all are numbers that stay apart in the float32 of ONNX."""
     numbers = [number for name in categories if (number := as_number(name)) is not None]
     if rule is not None and not rule.gaps.numbers.isdisjoint(numbers):

@@ -1,8 +1,10 @@
 """Standardises images as a whole, so that neighbouring pixels keep their relation.
 
-`channel` suits photographs, whose values mean the same in every image. `image` suits MRI, whose
-intensities have no unit. `ct` spends the range on the tissue that is labelled, instead of air and
-bone. NaN is padding, or a gap in a time series: it enters no statistic, and becomes 0.
+There are three methods. `channel` uses one mean and standard deviation per channel for all images,
+which suits photographs. `image` uses those of each image, which suits MRI, whose intensities have
+no unit. `ct` takes them from the labelled tissue and clips the rest, so that air and bone do not
+dominate. NaN is padding, or a missing value in a time series: it enters no statistic, and becomes
+0.
 
 Source: Isensee et al., "nnU-Net", 2021 (the scaling of CT, and the names of channels).
 """
@@ -52,11 +54,11 @@ class ImageScaling:
         present = ~np.isnan(values)
         if self.bounds is not None:
             values = np.clip(values, *self.bounds)
-        mean, deviation = self.moments or _own_moments(values, present)
-        if self.moments is not None and (is_own := np.isnan(mean)).any():
-            own_mean, own_deviation = _own_moments(values, present)
-            mean = np.where(is_own, own_mean, mean)
-            deviation = np.where(is_own, own_deviation, deviation)
+        mean, deviation = self.moments or _per_image_moments(values, present)
+        if self.moments is not None and (is_per_image := np.isnan(mean)).any():
+            image_mean, image_deviation = _per_image_moments(values, present)
+            mean = np.where(is_per_image, image_mean, mean)
+            deviation = np.where(is_per_image, image_deviation, deviation)
         return np.where(present, (values - mean) / deviation, 0.0).reshape(images.shape)
 
 
@@ -160,7 +162,7 @@ def _channel_moments(
     return mean, _deviation(squares, count, mean)
 
 
-def _own_moments(
+def _per_image_moments(
     values: Measurements, present: npt.NDArray[np.bool_]
 ) -> tuple[Measurements, Measurements]:
     count = present.sum(axis=2, keepdims=True).astype(np.float64)

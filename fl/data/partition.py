@@ -82,17 +82,17 @@ def partition_patients(
             parts = _partition_by_class(labels, units, hospital_count, alpha, rng)
             return rebalance_parts(parts, rng)
         case Quantity(alpha):
-            return rebalance_parts(_cut(units, hospital_count, alpha, rng), rng)
+            return rebalance_parts(_split_by_dirichlet(units, hospital_count, alpha, rng), rng)
         case ByLabel():
             shuffled = rng.permutation(units)
             by_class = shuffled[np.argsort(labels[shuffled], kind="stable")]
             return np.array_split(by_class, hospital_count)
         case BySite(wards):
-            of_sites = (units[sites[units] == site] for site in np.unique(sites[units]))
+            patients_by_site = (units[sites[units] == site] for site in np.unique(sites[units]))
             return [
                 ward
-                for of_site in of_sites
-                for ward in np.array_split(rng.permutation(of_site), wards)
+                for site_patients in patients_by_site
+                for ward in np.array_split(rng.permutation(site_patients), wards)
             ]
 
 
@@ -106,13 +106,15 @@ def _partition_by_class(
     """Draw a Dirichlet partition, class by class."""
     pieces: list[list[Rows]] = [[] for _ in range(hospital_count)]
     for label in np.unique(labels[units]):
-        chunks = _cut(units[labels[units] == label], hospital_count, alpha, rng)
+        chunks = _split_by_dirichlet(units[labels[units] == label], hospital_count, alpha, rng)
         for piece, chunk in zip(pieces, chunks, strict=True):
             piece.append(chunk)
     return [np.concatenate(piece) for piece in pieces]
 
 
-def _cut(units: Rows, count: int, alpha: float, rng: np.random.Generator) -> list[Rows]:
+def _split_by_dirichlet(
+    units: Rows, count: int, alpha: float, rng: np.random.Generator
+) -> list[Rows]:
     """Cut patients in random order into parts whose proportions are drawn."""
     shuffled = rng.permutation(units)
     proportions = rng.dirichlet(np.full(count, alpha))

@@ -27,9 +27,9 @@ class PatientGroups(NamedTuple):
     sites: Labels
     """The index of each patient's site."""
     reserved: Labels
-    """The set for which the file reserves each patient."""
+    """The set for which the file reserves each patient: `FREE` (none), `FOR_G` or `FOR_T`."""
     are_mixed: bool = False
-    """Whether some patients are ranked by the rarest of several classes."""
+    """Whether some patient has rows of several classes, and is stratified by the rarest of them."""
     are_ranked: bool = False
     """Whether the strata are ranks, from the commonest class to the rarest."""
 
@@ -46,7 +46,7 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
     _, first, of_rows = np.unique(patient_ids, return_index=True, return_inverse=True)
     order = np.argsort(np.argsort(first))
     of_rows = order[of_rows].astype(np.int64)
-    count, none = len(first), np.zeros(len(dataset), dtype=np.int64)
+    count, zeros = len(first), np.zeros(len(dataset), dtype=np.int64)
     labels, sites, reserved = (np.zeros(count, dtype=np.int64) for _ in range(3))
     np.maximum.at(labels, of_rows, dataset.labels)
     may_rank = dataset.stratifies_by_rarest and dataset.targets is None
@@ -55,8 +55,8 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
     are_ranked = are_mixed or (may_rank and dataset.has_alphabetical_classes)
     if are_ranked:
         labels = _rank_by_rarest_class(dataset.labels, of_rows)
-    np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
-    row_reserved = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
+    np.maximum.at(sites, of_rows, zeros if dataset.sites is None else dataset.sites)
+    row_reserved = zeros if dataset.reserved is None else dataset.reserved.astype(np.int64)
     np.maximum.at(reserved, of_rows, row_reserved)
     return PatientGroups(of_rows, labels, sites, reserved, are_mixed, are_ranked)
 
@@ -131,7 +131,7 @@ def _hash_rows(dataset: Dataset) -> npt.NDArray[np.uint64]:
 
 
 def repeat_count(dataset: Dataset) -> int:
-    """Return how many rows repeat another and stay with it."""
+    """Return how many rows duplicate an earlier row, and are therefore kept in the same set."""
     if dataset.patients is not None and dataset.originals is None:
         return 0
     return len(dataset) - len(np.unique(find_repeated_rows(dataset)))

@@ -68,7 +68,7 @@ class _Column:
     is_missing_indicator: bool = False
     """Whether the feature is a missing-value indicator."""
 
-    def of(self, values: Measurements) -> Measurements:
+    def compute(self, values: Measurements) -> Measurements:
         """Return the feature of some rows."""
         column: Measurements = values[:, self.index]
         if self.category is not None:
@@ -97,7 +97,8 @@ class FittedPreprocessing:
     pooled: tuple[str, ...] = ()
     """The columns whose rare categories share one feature."""
     disclosed: Mapping[str, int] = field(default_factory=dict)
-    """By column, how many rare categories have a named feature; empty if they are pooled."""
+    """For each column, how many rare categories get a feature that reveals their name; empty if
+    they are pooled."""
     replacements: Measurements | None = None
     """float64[d], the values to impute for new patients, if the training table was complete and
     `columns` is None."""
@@ -164,7 +165,7 @@ class FittedPreprocessing:
         for block in row_blocks(len(rows), 8 * len(self.names)):
             values = self.dataset.measured(rows[block])
             if self.columns is not None:
-                values = np.column_stack([column.of(values) for column in self.columns])
+                values = np.column_stack([column.compute(values) for column in self.columns])
             yield values
 
 
@@ -214,8 +215,8 @@ def _fit_columns(
     """Return the features that are made of the columns: of one with gaps or categories, several."""
     columns: list[_Column] = []
     rare_counts: dict[str, int] = {}
-    fits_foreign_rows = dataset.has_public_source and how.fit == "global"
-    remedy = _FIT_ON_HOSPITALS if fits_foreign_rows else "raise data.global_fraction"
+    fits_public_source = dataset.has_public_source and how.fit == "global"
+    remedy = _FIT_ON_HOSPITALS if fits_public_source else "raise data.global_fraction"
     for index, name in enumerate(dataset.feature_names):
         values = dataset.measurements[:, index]
         if all(np.isnan(values[rows]).all() for rows in fit_rows):
@@ -227,7 +228,7 @@ def _fit_columns(
         if index in dataset.categories:
             present = np.unique(np.concatenate([values[rows] for rows in fit_rows]))
             seen = {int(code) for code in present[~np.isnan(present)]}
-            if fits_foreign_rows:
+            if fits_public_source:
                 _check_known_categories(dataset, index, seen)
             rare = seen & find_rare_categories(dataset, index, counted)
             columns += _encode_one_hot(dataset, index, seen, rare if how.pools_rare else set())
@@ -241,7 +242,10 @@ def _fit_columns(
 
 
 def _check_known_categories(dataset: Dataset, index: int, seen: set[int]) -> None:
-    """Refuse a column that public data code otherwise: the model would silently lose it."""
+    """Reject a column if most of its categories at the hospitals are absent from the public rows.
+
+    The features are fitted on the public rows, so the model would silently ignore the column.
+    """
     codes = dataset.measurements[dataset.reserved != FOR_G, index]
     codes = codes[~np.isnan(codes)].astype(np.int64)
     unknown = codes[~np.isin(codes, list(seen))]
@@ -289,7 +293,7 @@ def _fit_numeric(
 def _fit_scale(
     unscaled: FittedPreprocessing, fit_rows: Sequence[Rows]
 ) -> tuple[Measurements, Measurements]:
-    """Return the mean and the deviation of each feature, from sums over what was seen."""
+    """Return the mean and the standard deviation of each feature, from sums over `fit_rows`."""
     count = sum(len(rows) for rows in fit_rows)
     mean = np.sum([_sum(unscaled.blocks(rows)) for rows in fit_rows], axis=0) / count
     squares = np.sum(

@@ -1,6 +1,9 @@
-"""Review of a block of data from sums: gaps, ranges, duplicates, drift and image noise.
+"""Rates the quality of a hospital's block of records from summary statistics alone.
 
-The owner computes the sums, so they reveal accidents such as a changed unit, and no deliberate lie.
+A block is a batch of records that a hospital adds to its training data. The other hospitals see
+only its `BlockSums`, and check them for missing values, outliers, duplicates, drift and image
+noise. The owner computes the sums, so they reveal accidents such as a changed unit, but not a
+deliberate lie.
 """
 
 from collections.abc import Sequence
@@ -16,7 +19,8 @@ from .quality import image_quality
 PATIENTS_MIN: Final = 10
 """The fewest patients for which column sums are revealed."""
 _DRIFT_TOLERATED: Final = 1.0
-"""The distance from the coalition that hospitals may have anyway, in standard deviations."""
+"""How far a block's mean and deviation may lie from those of the other hospitals without counting
+as drift, in standard deviations."""
 _SAMPLING_ERRORS: Final = 4.0
 """The number of standard errors that are tolerated in addition to `_DRIFT_TOLERATED`."""
 
@@ -53,7 +57,7 @@ class BlockDefects:
     def score(self) -> float:
         """The quality of the block, from 0 to 1."""
         defects = self.gaps, self.outliers, self.duplicates, self.noise, self.drift
-        return float(np.prod([1 - each for each in defects]))
+        return float(np.prod([1 - defect for defect in defects]))
 
 
 def image_sums(samples: Samples) -> BlockSums:
@@ -86,7 +90,7 @@ def _duplicate_count(samples: Samples) -> int:
 def _tells_patients_apart(samples: Samples) -> bool:
     """Whether identical rows can be taken for duplicates; with a few coarse columns they cannot."""
     values = [len(np.unique(column)) for column in samples.features[:].T]
-    return sum(np.log10(each) for each in values if each > 2) >= 6
+    return sum(np.log10(value) for value in values if value > 2) >= 6
 
 
 def is_well_formed(sums: BlockSums, width: int) -> bool:
@@ -94,8 +98,8 @@ def is_well_formed(sums: BlockSums, width: int) -> bool:
     counts = sums.outlier_count, sums.duplicate_count
     return (
         0 < sums.row_count < 2**53
-        and all(0 <= each <= sums.row_count for each in counts)
-        and all(0 <= each <= 1e6 for each in (sums.gap_ppm, sums.noise_ppm))
+        and all(0 <= count <= sums.row_count for count in counts)
+        and all(0 <= share <= 1e6 for share in (sums.gap_ppm, sums.noise_ppm))
         and len(sums.moments) in (0, 16 * width)
         and bool((np.abs(np.frombuffer(sums.moments, "<f8")) < 1e100).all())
     )
@@ -119,14 +123,14 @@ def _drift(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) ->
     hospitals, which a minority cannot move far.
     """
     values = global_set.features[:].astype(np.float64)
-    of_g = np.array([values.mean(axis=0), values.std(axis=0)])
+    global_moments = np.array([values.mean(axis=0), values.std(axis=0)])
     usual = np.median(
-        [of_g, *(_mean_and_deviation(each) for each in others if each.moments)], axis=0
+        [global_moments, *(_mean_and_deviation(other) for other in others if other.moments)], axis=0
     )
     low, high = values.min(axis=0), values.max(axis=0)
     # The deviation of a rare category is tiny, so columns of two values are scaled by their range.
     binary = ((values == low) | (values == high)).all(axis=0)
-    unit = np.where(binary, (high - low) / 2, np.maximum(usual[1], of_g[1]))
+    unit = np.where(binary, (high - low) / 2, np.maximum(usual[1], global_moments[1]))
     distances = np.hypot(*(_mean_and_deviation(sums) - usual))[unit > 0] / unit[unit > 0]
     tolerated = _DRIFT_TOLERATED + _SAMPLING_ERRORS / sqrt(sums.row_count)
     excess = max(0.0, float(distances.max(initial=0)) - tolerated)

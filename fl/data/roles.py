@@ -19,10 +19,10 @@ from ..readers.cells import (
 )
 from ..readers.codes import (
     code_as_number,
+    have_equal_numbers,
     match_name,
     plain_code,
     remark_on_merges,
-    share_numbers,
     sort_groups,
 )
 from ..readers.missing_values import MissingValues, as_number, may_be_name
@@ -114,12 +114,14 @@ def _read_site_column(tables: Sequence[Table], name: str, spec: TableSpec) -> Na
     return _read_required(tables, name, spec, MissingValues(merged))
 
 
-def _find_counting_sites(
+def _find_id_scopes(
     tables: Sequence[Table], spec: TableSpec, patients: Labels, merged_sites: Labels
 ) -> Labels:
-    """Return the sites that may each count their own patients: those before `data.merge`.
+    """Return each row's site for numbering patients: usually the site before `data.merge`.
 
-    If only merged sites have ids in common, the merge has declared them the same people.
+    Sites often number their patients independently, so equal ids may be different people. But if
+    only sites that are merged share ids, the merge declares them the same people, and the merged
+    sites are returned.
     """
     if not (spec.merge and spec.site and spec.semantics.numbers_patients_by_site):
         return merged_sites
@@ -136,8 +138,8 @@ def read_patients(
 ) -> tuple[Labels | None, tuple[str, ...]]:
     """Return the patient number of each row, and warnings about the ids.
 
-    Files of several sites count their patients each by itself, and so do the sites of one file if
-    its values show that. Where an id is declared to be missing, each row is of another patient.
+    Equal ids in different files are different patients. So are those at different sites of a file,
+    if its values show that. Where an id is declared to be missing, each row is of another patient.
 
     Raises:
         DataError: A number is missing or rounded, or a patient appears at two sites.
@@ -152,11 +154,11 @@ def read_patients(
         per_table.append(codes + count)
         count, without_id = count + len(codes), without_id + unknown
     patients = np.concatenate(per_table)
-    counting = None if places is None else _find_counting_sites(tables, spec, patients, places)
-    if counting is not None and restart_at_each_site(
-        patients, counting, _other_columns(tables, spec)
+    id_scopes = None if places is None else _find_id_scopes(tables, spec, patients, places)
+    if id_scopes is not None and restart_at_each_site(
+        patients, id_scopes, _other_columns(tables, spec)
     ):
-        patients = np.unique(patients * (counting.max() + 1) + counting, return_inverse=True)[1]
+        patients = np.unique(patients * (id_scopes.max() + 1) + id_scopes, return_inverse=True)[1]
         remarks.append(
             f"{name}: the ids seem to restart at each site, so equal ids of two sites count as "
             "different patients; if they are the same people, merge the sites"
@@ -204,7 +206,7 @@ def _number_patients(table: Table, name: str, spec: TableSpec) -> tuple[Labels, 
     """Return each row's patient number, the count of rows without an id, and warnings."""
     column, gaps = table.cells(name), spec.gaps(name)
     numbers = whole_numbers(column)
-    if numbers is not None and not gaps.numbers:  # as nearly all are, and quick
+    if numbers is not None and not gaps.numbers:  # the usual case, which is quick
         distinct, codes = np.unique(numbers, return_inverse=True)
         if spec.codes_as_numbers or not has_other_spellings(column, len(distinct)):
             return codes, 0, []
@@ -275,7 +277,7 @@ def select_classes(
     """Return the texts that are one of the declared classes."""
     if spec.semantics.prefers_exact_names:
         return {text for name in declared for text in match_name(name, texts)}
-    if spec.codes_as_numbers or not share_numbers(texts):
+    if spec.codes_as_numbers or not have_equal_numbers(texts):
         values = MissingValues(declared, keeps_zeros=False)
         return {text for text in texts if text in values}
     codes = set(map(plain_code, declared))
@@ -296,7 +298,7 @@ def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tup
         raise DataError(f"{where}: {which} is positive; correct data.label.positive{advice}")
     others = {text: count for text, count in outcomes.counts().items() if text not in positive}
     unclear = {text: count for text, count in others.items() if text not in negative}
-    sure = not spec.negative and (len(others) == 1 or _are_degrees(outcomes.texts, positive))
+    sure = not spec.negative and (len(others) == 1 or _are_grades(outcomes.texts, positive))
     if unclear and not sure:
         first = list(unclear.items())[:12]
         listing = ", ".join(f"{quote_cell(text)} ({count} rows)" for text, count in first)
@@ -307,7 +309,7 @@ def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tup
     return labels, ("negative", "positive")
 
 
-def _are_degrees(texts: Sequence[str], positive: Container[str]) -> bool:
+def _are_grades(texts: Sequence[str], positive: Container[str]) -> bool:
     """Whether classes are consecutive grades from 0 or 1, of which the highest are positive."""
     numbers = sorted({value for text in texts if isinstance(value := as_number(text), int)})
     if len(numbers) < len(texts) or numbers[0] not in (0, 1):
@@ -342,7 +344,7 @@ def _check_one_site(
     _, first, of_rows = np.unique(patients, return_index=True, return_inverse=True)
     before = first[of_rows]
     for row in np.flatnonzero(sites != sites[before])[:1].tolist():
-        lines = [locate_row(tables, each) for each in (int(before[row]), row)]
+        lines = [locate_row(tables, index) for index in (int(before[row]), row)]
         (table, one), (second, other) = lines
         text = text_at(table.cells(name), one)
         raise DataError(

@@ -19,16 +19,16 @@ IMAGES_PER_SCANNER: Final = 500
 CENTRED: Final = 1500
 """The number of images in the `centred-lesions` data set."""
 _SEED: Final = 42
-_SMALL: Final = 12
+_SMALL_SIDE: Final = 12
 """Height and width of a small image."""
-_FAINT: Final = 0.7
+_SMALL_LESION_FACTOR: Final = 0.7
 """The strength of a lesion in a small image, relative to `_STRENGTH`."""
 _STRENGTH: Final = 4.0
 """The brightness of a lesion at its centre, in standard deviations of the tissue."""
 _RADIUS: Final = 2.0
 _MARGIN: Final = 6
 """The smallest distance of a lesion's centre from the edge, in pixels."""
-_LOW_DOSE_OF_EACH: Final = 400
+_LOW_DOSE_IMAGES_PER_SCANNER: Final = 400
 _LOW_DOSE_SIDE: Final = 20
 _LOW_DOSE_SEPARATION: Final = 3.0
 """Distance of the class means, in standard deviations: the best accuracy is Phi(3 / 2) = 93.3 %."""
@@ -77,23 +77,25 @@ def scanners(of_each: int = IMAGES_PER_SCANNER, seed: int = _SEED) -> Dataset:
 def centred(count: int = CENTRED, seed: int = _SEED) -> Dataset:
     """Return small images of one scanner: smooth tissue, and faint lesions, all in the middle.
 
-    A linear model finds them: for questions that take many runs.
+    A linear model can detect the lesions, so the data suit studies with many runs.
     """
     rng = np.random.default_rng(seed)
     sick = rng.permutation(count) % 2
     smooth = _spectrum() / np.sqrt((_spectrum() ** 2).mean())
     tissue = _filter(rng.normal(size=(count, SIDE, SIDE)), smooth)
-    middle, inside = SIDE // 2, slice((SIDE - _SMALL) // 2, (SIDE + _SMALL) // 2)
-    images = (tissue + _FAINT * sick[:, None, None] * _lesion(middle, middle))[:, inside, inside]
+    middle, inside = SIDE // 2, slice((SIDE - _SMALL_SIDE) // 2, (SIDE + _SMALL_SIDE) // 2)
+    images = (tissue + _SMALL_LESION_FACTOR * sick[:, None, None] * _lesion(middle, middle))[
+        :, inside, inside
+    ]
     images += SCANNERS["north"].noise * rng.normal(size=images.shape)
-    names = tuple(f"pixel-{number}" for number in range(_SMALL**2))
+    names = tuple(f"pixel-{number}" for number in range(_SMALL_SIDE**2))
     return Dataset(
         "centred-lesions",
         images.reshape(count, -1),
         sick.astype(np.int64),
         names,
         ("healthy", "lesion"),
-        image_shape=(1, _SMALL, _SMALL),
+        image_shape=(1, _SMALL_SIDE, _SMALL_SIDE),
     )
 
 
@@ -104,13 +106,13 @@ def low_dose(seed: int = _SEED) -> Dataset:
     images than one hospital has.
     """
     rng = np.random.default_rng(seed)
-    sites = np.repeat(np.arange(len(SCANNERS)), _LOW_DOSE_OF_EACH)
+    sites = np.repeat(np.arange(len(SCANNERS)), _LOW_DOSE_IMAGES_PER_SCANNER)
     sick = rng.permutation(len(sites)) % 2
     inside = slice((SIDE - _LOW_DOSE_SIDE) // 2, (SIDE + _LOW_DOSE_SIDE) // 2)
     spot = _lesion(SIDE // 2, SIDE // 2)[inside, inside].ravel()
     spot *= _LOW_DOSE_SEPARATION / np.linalg.norm(spot)
     images = rng.normal(size=(len(sites), len(spot))) + (sick[:, None] - 0.5) * spot
-    gains = np.array([each.gain for each in SCANNERS.values()])
+    gains = np.array([scanner.gain for scanner in SCANNERS.values()])
     return Dataset(
         "low-dose",
         gains[sites, None] * images,

@@ -17,7 +17,7 @@ from ..readers.suffixes import (
     suffix_of,
 )
 from ..semantics import CURRENT_SEMANTICS, Semantics
-from .arrays import read_npz, settle_axes
+from .arrays import read_npz, resolve_axes
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
 from .images.sources import read_folders, with_comparisons, with_listed_images
@@ -88,7 +88,7 @@ def _read_by_suffix(
         return read_folders(files, name, merge, image_size, semantics), (), None
     if ARRAYS_SUFFIX in suffixes:
         dataset = read_npz(files, name, merge, time_series=time_series, semantics=semantics)
-        return settle_axes(dataset, image_size), (), None
+        return resolve_axes(dataset, image_size), (), None
     if suffixes == {HEART_SUFFIX}:
         spec = HEART if spec is None else replace(HEART, merge=spec.merge, public=spec.public)
     if spec is None:

@@ -77,7 +77,7 @@ class TableSpec:
 
     @property
     def codes_as_numbers(self) -> bool:
-        """Whether ids and codes that are the same number are one."""
+        """Whether ids and codes that are the same number, such as `7` and `007`, count as equal."""
         return not self.semantics.reads_codes_as_text
 
     @property

@@ -1,4 +1,9 @@
-"""Reads the columns of a table that hold a task's targets."""
+"""Reads the target columns of a table, for tasks other than classification.
+
+A "flag" is a binary target, read as 1 or 0: the event of survival data, or one finding of a
+multi-label task. It may be written as a word, such as `dead`, or as a value that the scenario
+declares.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple

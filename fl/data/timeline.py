@@ -1,4 +1,8 @@
-"""Records over time: the block in which each arrives, and the round in which its consent ends."""
+"""Tracks which records exist in each round, as new ones arrive and patients withdraw consent.
+
+Records arrive in numbered batches, called "blocks" (not those of the ledger). Block 0 is there from
+the start. G is the shared validation set, L a hospital's local validation set, and T the test set.
+"""
 
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -86,7 +90,7 @@ class Timeline:
     """A divided data set over the rounds of a run."""
 
     first: Cohort
-    """The first block, before any withdrawal."""
+    """The cohort at the start: block 0, before any withdrawal."""
     train: tuple[RecordSet, ...]
     """The training set of each hospital."""
     local: tuple[RecordSet, ...]
@@ -98,7 +102,8 @@ class Timeline:
     experts: tuple[RecordSet, ...] = ()
     """The experts' set of each hospital; empty if experts have no patients of their own."""
     used: bool = True
-    """Whether hospitals use new blocks. The test set T grows in any case."""
+    """Whether the hospitals use the blocks that arrive after the first. The test set T grows in any
+    case."""
     remarks: tuple[str, ...] = ()
     """Remarks on how lists of withdrawals were matched; they quote no id."""
 
@@ -123,18 +128,18 @@ class Timeline:
             global_set=self.global_set.at(*when),
             shares=tuple(Share(train.at(*when), local.at(*when)) for train, local in pairs),
             test_set=self.test_set_at(round_number),
-            expert_sets=tuple(each.at(*when) for each in self.experts),
+            expert_sets=tuple(expert_set.at(*when) for expert_set in self.experts),
             row_counts=self.count_rows(round_number),
         )
 
     def count_rows(self, round_number: int) -> RowCounts:
         """Account for the rows of a run that ends with this round."""
-        own = (*self.train, *self.local, *self.experts, self.global_set)
-        sets = [(each, self.available(round_number)) for each in own]
+        hospital_sets = (*self.train, *self.local, *self.experts, self.global_set)
+        sets = [(record_set, self.available(round_number)) for record_set in hospital_sets]
         sets.append((self.test_set, self.arrived(round_number)))
-        total = sum(len(each.blocks) for each, _ in sets)
-        arrived = sum(len(each.rows(block_count, 0)) for each, block_count in sets)
-        used = sum(len(each.rows(block_count, round_number)) for each, block_count in sets)
+        total = sum(len(records.blocks) for records, _ in sets)
+        arrived = sum(len(records.rows(block_count, 0)) for records, block_count in sets)
+        used = sum(len(records.rows(block_count, round_number)) for records, block_count in sets)
         dropped = self.first.row_counts.dropped if self.first.row_counts else 0
         return RowCounts(
             read=total + dropped,

@@ -18,10 +18,11 @@ _PAIRS_MIN: Final = 20
 _PAIRS_MAX: Final = 1000
 _AGREEMENT_MIN: Final = 0.95
 """How often a trait must agree between rows of one patient; it allows for typos and birthdays."""
-_CHANCE_MAX: Final = 0.75
+_CHANCE_AGREEMENT_MAX: Final = 0.75
 """How often a trait may agree between rows of different patients."""
 _RESTARTS_MIN: Final = 0.5
-"""The share of the reusable ids that sites must reuse for their numbering to count as separate."""
+"""The sites may number their patients independently only if ids repeat across sites at least this
+often, as a share of the most repeats that are possible."""
 
 
 def restart_at_each_site(ids: Labels, sites: Labels, columns: Iterable[Measurements]) -> bool:
@@ -44,7 +45,10 @@ def pair_neighbours(rows: Rows, is_same: NDArray[np.bool_]) -> tuple[Rows, Rows]
 
 def is_trait(column: Measurements, same: Rows, others: Rows) -> bool:
     """Whether a column agrees in the pairs of rows with one id, and differs in the others."""
-    return _agreement(column, same) >= _AGREEMENT_MIN and _agreement(column, others) <= _CHANCE_MAX
+    return (
+        _agreement(column, same) >= _AGREEMENT_MIN
+        and _agreement(column, others) <= _CHANCE_AGREEMENT_MAX
+    )
 
 
 def _agreement(column: Measurements, pairs: Rows) -> float:

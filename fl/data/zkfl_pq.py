@@ -21,17 +21,17 @@ _NEIGHBOUR_WEIGHT: Final = 0.2
 def zkfl_pq() -> Dataset:
     """Return the samples in the order of the source."""
     rng = np.random.default_rng(_SEED)
-    of_each = _ROWS // _CLASSES
+    rows_per_class = _ROWS // _CLASSES
     parts = []
     for label in range(_CLASSES):
         centre = rng.normal(0, 0.5, _COLUMNS)
         centre[: _COLUMNS // _CLASSES * (label + 1)] += 0.3 * (label + 1)
-        parts.append(_correlate_neighbours(rng.normal(centre, 0.3, (of_each, _COLUMNS))))
+        parts.append(_correlate_neighbours(rng.normal(centre, 0.3, (rows_per_class, _COLUMNS))))
     order = rng.permutation(_ROWS)
     return Dataset(
         "zkfl-pq",
         np.concatenate(parts)[order],
-        np.repeat(np.arange(_CLASSES), of_each)[order],
+        np.repeat(np.arange(_CLASSES), rows_per_class)[order],
         tuple(f"pixel-{number}" for number in range(_COLUMNS)),
         tuple(f"class-{label}" for label in range(_CLASSES)),
         reserved=np.where(np.arange(_ROWS) < _TRAINED_ON, FREE, FOR_T).astype(np.int8),

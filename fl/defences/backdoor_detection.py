@@ -55,7 +55,7 @@ def implausible_triggers(samples: Samples) -> list[Target]:
         outside = samples.features[samples.labels != label].astype(np.float64)
         if min(len(inside), len(outside)) < 2:
             continue
-        variance = sum(each.var(axis=0, ddof=1) / len(each) for each in (inside, outside))
+        variance = sum(group.var(axis=0, ddof=1) / len(group) for group in (inside, outside))
         contrast = (outside.mean(axis=0) - inside.mean(axis=0)) / np.sqrt(variance + 1e-12)
         triggers += [
             (-abs(welch), label, column, SCAN_VALUE if welch > 0 else -SCAN_VALUE)
@@ -82,8 +82,8 @@ def find_better_model(earlier: Sequence[Hits], current: Hits, level_ppm: int) ->
     The level is divided among the comparisons (Bonferroni). Of equal models the latest wins.
     """
     better = [
-        (int(each.sum()), index)
-        for index, each in enumerate(earlier)
-        if sign_test_p_value(each, current) * len(earlier) * _MILLION <= level_ppm
+        (int(model_hits.sum()), index)
+        for index, model_hits in enumerate(earlier)
+        if sign_test_p_value(model_hits, current) * len(earlier) * _MILLION <= level_ppm
     ]
     return max(better)[1] if better else None

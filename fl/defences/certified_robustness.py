@@ -35,11 +35,11 @@ def certified_share(spec: ModelSpec, weights: Weights, samples: Samples, moved: 
     """
     if not spec.is_linear:
         raise SpecError("only linear models can be certified")
-    safe = 0
+    certified_count = 0
     for features, labels in in_batches(spec, samples):
         scores = logits(weights, features).double()
-        own = scores.gather(1, labels[:, None])
+        true_scores = scores.gather(1, labels[:, None])
         others = scores.scatter(1, labels[:, None], -math.inf).max(1).values
         lengths = (features.double().square().sum(1) + 1).sqrt()
-        safe += int((own[:, 0] - others > math.sqrt(2) * moved * lengths).sum())
-    return safe * _MILLION // len(samples)
+        certified_count += int((true_scores[:, 0] - others > math.sqrt(2) * moved * lengths).sum())
+    return certified_count * _MILLION // len(samples)

@@ -1,8 +1,9 @@
-"""The arithmetic of a round in which hospitals send only directions.
+"""The arithmetic of a round in which hospitals send only the directions of their updates.
 
-Everybody trains the current model on the public root set. That update, the *guide*, is the unit of
-length, as in FLTrust (Cao et al., 2021). Unlike FLTrust, the step needs only the mean direction, so
-single updates can stay hidden. Source: docs/spec/guide.md.
+Every hospital trains the current model on the root set, a small public data set. That reference
+update, the "guide", sets the length of the round's step, as in FLTrust (Cao et al., 2021). Unlike
+FLTrust, the step needs only the mean of the directions, so single updates can stay hidden. Source:
+docs/spec/guide.md.
 """
 
 from dataclasses import replace
@@ -42,14 +43,14 @@ def train_guide(
     spec: ModelSpec, base: torch.Tensor, root_set: Samples, training: TrainingSpec
 ) -> torch.Tensor:
     """Return the guide of the round of `training`, float32[n_params]; zero if it diverges."""
-    # The round alone orders the rows, because attackers influence the model and the slot.
+    # Shuffle by the round number alone: attackers could influence any other source of a seed.
     keys = np.array([training.round_number], dtype=np.uint64)
     trained = learn(spec, base[None], [root_set], keys, training)[0]
     guide = without_statistics(spec, trained - base)
     return guide if guide.isfinite().all() else torch.zeros_like(guide)
 
 
-def renew_statistics(
+def recompute_statistics(
     spec: ModelSpec, model: torch.Tensor, samples: Samples, training: TrainingSpec
 ) -> torch.Tensor:
     """Return a model, float32[n_params], with batch-norm statistics recomputed on `samples`."""

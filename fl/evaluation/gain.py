@@ -31,7 +31,10 @@ undefined on these rows. The interval is also None if there are too few rows."""
 
 @dataclass(frozen=True, eq=False)
 class Assignment:
-    """Models, each with the rows of one test set on which it is scored."""
+    """One approach to compare: its models, each with the test rows on which it is scored.
+
+    Federated training has one model for all rows. Local training has one for each hospital's rows.
+    """
 
     models: Sequence[Evaluation]
     rows: Sequence[NDArray[np.intp]]
@@ -47,8 +50,8 @@ class Assignment:
         is_chosen = np.zeros(len(self.models[0].samples), np.bool_)
         is_chosen[slice(None) if subset is None else subset] = True
         total = row_count = 0
-        for model, own_rows in zip(self.models, self.rows, strict=True):
-            rows = own_rows[is_chosen[own_rows]]
+        for model, model_rows in zip(self.models, self.rows, strict=True):
+            rows = model_rows[is_chosen[model_rows]]
             score_ppm = model.score(Metric(name, name), rows)
             if score_ppm is not None:
                 total += score_ppm * len(rows)
@@ -61,15 +64,15 @@ class Assignment:
         parts = [rows for model, rows in pairs if model.score(Metric(name, name), rows) is not None]
         return np.concatenate(parts) if parts else np.empty(0, np.intp)
 
-    def weigh_patient(self, name: Score, strata: NDArray[np.int64]) -> int:
-        """About how far one patient can move a score, given the stratum of each patient."""
+    def estimate_patient_effect(self, name: Score, strata: NDArray[np.int64]) -> int:
+        """Estimate how far one patient can move a score, in millionths, given all their strata."""
         if name == "accuracy":  # a mean over patients
             return MILLION // len(strata)
         counts = np.unique(strata, return_counts=True)[1]  # other scores rest on the rarest stratum
         return MILLION // (len(counts) * int(counts.min()))
 
     def clip_interval(self, low: int, high: int) -> tuple[int, int]:
-        """Cut the interval of a lead to what is possible, since scores lie between 0 and 1."""
+        """Clip the interval of a difference to ±1 (in millionths): scores lie between 0 and 1."""
         return max(-MILLION, low), min(MILLION, high)
 
 
@@ -81,18 +84,18 @@ class SquaredErrors(Assignment):
     """
 
     def score(self, name: Score, subset: NDArray[np.intp] | None = None) -> int | None:
-        """1 minus the mean error. A subset keeps the unit, so that it varies only by its errors."""
+        """Return 1 minus the mean normalised error. A subset uses the variance of the whole set."""
         rows, errors = self._errors
         if subset is not None:
             errors = errors[np.isin(rows, subset)]
         return math.floor((1 - errors.mean()) * MILLION) if len(errors) else None
 
-    def weigh_patient(self, name: Score, strata: NDArray[np.int64]) -> int:
-        """An equal share, because the score is a mean over patients."""
+    def estimate_patient_effect(self, name: Score, strata: NDArray[np.int64]) -> int:
+        """Return one patient's equal share of the score, which is a mean over patients."""
         return MILLION // len(strata)
 
     def clip_interval(self, low: int, high: int) -> tuple[int, int]:
-        """The whole interval, because the score has no lower bound."""
+        """Return the interval unchanged, because R² has no lower bound."""
         return low, high
 
     @cached_property
@@ -135,10 +138,10 @@ def estimate_leads(joint: Assignment, rivals: Sequence[Assignment], score: Score
             return [(lead, None) for lead in leads]
         replicates.append(replicate)
 
-    patient_ppm = joint.weigh_patient(score, samples.labels[rows[first_rows]])
+    patient_ppm = joint.estimate_patient_effect(score, samples.labels[rows[first_rows]])
     estimates: list[Estimate] = []
-    for lead, own_replicates in zip(leads, zip(*replicates, strict=True), strict=True):
-        variance = standard_error(own_replicates) ** 2 + 2 * patient_ppm**2
+    for lead, lead_replicates in zip(leads, zip(*replicates, strict=True), strict=True):
+        variance = standard_error(lead_replicates) ** 2 + 2 * patient_ppm**2
         radius = math.ceil(_T_QUANTILE * math.sqrt(variance))
         estimates.append((lead, joint.clip_interval(lead - radius, lead + radius)))
     return estimates

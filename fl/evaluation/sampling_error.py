@@ -1,4 +1,4 @@
-"""The `auto` tolerance: the loss of score that the choice of patients in a set could explain.
+"""The `auto` tolerance of validation: how far a candidate's score may drop by sampling error alone.
 
 Standard errors come from the delete-a-group jackknife over patients, so they need no randomness and
 fit any score. Everything after the scores is integer arithmetic. Source: Kott, "The delete-a-group

@@ -24,7 +24,8 @@ PARAMETERS_MIN: Final = 100_000
 _ENTRY_BYTES: Final = 1024
 """An allowance for the key and the objects of each kept output."""
 _TRIALS_MAX: Final = 128
-"""The most trials; a part whose attributes change in every call would be tried endlessly."""
+"""The most self-tests to run; a part whose attributes change in every call would be tested
+endlessly."""
 
 
 def find_frozen_parts(module: nn.Module) -> list[str]:
@@ -66,7 +67,7 @@ class FrozenOutputs:
         """The result of `probe_rounding`, by kind of call and size of batch."""
         self._outputs: dict[Hashable, torch.Tensor] = {}
         """Cached outputs of batches and rows. Callers get copies, and only `clear` removes any."""
-        self._kept_bytes = 0
+        self._cached_bytes = 0
         """The size of `_outputs`, at most `KEPT_BYTES_MAX`."""
         self._is_inside_part = False
         """Whether a part is being looked up; the parts within it then bypass the cache."""
@@ -74,11 +75,13 @@ class FrozenOutputs:
     def clear(self) -> None:
         """Free the outputs; the findings of the trials stay."""
         self._outputs.clear()
-        self._kept_bytes = 0
+        self._cached_bytes = 0
 
     @contextmanager
-    def reused_in(self, module: nn.Module, paths: Sequence[str], *, by_row: bool) -> Iterator[None]:
-        """Let some frozen parts of a module use the cache; their weights must not change."""
+    def caching_in(
+        self, module: nn.Module, paths: Sequence[str], *, by_row: bool
+    ) -> Iterator[None]:
+        """Within this context, cache the outputs of the frozen submodules at `paths`."""
         parts = {path: module.get_submodule(path) for path in paths}
         for path, part in parts.items():
             bound = (self, path, part, _list_addresses(part), by_row)
@@ -99,7 +102,12 @@ class FrozenOutputs:
         *args: Any,
         **kwargs: Any,
     ) -> Any:
-        is_plain = not self._is_inside_part and not kwargs and len(args) == 1 and _is_plain(args[0])
+        is_plain = (
+            not self._is_inside_part
+            and not kwargs
+            and len(args) == 1
+            and _is_cacheable_input(args[0])
+        )
         if is_plain:
             # Only the outermost part that allows it is kept.
             self._is_inside_part = True
@@ -136,7 +144,7 @@ class FrozenOutputs:
         if key in self._outputs:
             return _copy_with_layout(self._outputs[key])
         output: torch.Tensor = part.forward(rows)
-        self._keep(key, output)
+        self._store(key, output)
         return output
 
     def _look_up_rows(
@@ -153,14 +161,14 @@ class FrozenOutputs:
         # The missing rows alone would be a batch of another size, which may round differently.
         outputs: torch.Tensor = part.forward(rows)
         for key, output in zip(keys, outputs, strict=True):
-            self._keep(key, output.clone())
+            self._store(key, output.clone())
         return outputs
 
-    def _keep(self, key: Hashable, output: torch.Tensor) -> None:
+    def _store(self, key: Hashable, output: torch.Tensor) -> None:
         size_bytes = output.untyped_storage().nbytes() + _ENTRY_BYTES
-        if key not in self._outputs and self._kept_bytes + size_bytes <= KEPT_BYTES_MAX:
+        if key not in self._outputs and self._cached_bytes + size_bytes <= KEPT_BYTES_MAX:
             self._outputs[key] = _copy_with_layout(output)
-            self._kept_bytes += size_bytes
+            self._cached_bytes += size_bytes
 
 
 def _list_addresses(part: nn.Module) -> list[int]:
@@ -173,7 +181,7 @@ def _copy_with_layout(output: torch.Tensor) -> torch.Tensor:
     return output.new_empty(0).set_(storage, output.storage_offset(), output.shape, output.stride())
 
 
-def _is_plain(rows: object) -> bool:
+def _is_cacheable_input(rows: object) -> bool:
     """Whether an input is a batch of float32 that needs no gradient, under the usual arithmetic."""
     if not isinstance(rows, torch.Tensor) or has_torch_function((rows,)):
         return False

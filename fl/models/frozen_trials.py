@@ -35,8 +35,9 @@ _ROW_WISE: Final = re.compile(
     r"|relu|hardtanh|i?(add|sub|mul)|div|cat|flatten|view(_as)?|reshape|expand|repeat"
     r"|dim|size|len|get"
 )
-"""Functions that round exactly, or by an order of summation that a probe shows. Others, such as
-`sigmoid`, round a few values differently at the end of a batch, which a probe would miss."""
+"""The torch functions that are safe for caching by row. They are exact, or their rounding depends
+on the batch only in a way that `probe_rounding` detects. Others, such as `sigmoid`, round a few
+values differently at the end of a batch, which that test would miss."""
 
 _READING_VALUES: Final = re.compile(
     r"__(bool|int|float|index|array)__|item|tolist|numpy|equal|allclose"
@@ -48,7 +49,7 @@ _PROBE_VALUES_MIN: Final = 64
 """The fewest distinct outputs of a probe. Fewer could match by chance, even with a different order
 of summation."""
 
-_NO_SETTINGS: Final = frozenset({*vars(nn.Module()), "forward"} - {"training"})
+_TORCH_INTERNALS: Final = frozenset({*vars(nn.Module()), "forward"} - {"training"})
 
 
 def digest_tensor(tensor: torch.Tensor) -> bytes:
@@ -69,7 +70,7 @@ def digest_settings(part: nn.Module) -> bytes | None:
 
 def _list_settings(layer: nn.Module) -> Iterator[tuple[str, object]]:
     for name, value in vars(layer).items():
-        if name not in _NO_SETTINGS:
+        if name not in _TORCH_INTERNALS:
             yield name, value
         elif "forward" in name and "hooks" in name and value:
             yield name, [*value.values()]  # their keys differ from copy to copy
@@ -92,7 +93,7 @@ def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
                 # The view is recorded, so that a stored input is noticed too.
                 output = part.forward(rows.view_as(rows))
             output = output.clone()  # frees the recorded tensor
-            has_effects = read_state() != before or recorder.has_survivors()
+            has_effects = read_state() != before or recorder.has_stored_results()
     except Exception:
         return "never"
     if has_effects or not recorder.is_self_contained:
@@ -117,8 +118,8 @@ def probe_rounding(part: nn.Module, rows: torch.Tensor) -> bytes | None:
     if len(outputs) != len(rows) or outputs.stride() != torch.stack([*outputs]).stride():
         return None
     digests = set(map(digest_tensor, outputs))
-    is_telling = outputs.isfinite().all() and len(outputs[0].unique()) >= _PROBE_VALUES_MIN
-    return digests.pop() if len(digests) == 1 and is_telling else None
+    is_conclusive = outputs.isfinite().all() and len(outputs[0].unique()) >= _PROBE_VALUES_MIN
+    return digests.pop() if len(digests) == 1 and is_conclusive else None
 
 
 class _PlainPickler(pickle.Pickler):
@@ -142,7 +143,7 @@ class _Recorder(TorchFunctionMode):
         self._results = weakref.WeakValueDictionary[int, torch.Tensor]()
         """The returned tensors that something still refers to, by id."""
 
-    def has_survivors(self) -> bool:
+    def has_stored_results(self) -> bool:
         """Whether a result was stored somewhere, as by a hook that collects features."""
         return bool(self._results)
 

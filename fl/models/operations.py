@@ -68,8 +68,8 @@ def count_any(net: Net) -> Operations:
     """Count by training any module on a trial batch."""
     from torch.utils.flop_counter import FlopCounterMode
 
-    mended = {torch.ops.aten.convolution_backward: _count_convolution_backward}
-    counter = FlopCounterMode(display=False, custom_mapping=mended)
+    corrected_formulas = {torch.ops.aten.convolution_backward: _count_convolution_backward}
+    counter = FlopCounterMode(display=False, custom_mapping=corrected_formulas)
     module = net.load(net.read(net.module))
     try:
         with torch.random.fork_rng(devices=[]), _without_fused_kernels(), counter:

@@ -39,7 +39,9 @@ Patients = Mapping[str, Any] | str | PathLike[str] | Iterable[str | PathLike[str
 """A data frame, the values of one patient by column, the path of a table, or those of images."""
 
 
-def _own_moments(values: torch.Tensor, present: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
+def _per_image_moments(
+    values: torch.Tensor, present: torch.Tensor
+) -> tuple[torch.Tensor, torch.Tensor]:
     """The mean and the deviation of each channel of each image, [n, channels, 1] each."""
     count = present.double().sum(2, keepdim=True).clamp(min=1)
     mean = torch.where(present, values, 0).sum(2, keepdim=True) / count
@@ -130,18 +132,18 @@ class PreprocessingModel(nn.Module):
         codes = [columns[feature["column"]].get("missing", []) for feature in features]
         most = max([1, *map(len, codes)])
         padded = [[*markers, *[_NAN] * (most - len(markers))] for markers in codes]
-        self._keep("missing_codes", padded, torch.float32)
-        self._keep("index", [feature["column"] for feature in features], torch.int64)
-        self._keep("category", [feature.get("equals", _NAN) for feature in features])
-        self._keep(
+        self._register("missing_codes", padded, torch.float32)
+        self._register("index", [feature["column"] for feature in features], torch.int64)
+        self._register("category", [feature.get("equals", _NAN) for feature in features])
+        self._register(
             "impute", [feature.get("impute", feature.get("mean", _NAN)) for feature in features]
         )
-        self._keep("is_missing", ["is_missing" in feature for feature in features], torch.bool)
-        self._keep("mean", [feature.get("mean", 0.0) for feature in features])
-        self._keep("deviation", [feature.get("deviation", 1.0) for feature in features])
+        self._register("is_missing", ["is_missing" in feature for feature in features], torch.bool)
+        self._register("mean", [feature.get("mean", 0.0) for feature in features])
+        self._register("deviation", [feature.get("deviation", 1.0) for feature in features])
 
     def __getstate__(self) -> dict[str, Any]:
-        """A pickle, such as that of `torch.save`, names only the categories that a card names."""
+        """Omit the names of rare categories from a pickle, as they could identify a patient."""
         named = {at: tuple(self.categories[self.columns[at]]) for at in self._all_categories}
         rules = {
             at: rule.restricted_to(named[at]) if at in named else rule
@@ -149,7 +151,7 @@ class PreprocessingModel(nn.Module):
         }
         return {**vars(self), "_all_categories": named, "_rules": rules}
 
-    def _keep(self, name: str, values: Any, kind: torch.dtype = torch.float64) -> None:
+    def _register(self, name: str, values: Any, kind: torch.dtype = torch.float64) -> None:
         self.register_buffer(name, torch.as_tensor(values, dtype=kind))
 
     def forward(self, measured: torch.Tensor) -> torch.Tensor:
@@ -182,7 +184,7 @@ class PreprocessingModel(nn.Module):
             warnings.warn(remark, stacklevel=2)
         if images := self._list_images(measured):
             rows = [self._predict_image(files) for files in images]
-            self._warn_of_unlike(images)
+            self._warn_of_differences(images)
             return torch.stack(rows) if len({row.shape for row in rows}) == 1 else rows
         # A data frame is not registered as a Mapping.
         if isinstance(measured, str | PathLike) or hasattr(measured, "keys"):
@@ -222,7 +224,7 @@ class PreprocessingModel(nn.Module):
         shape, pixel_max = self.preprocessing["image_shape"], self.preprocessing["divide_by"]
         return torch.from_numpy(read_new_image(files, shape, pixel_max).astype(np.float32))
 
-    def _warn_of_unlike(self, images: Sequence[Channels]) -> None:
+    def _warn_of_differences(self, images: Sequence[Channels]) -> None:
         shape = self.preprocessing["image_shape"]
         remarks = describe_differences(
             images,
@@ -249,20 +251,20 @@ class PreprocessingModel(nn.Module):
         )
         present = ~torch.isnan(values)
 
-        def stated(key: str, instead: float) -> torch.Tensor:
+        def per_channel(key: str, default: float) -> torch.Tensor:
             numbers = scaling.get(key, [None] * channels)
-            column = [[instead if number is None else number] for number in numbers]
+            column = [[default if number is None else number] for number in numbers]
             return torch.tensor(column, dtype=torch.float64, device=images.device)
 
         if "low" in scaling:
-            values = torch.maximum(values, stated("low", -math.inf))
-            values = torch.minimum(values, stated("high", math.inf))
-        mean = stated("mean", _NAN)
-        deviation = stated("deviation", _NAN)
+            values = torch.maximum(values, per_channel("low", -math.inf))
+            values = torch.minimum(values, per_channel("high", math.inf))
+        mean = per_channel("mean", _NAN)
+        deviation = per_channel("deviation", _NAN)
         if None in scaling.get("mean", [None]):
-            own_mean, own_deviation = _own_moments(values, present)
-            mean = torch.where(mean.isnan(), own_mean, mean)
-            deviation = torch.where(deviation.isnan(), own_deviation, deviation)
+            image_mean, image_deviation = _per_image_moments(values, present)
+            mean = torch.where(mean.isnan(), image_mean, mean)
+            deviation = torch.where(deviation.isnan(), image_deviation, deviation)
         return torch.where(present, (values - mean) / deviation, 0).flatten(1).float()
 
     def _prepare_columns(self, measured: torch.Tensor) -> torch.Tensor:
@@ -313,7 +315,7 @@ class PreprocessingModel(nn.Module):
 
         if images := self._list_images(frame):
             pixels = torch.stack([self._read_image(files) for files in images])
-            self._warn_of_unlike(images)
+            self._warn_of_differences(images)
             return pixels
         if isinstance(frame, str | PathLike):
             rows = NewRows.of_table(self._read_table(Path(frame)))

@@ -1,4 +1,4 @@
-"""Tries a user's module against plain PyTorch, and keeps the shortcuts that change nothing.
+"""Tests a custom module against plain PyTorch, to enable only optimisations that change nothing.
 
 The plain path constructs the module, loads weights, and calls `eval()` or `backward()`. The trial
 takes real rows, and weights that differ from the first ones. It has four steps:
@@ -32,9 +32,9 @@ from .plain_calls import GRADIENT_MODES, Tensors
 ROW_COUNT: Final = 8
 """The rows that a trial scores. Gradients take more memory, and come from `Net.rows` alone."""
 
-_ROUNDING: Final = 1e-3
+_RELATIVE_TOLERANCE: Final = 1e-3
 """The share of a tensor's largest value by which other kernels may differ."""
-_CHANGE: Final = 0.2
+_RELATIVE_CHANGE: Final = 0.2
 """The most by which a weight is changed, as a share of the mean size in its tensor."""
 _CHANGE_MIN: Final = 0.02
 """The least scale of that change. Adapters start at zero, and would hide earlier layers."""
@@ -59,7 +59,7 @@ def choose_paths(net: Net, rows: torch.Tensor) -> Net:
 def _try_paths(net: Net, rows: torch.Tensor) -> Net:
     weights = change_weights(net.start(net.template.seed), 0)
     constructed = net.load(weights, into=net.template.construct())
-    trained = _train(net, constructed, kept=())
+    trained = _train(net, constructed, cached_parts=())
     # Loaded again, because the training has moved the running statistics.
     outputs = evaluate_module(net, net.load(weights, into=constructed), rows)
 
@@ -86,7 +86,7 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
     )
     if not _behaves_as(fast, weights, rows, outputs, trained):
         return plain
-    return fast if _gives(lambda: _differentiate(fast, weights), gradients) else plain
+    return fast if _gives_expected(lambda: _differentiate(fast, weights), gradients) else plain
 
 
 def find_fault(net: Net, rows: torch.Tensor) -> str | None:
@@ -126,7 +126,7 @@ def find_untrained(net: Net) -> frozenset[str]:
     with torch.enable_grad():
         for module in (net.load(weights), net.load_in_mode(weights, net.gradient_mode)):
             with suppress(Error):  # without dropout, it may have no gradient at all
-                _train(net, module, kept=())
+                _train(net, module, cached_parts=())
             names &= {name for name, value in module.named_parameters() if value.grad is None}
     outputs = net.scores(weights, net.rows)
 
@@ -142,7 +142,7 @@ def change_weights(weights: Tensors, seed: int) -> dict[str, torch.Tensor]:
     rng = torch.Generator().manual_seed(seed)
     changed = {}
     for name, weight in weights.items():
-        size = max(_CHANGE_MIN, _CHANGE * float(weight.abs().mean()))
+        size = max(_CHANGE_MIN, _RELATIVE_CHANGE * float(weight.abs().mean()))
         changed[name] = weight + (size * torch.rand(weight.shape, generator=rng)).copysign(weight)
     return changed
 
@@ -156,21 +156,23 @@ def evaluate_module(net: Net, module: nn.Module, rows: torch.Tensor) -> torch.Te
 
 def are_close(actual: torch.Tensor, expected: torch.Tensor, size_min: float = 0.0) -> bool:
     """Whether two tensors differ by rounding alone; NaN is close to nothing."""
-    return actual.allclose(expected, rtol=0, atol=_ROUNDING * max(_largest(expected), size_min))
+    return actual.allclose(
+        expected, rtol=0, atol=_RELATIVE_TOLERANCE * max(_largest(expected), size_min)
+    )
 
 
 def _largest(tensor: torch.Tensor) -> float:
     return float(tensor.nan_to_num(0, 0, 0).abs().max()) if tensor.numel() else 0.0
 
 
-def _gives(compute: Callable[[], Tensors], expected: Tensors) -> bool:
+def _gives_expected(compute: Callable[[], Tensors], expected: Tensors) -> bool:
     """Whether a code path gives the expected results, without raising."""
     try:
         actual = compute()
     except Error:
         return False
     # A gradient that is zero in theory consists of the rounding errors of larger ones.
-    size_min = _ROUNDING * max(map(_largest, expected.values()))
+    size_min = _RELATIVE_TOLERANCE * max(map(_largest, expected.values()))
     return all(are_close(actual[name], tensor, size_min) for name, tensor in expected.items())
 
 
@@ -187,12 +189,12 @@ def _behaves_as(
     def train() -> Tensors:
         return _train(net, net.load(weights), net.cached_in_training)
 
-    return _gives(score, {"outputs": outputs}) and _gives(train, trained)
+    return _gives_expected(score, {"outputs": outputs}) and _gives_expected(train, trained)
 
 
-def _train(net: Net, module: nn.Module, kept: Sequence[str]) -> Tensors:
+def _train(net: Net, module: nn.Module, cached_parts: Sequence[str]) -> Tensors:
     """The gradient of each trainable parameter in a step of training."""
-    with seeded(0), net.template.outputs.reused_in(module, kept, by_row=True):
+    with seeded(0), net.template.outputs.caching_in(module, cached_parts, by_row=True):
         return _take_gradients(net, net.run(module, net.rows), trainable_parameters(module))
 
 

@@ -26,8 +26,8 @@ class Template:
         self.seed = seed
         """The seed of the original, and so of the frozen tensors that it draws at random."""
         self.other_seed = 0 if seed else 1
-        """The seed of the constructions that show what depends on the seed."""
-        # A key of its own for each run: the same code may load another checkpoint in the next.
+        """A seed that differs from `seed`, for testing which results depend on the seed."""
+        # Each run has a new key: the same code may load another checkpoint in the next.
         self._key = key or uuid4()
         self.original = self.construct()
         """The module as it was constructed; it is never called or changed."""
@@ -65,21 +65,21 @@ class Template:
 
     def __reduce__(self) -> tuple[Callable[..., "Template"], tuple[Build, int, UUID, bool]]:
         """Make a worker construct the module itself, because a custom one may not pickle."""
-        return _receive, (self._build, self.seed, self._key, self._is_copyable)
+        return _unpickle_template, (self._build, self.seed, self._key, self._is_copyable)
 
 
-class _Received(threading.local):
+class _WorkerCache(threading.local):
     """The template of a worker's last job. Threads share none, because scoring swaps weights."""
 
     key: UUID | None = None
     template: Template
 
 
-_RECEIVED: Final = _Received()
+_WORKER_CACHE: Final = _WorkerCache()
 
 
-def _receive(build: Build, seed: int, key: UUID, reuse: bool) -> Template:
-    if _RECEIVED.key != key:
-        _RECEIVED.template = Template(build, seed, key, reuse=reuse)
-        _RECEIVED.key = key
-    return _RECEIVED.template
+def _unpickle_template(build: Build, seed: int, key: UUID, reuse: bool) -> Template:
+    if _WORKER_CACHE.key != key:
+        _WORKER_CACHE.template = Template(build, seed, key, reuse=reuse)
+        _WORKER_CACHE.key = key
+    return _WORKER_CACHE.template

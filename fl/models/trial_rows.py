@@ -1,4 +1,4 @@
-"""Rows on which a trained model is tried, also if its training data are gone."""
+"""Synthetic inputs for testing an exported model, which must work without its training data."""
 
 import torch
 

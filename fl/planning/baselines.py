@@ -25,7 +25,7 @@ def best_returns(patients: npt.ArrayLike) -> Floats:
     """
     schedules = np.array(list(product(range(len(DOSES_GY)), repeat=WEEKS)))
     copies = (np.tile(row, (len(schedules), 1)) for row in np.asarray(patients))
-    return np.array([_returns(each, schedules).max() for each in copies])
+    return np.array([_returns(copy, schedules).max() for copy in copies])
 
 
 def _returns(patients: npt.ArrayLike, schedules: npt.NDArray[np.int64]) -> Floats:

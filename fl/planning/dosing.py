@@ -60,14 +60,14 @@ class DosePlanning:
             raise SpecError(
                 f"patients are rows of {', '.join(OBSERVED)}, not {list(self._patients.shape)}"
             )
-        self._now = self._patients.copy()
+        self._state = self._patients.copy()
 
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Floats, dict[str, Any]]:
         """Restart all treatments; the environment is deterministic, so the seed is ignored."""
-        self._now = self._patients.copy()
-        return self._now.copy(), {}
+        self._state = self._patients.copy()
+        return self._state.copy(), {}
 
     def step(self, actions: npt.ArrayLike) -> Step:
         """Treat each patient for a week.
@@ -76,23 +76,23 @@ class DosePlanning:
             actions: One index into `DOSES_GY` per patient.
         """
         dose = np.array(DOSES_GY)[np.asarray(actions)]
-        cells, sensitivity, tolerance, strain, left = self._now.T
+        cells, sensitivity, tolerance, strain, left = self._state.T
         alpha = 0.32 + 0.06 * sensitivity  # per Gy
         killed = _FRACTIONS * alpha * dose * (1 + dose / 10) - _REPOPULATION
         cells = cells - killed / np.log(10) / 10
         strain = strain * (1 - _REPAIR) + _FRACTIONS * dose * (1 + dose / 3) / 100
         left = np.round(left - 1 / WEEKS, 6)
-        self._now = np.stack([cells, sensitivity, tolerance, strain, left], axis=1)
+        self._state = np.stack([cells, sensitivity, tolerance, strain, left], axis=1)
         ended = left < 0.5 / WEEKS
         rewards = np.zeros(len(ended))
-        if ended.any():  # its powers are the dearest part of a week
+        if ended.any():  # the reward is the slowest part of a step
             rewards = np.where(ended, _cured_unharmed(cells, tolerance, strain), 0.0)
-        return self._now.copy(), rewards, ended, np.zeros_like(ended), {}
+        return self._state.copy(), rewards, ended, np.zeros_like(ended), {}
 
 
 def _cured_unharmed(cells: Floats, tolerance: Floats, strain: Floats) -> Floats:
     """The probability that no cell is left and healthy tissue is unharmed."""
     controlled = np.exp(-(10.0 ** np.minimum(10 * cells, 12)))
-    bears = 1.3 + 0.2 * tolerance  # the dose that harms half of the patients
-    harmed: Floats = 1 / (1 + (bears / np.maximum(strain, 1e-9)) ** _STEEPNESS)
+    tolerated_dose = 1.3 + 0.2 * tolerance  # the dose that harms half of the patients
+    harmed: Floats = 1 / (1 + (tolerated_dose / np.maximum(strain, 1e-9)) ** _STEEPNESS)
     return np.asarray(controlled * (1 - harmed))

@@ -38,9 +38,14 @@ def reconstruction_correlation(
         samples: The patients.
     """
     features, _ = as_tensors(spec, samples)
-    rows, own = (each - each.mean(1, keepdim=True) for each in (reconstructed, features))
-    rows, own = (each / each.norm(dim=1, keepdim=True).clamp(min=1e-12) for each in (rows, own))
-    nearest: torch.Tensor = (own @ rows.T).max(1).values
+    rows, patient_rows = (
+        matrix - matrix.mean(1, keepdim=True) for matrix in (reconstructed, features)
+    )
+    rows, patient_rows = (
+        matrix / matrix.norm(dim=1, keepdim=True).clamp(min=1e-12)
+        for matrix in (rows, patient_rows)
+    )
+    nearest: torch.Tensor = (patient_rows @ rows.T).max(1).values
     return nearest
 
 

@@ -33,7 +33,7 @@ def read_names(column: Column, gaps: MissingValues | Set[str]) -> Names:
 def count_texts(column: Column, rows: BoolArray) -> Mapping[str, int]:
     """Return the frequency of each text in some rows."""
     counted = fill_nulls(as_text(column.filter(mask_array(rows)))).value_counts()
-    return {each["values"].as_py(): each["counts"].as_py() for each in counted}
+    return {entry["values"].as_py(): entry["counts"].as_py() for entry in counted}
 
 
 def whole_numbers(column: Column) -> Codes | None:

@@ -20,10 +20,10 @@ _CODE_PAGES: Final = (
 _SEPARATOR: Final = re.compile(rb'[\s,;"]')
 """Bytes at which text can be split safely. Unlike `|`, they never occur inside a character."""
 
-_SIGNS: Final = frozenset("°µ²±€\u2019\u201c\u201d\u2013\u2014\u00a0")
+_COMMON_SYMBOLS: Final = frozenset("°µ²±€\u2019\u201c\u201d\u2013\u2014\u00a0")
 """Non-ASCII symbols that are common in English tables. They give chardet no hint of a language."""
 
-_LEAD_MIN: Final = 3
+_CONFIDENCE_RATIO_MIN: Final = 3
 """The factor by which the best code page's confidence must exceed that of every other."""
 _MARGIN_MIN: Final = 0.02
 """The additional margin that it needs, because a few short words gain confidence by chance."""
@@ -71,7 +71,7 @@ def find_clear_reading(data: bytes, names: Collection[str]) -> Reading | None:
         return None
     best, *others = readings
     runner_up = others[0].confidence if others else 0.0
-    return best if best.confidence >= _LEAD_MIN * runner_up + _MARGIN_MIN else None
+    return best if best.confidence >= _CONFIDENCE_RATIO_MIN * runner_up + _MARGIN_MIN else None
 
 
 def show_likely_readings(data: bytes) -> dict[str, str]:
@@ -115,7 +115,7 @@ def _rank_readings(words: Sequence[bytes]) -> list[Reading]:
     readings = []
     for text, pages in pages_by_text.items():
         confidence = max(confidences.get(page, 0.0) for page in pages)
-        if "cp1252" in pages and all(sign.isascii() for sign in set(text) - _SIGNS):
+        if "cp1252" in pages and all(sign.isascii() for sign in set(text) - _COMMON_SYMBOLS):
             confidence = 1.0
         readings.append(Reading(pages[0], text, confidence))
     return sorted(readings, key=lambda reading: -reading.confidence)

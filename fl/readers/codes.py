@@ -1,6 +1,7 @@
-"""Ids and codes are text: `042` is not `0042`, and `1.1` is not `1.10`.
+"""Compares and sorts ids and codes as text: `042` is not `0042`, and `1.1` is not `1.10`.
 
-Only `N` and `N.0` are one, because pandas writes whole numbers so in a column with gaps.
+Only `N` and `N.0` count as equal, because pandas writes integers that way in a column with missing
+values. `N` is called the "plain" form of the code.
 """
 
 import re
@@ -20,7 +21,7 @@ _DIGITS: Final = re.compile(r"\d+(\.\d+)?", re.ASCII)
 _ZERO_DECIMALS: Final = re.compile(r"\.0*$")
 _SECOND_FRACTION: Final = re.compile(r"(?<=:\d\d)\.\d+")
 _LONG_FRACTION: Final = re.compile(r"-?\d{1,7}\.\d{7,}", re.ASCII)
-_TRUTHS: Final = {"true": "1", "yes": "1", "1": "1", "false": "0", "no": "0", "0": "0"}
+_BOOLEAN_CODES: Final = {"true": "1", "yes": "1", "1": "1", "false": "0", "no": "0", "0": "0"}
 
 
 def plain_code(text: str) -> str:
@@ -69,7 +70,7 @@ def group_equal_numbers(texts: Iterable[str]) -> list[list[str]]:
     return [group for group in groups.values() if len(group) > 1]
 
 
-def share_numbers(texts: Iterable[str]) -> bool:
+def have_equal_numbers(texts: Iterable[str]) -> bool:
     """Whether two classes or sites are the same number, other than as `1` and `1.00`."""
     return bool(group_equal_numbers({_ZERO_DECIMALS.sub("", text) for text in texts}))
 
@@ -79,7 +80,7 @@ def sort_groups(where: str, names: Names, *, as_numbers: bool) -> Names:
 
     With `as_numbers` they always do, and such codes become one.
     """
-    if as_numbers or not share_numbers(names.texts):
+    if as_numbers or not have_equal_numbers(names.texts):
         return sort_names(where, names)
     return sort_codes(names)
 
@@ -91,7 +92,7 @@ def match_name(name: str, texts: Collection[str], *, any_case: bool = False) -> 
     means other spellings of its number, so that the site `007` may be called `7`. With `any_case`,
     a word also means what `fold_text` makes equal to it.
     """
-    spell = plain_code if share_numbers(texts) else code_as_number
+    spell = plain_code if have_equal_numbers(texts) else code_as_number
     exact = [text for text in texts if spell(text) == spell(name)]
     if (number := as_number(name.replace(",", "."))) is not None:
         return exact or [text for text in texts if as_number(text.replace(",", ".")) == number]
@@ -99,7 +100,7 @@ def match_name(name: str, texts: Collection[str], *, any_case: bool = False) -> 
 
 
 def match_loosely(name: str, texts: Iterable[str]) -> list[str]:
-    """Return what `match_name` would without `prefers_exact_names` of `fl.semantics`."""
+    """Return the texts that equal a name as numbers or ignoring case, as stored runs may need."""
 
     def comparable(text: str) -> float | str:
         number = as_number(text)
@@ -128,7 +129,7 @@ def match_categories(
 ) -> dict[str, str]:
     """Return the category of a trained model that each text means; unknown texts are left out.
 
-    A text that is not a category matches one that differs in case, in the spelling of a truth, or
+    A text that is not a category matches one that differs in case, in how it spells a boolean, or
     by zeros that the text has lost.
 
     Args:
@@ -165,7 +166,7 @@ def _find_candidates(
     """The categories that equal each text under the strictest comparison that finds any."""
     candidates: dict[str, list[str]] = {}
     strictest = plain_code if exact else code_as_number
-    for key in (strictest, fold_text, code_as_number, _truth, plain_time, _narrow_float):
+    for key in (strictest, fold_text, code_as_number, _boolean_code, plain_time, _narrow_float):
         by_key = defaultdict(list)
         for category in categories:
             by_key[key(category)].append(category)
@@ -176,8 +177,8 @@ def _find_candidates(
     return candidates
 
 
-def _truth(text: str) -> str:
-    return _TRUTHS.get(fold_text(plain_code(text)), text)
+def _boolean_code(text: str) -> str:
+    return _BOOLEAN_CODES.get(fold_text(plain_code(text)), text)
 
 
 def _narrow_float(text: str) -> str:

@@ -57,7 +57,7 @@ def parse_dates(column: Column, order: DateOrder) -> Floats:
         return fractional_days
     coded = column.dictionary_encode()
     distinct_days = np.array(
-        [*(parse_date(each, order) for each in coded.dictionary.to_pylist()), np.nan]
+        [*(parse_date(value, order) for value in coded.dictionary.to_pylist()), np.nan]
     )
     codes = coded.indices.fill_null(len(distinct_days) - 1).to_numpy(zero_copy_only=False)
     days: Floats = distinct_days[codes]

@@ -88,9 +88,9 @@ class _Body(TextRows):
 
     def read(self, names: tuple[str, ...]) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
         """Return the columns as text, their names, and how the line of a row is found."""
-        columns = self._regular(len(names))
+        columns = self._read_with_arrow(len(names))
         if columns is None:
-            return self._irregular(names)
+            return self._read_row_by_row(names)
         self._check_length(len(columns[0]))
         unfinished = not self.data.endswith(b"\n")
         if self.data.count(b"\n", self.start) + unfinished == len(columns[0]):
@@ -106,7 +106,7 @@ class _Body(TextRows):
         if row_count > ROW_COUNT_MAX:
             raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; use fewer")
 
-    def _regular(self, width: int) -> Sequence[Column] | None:
+    def _read_with_arrow(self, width: int) -> Sequence[Column] | None:
         """Return the columns as Arrow reads them; None if a row is irregular."""
         quotes = self.data.find(b'"', self.start) >= 0
         if quotes and self.data.count(b'"', self.start) % 2:
@@ -127,9 +127,9 @@ class _Body(TextRows):
             )
         except arrow.ArrowInvalid:
             return None
-        return [each.combine_chunks() for each in table.columns]
+        return [column.combine_chunks() for column in table.columns]
 
-    def _irregular(
+    def _read_row_by_row(
         self, names: tuple[str, ...]
     ) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
         """Parse row by row, allowing missing cells at the end of rows that hold no data."""
@@ -144,10 +144,10 @@ class _Body(TextRows):
             lines.extend(row.line for row in block)
             self._check_length(len(lines))
             cells = [self._fit_row(row, width) for row in block]
-            blocks.append([text_array(each) for each in zip(*cells, strict=True)])
+            blocks.append([text_array(column) for column in zip(*cells, strict=True)])
         if not blocks:
             return names, [text_array([])] * width, lines.__getitem__
-        columns = [arrow.concat_arrays(each) for each in zip(*blocks, strict=True)]
+        columns = [arrow.concat_arrays(parts) for parts in zip(*blocks, strict=True)]
         return names, columns, lines.__getitem__
 
     def _fit_row(self, row: Row, width: int) -> Sequence[str]:

@@ -36,7 +36,7 @@ _PERCENT_MIN: Final = 5
 _THOUSANDS_MIN: Final = 100
 """The smallest typical value for which a thousands separator is plausible."""
 _TRUTH_VALUES: Final = {"false": "0", "true": "1"}
-"""A boolean column is numeric, and these words are all that a text file keeps of its type."""
+"""The codes of booleans, which a text file stores as words but training has read as numbers."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -110,7 +110,7 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
         DataError: A cell is not a number.
     """
     cells = _choose_numbers(rows, name, rule, typical)
-    if rule.codebook is not None:  # the files of earlier models wrap their durations
+    if rule.codebook is not None:  # models without a codebook were trained on wrapped durations
         cells = [*map(_as_seconds, cells)]
     if rule.dates is None and set(map(type, cells)) == {float}:  # quick, since nothing is parsed
         column = arrow.array(cells, arrow.float64())
@@ -128,7 +128,7 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
     values: list[float] = read_measurements(table, name, rule, lambda: None).tolist()
 
     for low, high in rule.disputed_ranges:
-        if any(low < value < high for value in values):  # the codebook has the ends
+        if any(low < value < high for value in values):  # the codebook handles the two limits
             warnings.warn(
                 f"{rows.source}, column {name!r}: {low:g} to {high:g} marked a missing value at "
                 "one site; if such a number does here, leave it empty",
@@ -143,11 +143,11 @@ def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) 
     """Return the cells of a measurement: percentages as in training, and no value labels."""
     table = rows.table
     if table is not None and name in table.labels and rule.codebook is None:
-        return list(_iter_cells(_read_own_codes(table, name, rule)))
+        return list(_iter_cells(_read_raw_codes(table, name, rule)))
     shown = None if table is None else table.percentages.get(name)
     if shown is not None and rule.unit == "%":
         return list(_iter_cells(shown))
-    cells = _translate(rows, name, rule, typical)
+    cells = _apply_codebook(rows, name, rule, typical)
     if typical >= _PERCENT_MIN and (shown is not None or rule.unit == "%"):
         numbers = [cell for cell in cells if isinstance(cell, float) and cell > 0]
         if numbers and max(numbers) <= 1:
@@ -174,7 +174,7 @@ def _fit_separators(table: Table, name: str, trained: Separators, rule: ColumnRu
     return trained
 
 
-def _translate(
+def _apply_codebook(
     rows: NewRows, name: str, rule: ColumnRule, typical: float | None = None
 ) -> list[object]:
     """Return the cells of a column, with the values that training gave their codes or labels."""
@@ -189,7 +189,7 @@ def _translate(
     return reader.read(cells, labels, prefers_labels=are_labels, typical=typical)
 
 
-def _read_own_codes(table: Table, name: str, rule: ColumnRule) -> Column:
+def _read_raw_codes(table: Table, name: str, rule: ColumnRule) -> Column:
     """Return the codes of a labelled file, for a model that knows no labels."""
     return read_codes(table, name, find_empty_codes(find_used_labels(table, name), rule))
 
@@ -200,7 +200,7 @@ def _spell_categories(
     """Return cells as training spells them, with None for a frame's NaN, and if they were text."""
     table = rows.table
     if table is None or (rule.codebook and rule.codebook.entries):
-        cells = _translate(rows, name, rule)
+        cells = _apply_codebook(rows, name, rule)
         by_text = {(type(cell), str(cell)): cell for cell in cells}
         spellings = {
             key: None if key[1] in _NULLS and not isinstance(cell, str) else spell_cell(cell)
@@ -210,13 +210,13 @@ def _spell_categories(
         return [spellings[type(cell), str(cell)] for cell in cells], has_text
     forms = [table.cells(name)]
     if name in table.labels:
-        forms = [read_labels(table, name, rule.gaps), _read_own_codes(table, name, rule)]
+        forms = [read_labels(table, name, rule.gaps), _read_raw_codes(table, name, rule)]
     if name in table.percentages:
         forms.append(table.percentages[name])
     # The model knows one of the forms, depending on the files that it was trained on.
     column = max(forms, key=lambda form: len({*categories} & {*as_text(form).to_pylist()}))
     if name in table.labels and column is forms[1]:
-        _translate(rows, name, rule)  # it warns of a code that contradicts its label
+        _apply_codebook(rows, name, rule)  # it warns of a code that contradicts its label
     return [text or "" for text in as_text(column).to_pylist()], is_text(column)
 
 

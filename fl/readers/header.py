@@ -32,15 +32,15 @@ def find_header_row(rows: Sequence[Row], label: str) -> int:
     that names nearly every column, alone or together with the next row.
     """
     beginning = rows[:ROWS_ABOVE_MAX]
-    most = max(len(_filled(row)) for row in beginning)
+    width = max(len(_filled(row)) for row in beginning)
     with_label = [index for index, row in enumerate(beginning) if label in _filled(row)]
     if with_label:  # a legend above the table may name the label too
-        wide = (index for index in with_label if 2 * len(_filled(beginning[index])) > most)
+        wide = (index for index in with_label if 2 * len(_filled(beginning[index])) > width)
         return next(wide, with_label[0])
     for index, row in enumerate(beginning):
         cells = _filled(row)
-        alone = max(Counter(cells).values(), default=0) == 1
-        if alone and len(cells) >= most - 1 and not any(map(looks_like_number, cells)):
+        are_distinct = max(Counter(cells).values(), default=0) == 1
+        if are_distinct and len(cells) >= width - 1 and not any(map(looks_like_number, cells)):
             return index
     return next((index for index in range(len(beginning)) if _join_rows(beginning[index:])), 0)
 
@@ -104,7 +104,9 @@ def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
         zip_longest(*(map(clean_column_name, row.cells) for row in rows[:2]), fillvalue="")
     )
     uppers = [upper for upper, _ in pairs]
-    groups: Iterator[str] = accumulate(uppers, lambda left, own: own or left)  # merged cells
+    groups: Iterator[str] = accumulate(
+        uppers, lambda left, upper_name: upper_name or left
+    )  # merged cells
     counts = Counter(lower for _, lower in pairs if lower)
     names = tuple(
         f"{group} {lower}".strip() if counts[lower] > 1 else lower or upper
@@ -116,8 +118,11 @@ def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
 def _check_names(where: str, names: Sequence[str], label: str) -> None:
     numbers = [name for name in names if looks_like_number(name)]
     values = [as_number(name) or 0 for name in numbers]
-    is_scale = values in (sorted(set(values)), sorted(set(values), reverse=True))  # years, say
-    if 2 * len(numbers) > len(names) and not is_scale and not (label and label in names):
+    is_sorted_sequence = values in (
+        sorted(set(values)),
+        sorted(set(values), reverse=True),
+    )  # years, say
+    if 2 * len(numbers) > len(names) and not is_sorted_sequence and not (label and label in names):
         raise DataError(f"{where}: expected column names, found numbers; add a header row")
     if len(names) > COLUMN_COUNT_MAX:
         raise DataError(f"{where}: {len(names)} columns; give at most {COLUMN_COUNT_MAX}")

@@ -76,11 +76,11 @@ def read_column(
         numbers = parse_by_separators(cells, rule.separators)
     else:
         numbers = parse_numbers(cells, table.decimal, elsewhere, is_strict=rule.is_strict)
-    odd = ~missing & ~numbers.read
-    if odd.any() and rule.separators is not None:
-        _refuse_new_cell(table, name, int(odd.argmax()), numbers, rule)
-    if odd.any():
-        _refuse(table, name, column, odd, numbers, rule)
+    is_unreadable = ~missing & ~numbers.read
+    if is_unreadable.any() and rule.separators is not None:
+        _refuse_new_cell(table, name, int(is_unreadable.argmax()), numbers, rule)
+    if is_unreadable.any():
+        _refuse(table, name, column, is_unreadable, numbers, rule)
     if rule.dates is None:
         _check_precision(table, name, cells, numbers.values)
     values = _mask_missing(numbers.values, rule)
@@ -99,7 +99,7 @@ def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
         if rule.dates is None:
             row = int(np.flatnonzero(to_mask(column.is_valid()))[0])
             text = re.sub(r"\.0+$", "", text_at(column, row))  # Python's years end at 9999
-            raise DataError(f"{table.at(row, name)}: {_of_date(text, name, ['year-first'])}")
+            raise DataError(f"{table.at(row, name)}: {_advise_on_date(text, name, ['year-first'])}")
         values = parse_dates(column, rule.dates)
     elif rule.dates is not None:
         raise DataError(
@@ -160,16 +160,23 @@ def _refuse_new_cell(
 
 
 def _refuse(
-    table: Table, name: str, column: Column, odd: BoolArray, numbers: Numbers, rule: ColumnRule
+    table: Table,
+    name: str,
+    column: Column,
+    is_unreadable: BoolArray,
+    numbers: Numbers,
+    rule: ColumnRule,
 ) -> NoReturn:
     """Describe the first cell that is not a number, and how to fix it."""
-    rows = np.flatnonzero(odd)
+    rows = np.flatnonzero(is_unreadable)
     row, text = int(rows[0]), str(column[int(rows[0])].as_py())
     where = table.at(row, name)
     if is_missing_marker(text):
         refuse_missing(where + explain_row(table, row), text)
-    texts = [str(each) for each in column.filter(mask_array(odd)).unique()[:1000].to_pylist()]
-    orders = possible_date_orders([each for each in texts if not is_missing_marker(each)])
+    texts = [
+        str(value) for value in column.filter(mask_array(is_unreadable)).unique()[:1000].to_pylist()
+    ]
+    orders = possible_date_orders([text for text in texts if not is_missing_marker(text)])
     if rule.dates is not None:
         remedy = f"try data.columns.dates: {{{name}: {' or '.join(orders)}}}"
         raise DataError(
@@ -180,9 +187,9 @@ def _refuse(
         raise DataError(f"{where}: {quote_cell(text)} is infinite; give a finite number")
     if numbers.unclear[row]:
         raise DataError(f"{where}: {describe_ambiguity(text)}{_advise_on_separator(table, column)}")
-    many = f" ({len(rows)} of {len(odd)} cells are not numbers)" if len(rows) > 1 else ""
+    many = f" ({len(rows)} of {len(is_unreadable)} cells are not numbers)" if len(rows) > 1 else ""
     if orders:
-        raise DataError(f"{where}: {_of_date(text, name, list(orders))}")
+        raise DataError(f"{where}: {_advise_on_date(text, name, list(orders))}")
     if looks_like_date(text):
         raise DataError(
             f"{where}: {quote_cell(text)} looks like a date; drop the column under "
@@ -196,7 +203,7 @@ def _refuse(
         )
     if numbers.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
         raise DataError(
-            f"{where}: {quote_cell(text)} is not a number{many}; {_advise(column, odd)}"
+            f"{where}: {quote_cell(text)} is not a number{many}; {_advise(column, is_unreadable)}"
         )
     if rule.unit is not None and parse_unit(text):
         raise DataError(f"{where}: {quote_cell(text)} is not in {rule.unit}{many}; convert it")
@@ -271,7 +278,7 @@ def parse_unit(text: str) -> str:
     return match.group(2).strip() if match else ""
 
 
-def _of_date(text: str, name: str, orders: list[str]) -> str:
+def _advise_on_date(text: str, name: str, orders: list[str]) -> str:
     order = " or ".join(orders)
     return (
         f"{quote_cell(text)} is a date; drop the column under data.columns.drop, or read "

@@ -1,4 +1,9 @@
-"""Translates the codes and labels of new patients into the values that a model was trained on."""
+"""Translates the codes and labels of new patients into the values that a model was trained on.
+
+A new file may write `1` where training had the label "Male", or attach other labels to the same
+codes. Each cell is looked up in the model's `Codebook`. A cell that is ambiguous, or contradicts
+the training data, causes an error or a warning.
+"""
 
 import warnings
 from collections import defaultdict
@@ -48,7 +53,7 @@ class CodeReader:
             self._by_code[_fold_code(entry.code)].append(entry)
             if entry.label:
                 self._by_label[_fold_label(entry.label)].append(entry)
-        self._answers = [entry for entry in codebook.entries if _as_flag(entry.label)]
+        self._yes_no_entries = [entry for entry in codebook.entries if _as_flag(entry.label)]
         """The entries whose label says yes or no."""
 
     def read(
@@ -78,8 +83,10 @@ class CodeReader:
             outlying = find_outlying_codes(labels, {*present, str(typical)} - unknown)
         if any(text not in labels for text in present):
             # Another code for "Not tested" says nothing about the other numbers.
-            aside = unknown | find_doubtful_codes(labels)
-            self._check_same_codes({code: labels[code] for code in labels if code not in aside})
+            ignored_codes = unknown | find_doubtful_codes(labels)
+            self._check_same_codes(
+                {code: labels[code] for code in labels if code not in ignored_codes}
+            )
 
         values = {}
         for text in present:
@@ -88,7 +95,7 @@ class CodeReader:
                     text, labels[text], is_unknown=text in unknown, is_outlying=text in outlying
                 )
             elif self._codebook.uses_labels or not labels:
-                values[text] = self._read_bare(text, prefers_labels=prefers_labels)
+                values[text] = self._read_unlabelled(text, prefers_labels=prefers_labels)
         changed = {text: value for text, value in values.items() if value != text}
         return [changed.get(text, cell) for text, cell in zip(texts, cells, strict=True)]
 
@@ -97,12 +104,14 @@ class CodeReader:
         for code, label in labels.items():
             entries = self._find_label(label)
             if entries and code not in (entry.code for entry in entries):
-                raise self._refusal(f"{code} is {quote_cell(label)}", entries, "recode the file")
+                raise self._make_error(f"{code} is {quote_cell(label)}", entries, "recode the file")
 
     def _read_labelled(self, code: str, label: str, *, is_unknown: bool, is_outlying: bool) -> str:
         entries = self._find_label(label)
         if entries:
-            return self._choose(label, [each for each in entries if each.code == code] or entries)
+            return self._choose(
+                label, [entry for entry in entries if entry.code == code] or entries
+            )
         if self._codebook.uses_labels:
             return label
         if is_unknown or is_in_ranges(as_number(code), self._rule.missing_ranges):
@@ -113,14 +122,14 @@ class CodeReader:
             return ""
         if others := [entry for entry in self._find_code(code) if entry.label]:
             remedy = "use the labels of the training data"
-            raise self._refusal(f"{code} is {quote_cell(label)}", others, remedy)
+            raise self._make_error(f"{code} is {quote_cell(label)}", others, remedy)
         if self._rule.follows_declarations and find_doubtful_codes({code: label}):
             self._warn(f"{quote_cell(label)} is read as {code}; if it is missing, leave it empty")
         if _as_flag(label) not in (None, code):
             self._warn(f"{quote_cell(label)} is read as {code}; check that training had that code")
         return code
 
-    def _read_bare(self, text: str, *, prefers_labels: bool) -> str:
+    def _read_unlabelled(self, text: str, *, prefers_labels: bool) -> str:
         entries = self._find_label(text)
         if not (entries and prefers_labels):
             entries = [*entries, *self._find_code(text)]
@@ -129,24 +138,28 @@ class CodeReader:
 
         # Beside 1 = No and 2 = Yes, a 0 shows that the cells have other codes.
         # In a measurement with 88 = No, it is a number like any other.
-        codes = {entry.code for entry in self._answers}
+        codes = {entry.code for entry in self._yes_no_entries}
         is_coded = self._codebook.uses_labels or codes == {"1", "2"}
         has_other_codes = is_coded and not codes <= {"0", "1"}
         if has_other_codes and _fold_code(text) in ("0", "1"):
-            raise self._refusal(f"{text} is not a code", self._answers, "give its label")
+            raise self._make_error(f"{text} is not a code", self._yes_no_entries, "give its label")
 
         # True is the code 1 of a flag, but neither of 1 = male and 2 = female.
         flag = _as_flag(text) if fold_text(text) in ("true", "false") else None
         if flag is None or "1" not in self._by_code:
             return text
         if "2" in self._by_code:
-            raise self._refusal(f"{text} is not a code", self._codebook.entries, "give its label")
-        return self._read_bare(flag, prefers_labels=False)
+            raise self._make_error(
+                f"{text} is not a code", self._codebook.entries, "give its label"
+            )
+        return self._read_unlabelled(flag, prefers_labels=False)
 
     def _find_label(self, label: str) -> list[Entry]:
         entries = self._by_label.get(_fold_label(label), [])
         if not entries and fold_text(label) in ("yes", "no", "true", "false"):
-            entries = [each for each in self._answers if _as_flag(each.label) == _as_flag(label)]
+            entries = [
+                entry for entry in self._yes_no_entries if _as_flag(entry.label) == _as_flag(label)
+            ]
         return [entry for entry in entries if entry.label == label] or entries
 
     def _find_code(self, code: str) -> list[Entry]:
@@ -160,14 +173,14 @@ class CodeReader:
             remedy = "give its label"
             if self._find_label(text):
                 remedy += " in a pandas Categorical, or a file with value labels"
-            raise self._refusal(f"{quote_cell(text)} is ambiguous", entries, remedy)
+            raise self._make_error(f"{quote_cell(text)} is ambiguous", entries, remedy)
         if len(values) > 1:
             self._warn(
                 f"{text} marked a missing value at one site; if it does here, leave it empty"
             )
         return max(values)
 
-    def _refusal(self, problem: str, entries: Sequence[Entry], remedy: str) -> DataError:
+    def _make_error(self, problem: str, entries: Sequence[Entry], remedy: str) -> DataError:
         known = format_names([f"{code} = {label or value}" for code, label, value in entries])
         return DataError(f"{self._where}: {problem}, and training had {known}; {remedy}")
 

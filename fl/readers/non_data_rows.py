@@ -57,15 +57,20 @@ def drop_non_data(table: Table, numbers: Sequence[int] = (), *, keeps_empty: boo
         skipped.setdefault(what, []).append(row)
     for what, rows in skipped.items():
         is_data[rows] = False
-        fate = f"contains {what} and is" if len(rows) == 1 else f"contain {what} and are"
-        remarks.append(f"{_list_places(table, np.sort(rows))} {fate} skipped")
+        predicate = f"contains {what} and is" if len(rows) == 1 else f"contain {what} and are"
+        remarks.append(f"{_list_places(table, np.sort(rows))} {predicate} skipped")
     if keeps_empty and len(table) < len(whole):
         data_rows = table.rows[is_data]
         is_empty = ~np.isin(whole.rows, table.rows)
         stays = is_empty & (whole.rows < data_rows.max(initial=-1))
-        for chosen, fate in ((stays, "count as patients"), (is_empty & ~stays, "are skipped")):
-            if chosen.any():
-                remarks.append(f"empty rows {fate}: {_list_places(whole, np.flatnonzero(chosen))}")
+        for empty_rows, predicate in (
+            (stays, "count as patients"),
+            (is_empty & ~stays, "are skipped"),
+        ):
+            if empty_rows.any():
+                remarks.append(
+                    f"empty rows {predicate}: {_list_places(whole, np.flatnonzero(empty_rows))}"
+                )
         table = whole.keep(stays | np.isin(whole.rows, data_rows))
     else:
         table = table.keep(is_data)

@@ -1,5 +1,8 @@
 """Parses numbers, and infers their decimal and thousands separators.
 
+A `sign` here is a point or a comma, and `elsewhere` returns the decimal separator that the file's
+other columns use.
+
 `107.1`, `6,71`, `1.200,5` and `1 200` are unambiguous, but `1.234` is not. It is resolved by the
 rest of its column, by the other columns, or by the scenario. It stays ambiguous next to integers of
 three or more digits, as in 701 and 1.200. No single cell decides that a sign separates thousands.
@@ -57,7 +60,7 @@ def parse_numbers(
     for sign in (".", ","):
         values = _parse_uniform(column, sign)
         if values is not None:
-            return _settle_uniform(column, values, sign, declared, is_strict=is_strict)
+            return _reconcile_with_declared(column, values, sign, declared, is_strict=is_strict)
     texts = _as_plain_digits(column)
     if not _matches(texts, r"\d[.,]|[.,]\d").any():  # words, or whole numbers
         return replace(_parse_cells(texts, Separators()), separators=None)
@@ -65,7 +68,10 @@ def parse_numbers(
         return _parse_cells(texts, _infer_separators(texts, elsewhere, is_strict=is_strict))
     thousands = _OTHER[declared]
     numbers = _parse_cells(texts, Separators(declared, thousands))
-    if _shows(texts, thousands) and not _matches(texts, _either(thousands)).any():
+    if (
+        _proves_decimal(texts, thousands)
+        and not _matches(texts, _ambiguous_pattern(thousands)).any()
+    ):
         return replace(numbers, separators=Separators(declared))  # as in a workbook's numbers
     return numbers
 
@@ -74,11 +80,13 @@ def settle_separators(
     shown: Sequence[Separators | None], values: Floats, declared: DecimalSeparator | None
 ) -> Separators:
     """Choose the separators for new cells of a column, from those inferred in each file."""
-    found = [each for each in shown if each is not None]
+    found = [separators for separators in shown if separators is not None]
     if found:
-        decimals = {each.decimal for each in found} - {None}
-        thousands = {each.thousands for each in found} - {None}
-        return Separators(_only(decimals, thousands), _only(thousands, decimals))
+        decimals = {separators.decimal for separators in found} - {None}
+        thousands = {separators.thousands for separators in found} - {None}
+        return Separators(
+            _unique_separator(decimals, thousands), _unique_separator(thousands, decimals)
+        )
     has_fractions = bool((values % 1 > 0).any())  # in cells that have the type of a number
     if declared is not None:
         return Separators(declared, None if has_fractions else _OTHER[declared])
@@ -86,14 +94,14 @@ def settle_separators(
     return Separators(None if is_large and not has_fractions else ".")
 
 
-def _only(
+def _unique_separator(
     signs: set[DecimalSeparator | None], in_other_role: set[DecimalSeparator | None]
 ) -> DecimalSeparator | None:
     """Return the only separator that has one role in some files, and never the other role."""
     return next(iter(signs)) if len(signs) == 1 and not signs & in_other_role else None
 
 
-def _settle_uniform(
+def _reconcile_with_declared(
     column: Column,
     values: Floats,
     sign: DecimalSeparator,
@@ -108,7 +116,7 @@ def _settle_uniform(
         return Numbers(values, read, nowhere)
     if declared != _OTHER[sign]:
         return Numbers(values, read, nowhere, Separators(sign, declared and _OTHER[sign]))
-    contradicted = _matches(column, _either(sign))
+    contradicted = _matches(column, _ambiguous_pattern(sign))
     if contradicted.any() and not is_strict:
         return Numbers(values, read, nowhere, Separators(sign))
     return Numbers(values, read & ~contradicted, contradicted, Separators(declared))
@@ -120,7 +128,7 @@ def infer_decimal_separator(table: Table) -> DecimalSeparator | None:
     If commas separate the cells, it is a point.
     """
     texts = [column for column in table.columns if is_text(column)]
-    shown = [sign for sign in _OTHER if any(_shows(column, sign) for column in texts)]
+    shown = [sign for sign in _OTHER if any(_proves_decimal(column, sign) for column in texts)]
     if not shown and table.separator == ",":
         return "."
     return shown[0] if len(shown) == 1 else None
@@ -165,7 +173,7 @@ def _parse_uniform(column: Column, sign: DecimalSeparator) -> Floats | None:
         return None
     if not _all(compute.is_finite(floats)):
         return None
-    if _any(compute.match_substring(column, sign)) and not _shows(column, sign):
+    if _any(compute.match_substring(column, sign)) and not _proves_decimal(column, sign):
         return None
     return to_numpy(floats, np.float64)
 
@@ -192,17 +200,21 @@ def _parse_cells(texts: Column, separators: Separators) -> Numbers:
 
     def put(cells: BoolArray, decimal: str, thousands: str) -> None:
         if cells.any():
-            chosen = texts.filter(mask_array(cells))
-            chosen = compute.replace_substring(chosen, thousands, "") if thousands else chosen
-            chosen = compute.replace_substring(chosen, decimal, ".")
-            values[cells] = to_numpy(chosen, np.float64)
+            selected = texts.filter(mask_array(cells))
+            selected = compute.replace_substring(selected, thousands, "") if thousands else selected
+            selected = compute.replace_substring(selected, decimal, ".")
+            values[cells] = to_numpy(selected, np.float64)
 
     put(_matches(texts, _WHOLE), ".", "")
     for sign, other in _OTHER.items():
-        put(_matches(texts, _decimal(sign)) & ~_matches(texts, _either(sign)), sign, "")
-        put(_matches(texts, _grouped(sign)), sign, other)
+        put(
+            _matches(texts, _decimal_pattern(sign)) & ~_matches(texts, _ambiguous_pattern(sign)),
+            sign,
+            "",
+        )
+        put(_matches(texts, _grouped_pattern(sign)), sign, other)
     for sign, other in _OTHER.items():
-        cells = _matches(texts, _either(sign))
+        cells = _matches(texts, _ambiguous_pattern(sign))
         if sign == separators.decimal:
             put(cells, sign, "")
         elif sign == separators.thousands:
@@ -216,13 +228,13 @@ def _infer_separators(
     texts: Column, elsewhere: Callable[[], DecimalSeparator | None], *, is_strict: bool
 ) -> Separators:
     """Infer the roles of the point and the comma, as far as the evidence allows."""
-    shown = [sign for sign in _OTHER if _shows(texts, sign)]
+    shown = [sign for sign in _OTHER if _proves_decimal(texts, sign)]
     if not shown:
         return Separators(None if _matches(texts, _LARGE).any() else elsewhere())
     if len(shown) > 1:
         return Separators()
     (sign,) = shown
-    has_groups = _matches(texts, _grouped(sign)).any()
+    has_groups = _matches(texts, _grouped_pattern(sign)).any()
     is_lone = is_strict and _find_evident(texts, sign).sum() == 1  # it may be a typing error
     return Separators(sign, _OTHER[sign] if has_groups and not is_lone else None)
 
@@ -235,11 +247,11 @@ def find_contradiction(column: Column, declared: DecimalSeparator) -> int | None
 
 def _find_evident(column: Column, sign: DecimalSeparator) -> BoolArray:
     """Return the cells in which `sign` can only be the decimal separator."""
-    plain = _matches(column, _decimal(sign)) & ~_matches(column, _either(sign))
-    return plain | _matches(column, _grouped(sign))
+    plain = _matches(column, _decimal_pattern(sign)) & ~_matches(column, _ambiguous_pattern(sign))
+    return plain | _matches(column, _grouped_pattern(sign))
 
 
-def _shows(column: Column, sign: DecimalSeparator) -> bool:
+def _proves_decimal(column: Column, sign: DecimalSeparator) -> bool:
     """Whether some cell of a column proves that `sign` is the decimal separator."""
     for cells in (column[:_SAMPLE], column):
         if _find_evident(cells, sign).any():
@@ -249,17 +261,17 @@ def _shows(column: Column, sign: DecimalSeparator) -> bool:
     return False
 
 
-def _decimal(sign: DecimalSeparator) -> str:
+def _decimal_pattern(sign: DecimalSeparator) -> str:
     """Return the pattern of a number with decimals."""
     return rf"^[+-]?(\d+[{sign}]\d*|[{sign}]\d+)([eE][+-]?\d+)?$"
 
 
-def _either(sign: DecimalSeparator) -> str:
+def _ambiguous_pattern(sign: DecimalSeparator) -> str:
     """Return the pattern of a number whose separator may mark decimals or thousands."""
     return rf"^[+-]?[1-9]\d{{0,2}}[{sign}]\d{{3}}$"
 
 
-def _grouped(sign: DecimalSeparator) -> str:
+def _grouped_pattern(sign: DecimalSeparator) -> str:
     """Return the pattern of a number in which the other separator clearly marks thousands."""
     other = _OTHER[sign]
     return rf"^[+-]?[1-9]\d{{0,2}}(([{other}]\d{{3}})+[{sign}]\d+|([{other}]\d{{3}}){{2,}})$"

@@ -65,7 +65,7 @@ def typed_table(path: Path, arrow_table: Any) -> Table:
         raise DataError(f"{path}: {skipped[names[0]]}; give each value a column of its own")
 
     index, categories = (
-        set(map(normalise_text, each)) for each in _read_pandas_metadata(arrow_table.schema)
+        set(map(normalise_text, group)) for group in _read_pandas_metadata(arrow_table.schema)
     )
     table = Table(
         path=path,
@@ -80,9 +80,9 @@ def typed_table(path: Path, arrow_table: Any) -> Table:
         remarks=tuple(f"{reason}, and is skipped" for reason in skipped.values()),
         categories=frozenset(
             {
-                normalise_text(each.name)
-                for each in arrow_table.schema
-                if arrow.types.is_dictionary(each.type)
+                normalise_text(column_field.name)
+                for column_field in arrow_table.schema
+                if arrow.types.is_dictionary(column_field.type)
             }
             | categories
         ),
@@ -97,9 +97,9 @@ def _read_pandas_metadata(schema: Any) -> tuple[list[str], list[str]]:
     """
     with suppress(ValueError, KeyError, TypeError):
         metadata = json.loads((schema.metadata or {})[b"pandas"])
-        index = [each for each in metadata["index_columns"] if isinstance(each, str)]
-        columns = [each for each in metadata["columns"] if each["pandas_type"] == "categorical"]
-        return index, [str(each["field_name"]) for each in columns]
+        index = [entry for entry in metadata["index_columns"] if isinstance(entry, str)]
+        columns = [entry for entry in metadata["columns"] if entry["pandas_type"] == "categorical"]
+        return index, [str(column["field_name"]) for column in columns]
     return [], []
 
 

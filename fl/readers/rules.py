@@ -50,8 +50,9 @@ class ColumnRule:
     codebook: Codebook | None = None
     """The training data's codebook; None unless `fl.semantics` enables `uses_codebooks`."""
     follows_declarations: bool = False
-    """Whether the model was trained with `keeps_missing_ranges` and `keeps_doubtful_codes` of
-    `fl.semantics`. The two came together, so a stored model has one field for both."""
+    """Whether only values that the training files declare as missing count as such, including
+    ranges; otherwise a label such as "Not performed" also does. It stores the
+    `keeps_missing_ranges` and `keeps_doubtful_codes` switches of `fl.semantics`."""
     missing_ranges: tuple[MissingRange, ...] = ()
     """The numbers that the training files declare as missing."""
     disputed_ranges: tuple[MissingRange, ...] = ()
@@ -64,8 +65,8 @@ class ColumnRule:
 
     def __setstate__(self, state: list[Any]) -> None:
         """Restore a pickled rule, supplying the fields that older pickles lack."""
-        stated: dict[str, Any] = {field.name: field.default for field in fields(self)}
-        stated["is_strict"] = False
-        stated.update(zip(list(stated), state, strict=False))
-        for name, value in stated.items():
+        values: dict[str, Any] = {field.name: field.default for field in fields(self)}
+        values["is_strict"] = False
+        values.update(zip(list(values), state, strict=False))
+        for name, value in values.items():
             object.__setattr__(self, name, value)

@@ -1,7 +1,8 @@
-"""Reads the tables beside the data, such as delays and lists of patients, as rows of text.
+"""Reads small auxiliary tables, such as network delays and lists of patients, as rows of text.
 
-They have the formats of data tables. But no row is skipped as a title or a note: a title may state
-a unit, and a lone cell may be a patient who withdraws. A duration is written with its unit.
+They may have the same file formats as data tables. But no row is skipped as a title or a note: a
+title may state a unit, and a single cell may be a patient who withdraws. A duration is returned
+with its unit.
 """
 
 from collections.abc import Callable, Iterable, Iterator

@@ -129,9 +129,9 @@ class Table:
             raise DataError(f"{self.path}: {self.skipped[name]}; save it as numbers or UTF-8 text")
         for part in self.parts.values():
             part.check(name, what)
-        by_folded = {fold_text(each): each for each in self.names}
+        by_folded = {fold_text(name): name for name in self.names}
         near = [
-            by_folded[each] for each in difflib.get_close_matches(fold_text(name), by_folded, n=1)
+            by_folded[match] for match in difflib.get_close_matches(fold_text(name), by_folded, n=1)
         ]
         hint = (
             f"did you mean {near[0]!r}?" if near else f"the columns are {format_names(self.names)}"

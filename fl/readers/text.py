@@ -13,9 +13,9 @@ from types import SimpleNamespace
 from typing import Final
 
 _SPACES: Final = "".join(map(chr, (0xA0, 0x1680, *range(0x2000, 0x200B), 0x202F, 0x205F, 0x3000)))
-_UNSEEN: Final = "\u00ad\u200b\u200e\u200f\u2060\ufeff"
+_ZERO_WIDTH: Final = "\u00ad\u200b\u200e\u200f\u2060\ufeff"
 """Characters without a width: optional line breaks, direction marks and byte-order marks."""
-_PLAIN: Final = str.maketrans(_SPACES, " " * len(_SPACES), _UNSEEN)
+_PLAIN: Final = str.maketrans(_SPACES, " " * len(_SPACES), _ZERO_WIDTH)
 _DIGITS: Final = {0x2212: "-", 0x2013: "-"} | {0xFEE0 + code: chr(code) for code in range(43, 58)}
 _FORMULA: Final = re.compile(r"\s*[=+\-@].", re.DOTALL)
 _SIGNED_NUMBER: Final = re.compile(r"[+-][.,]?\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
@@ -37,7 +37,7 @@ def fold_text(text: str) -> str:
 def split_words(name: str) -> set[str]:
     """Split a name into lower-case words without accents: `ÂgeAtMRIVisit2` has four."""
     letters = unicodedata.normalize("NFKD", name)
-    plain = "".join(each for each in letters if not unicodedata.combining(each))
+    plain = "".join(letter for letter in letters if not unicodedata.combining(letter))
     spaced = re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})", " ", plain)
     return set(re.findall(r"[^\W\d_]+", spaced.lower()))
 

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple, Self
 
 from ..errors import DataError
 
-_STATED: Final = re.compile(rb'"?sep=([^"\r\n])"?[;,\t|]*\r?\n')
+_SEPARATOR_LINE: Final = re.compile(rb'"?sep=([^"\r\n])"?[;,\t|]*\r?\n')
 """The line by which Excel knows the separator."""
 
 
@@ -45,8 +45,8 @@ class TextRows:
         cls, path: Path, data: bytes, separators: str, *, is_lenient: bool = False
     ) -> list[Self]:
         """Return a reading for each separator, or for the one that the file states."""
-        if stated := _STATED.match(data):
-            return [cls(path, data, stated.end(), 1, stated[1].decode(), is_lenient)]
+        if declaration := _SEPARATOR_LINE.match(data):
+            return [cls(path, data, declaration.end(), 1, declaration[1].decode(), is_lenient)]
         return [cls(path, data, 0, 0, separator, is_lenient) for separator in separators]
 
     def rows(self) -> Iterator[Row]:

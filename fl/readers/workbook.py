@@ -59,11 +59,11 @@ def read_workbook(
         DataError: The file is not a workbook, or several of its sheets may be meant.
     """
     with open_sheets(path) as book:
-        sheets = {each.title: each for each in _eligible(path, book, sheet)}
-        rows = {title: list(_rows(each, _read_with_percent)) for title, each in sheets.items()}
+        sheets = {tab.title: tab for tab in _find_candidate_sheets(path, book, sheet)}
+        rows = {title: list(_rows(tab, _read_with_percent)) for title, tab in sheets.items()}
         title = _choose_sheet(path, rows, label)
         merged = sheets[title].list_merged() if fills_merged else []
-    return _table(path, rows[title], label, decimal, merged, keeps_empty=keeps_empty)
+    return _build_table(path, rows[title], label, decimal, merged, keeps_empty=keeps_empty)
 
 
 def read_sheets_as_text(path: Path, row_count: int) -> dict[str, list[Row]]:
@@ -77,7 +77,7 @@ def read_sheets_as_text(path: Path, row_count: int) -> dict[str, list[Row]]:
     with open_sheets(path) as book:
         contents = [
             (sheet.title, [*islice(_rows(sheet, _read_with_unit), row_count)], sheet.list_merged())
-            for sheet in _eligible(path, book, None)
+            for sheet in _find_candidate_sheets(path, book, None)
         ]
     sheets = {}
     for title, rows, merged in contents:
@@ -111,14 +111,16 @@ def _find_used_columns(rows: Sequence[tuple[int, Cells]]) -> set[int]:
     return {at for _, cells in rows for at, cell in enumerate(cells) if cell is not None}
 
 
-def _eligible(path: Path, book: Sequence[Sheet], name: str | None) -> list[Sheet]:
+def _find_candidate_sheets(path: Path, book: Sequence[Sheet], name: str | None) -> list[Sheet]:
     """Return the sheet of this name, in any case as in Excel; without a name, the visible ones."""
     if name is None:
-        return [each for each in book if each.is_visible]
+        return [worksheet for worksheet in book if worksheet.is_visible]
     wanted = normalise_text(name).casefold()
-    named = [each for each in book if normalise_text(each.title).casefold() == wanted]
+    named = [
+        worksheet for worksheet in book if normalise_text(worksheet.title).casefold() == wanted
+    ]
     if not named:
-        titles = format_names([each.title for each in book])
+        titles = format_names([worksheet.title for worksheet in book])
         raise SheetError(f"{path}: there is no sheet {name!r}; set data.sheet to one of {titles}")
     if next(iter(_rows(named[0], _read_with_percent)), None) is None:
         raise SheetError(f"{path}: the sheet {name!r} is empty; correct data.sheet")
@@ -190,7 +192,7 @@ def _has_label(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
     )
 
 
-def _table(
+def _build_table(
     path: Path,
     rows: Sequence[tuple[int, Cells]],
     label: str,
@@ -221,14 +223,14 @@ def _table(
         Table(
             path=path,
             names=names,
-            columns=tuple(_column([*map(_as_stored, cells)]) for cells in body),
+            columns=tuple(_build_column([*map(_as_stored, cells)]) for cells in body),
             line_of=lines.__getitem__,
             rows=np.arange(len(lines)),
             header_line=beginning[last].line,
             decimal=decimal,
             remarks=remarks,
             percentages={
-                name: _column(cells)
+                name: _build_column(cells)
                 for name, cells in zip(names, body, strict=False)
                 if _Percentage in map(type, cells)
             },
@@ -239,7 +241,10 @@ def _table(
 
 
 def _column_places(rows: Sequence[tuple[int, Cells]]) -> list[int]:
-    """The columns in use, and one of each run of empty ones: a stray cell may be 16,000 away."""
+    """Return the indices of the used columns, and of one empty column before each run of them.
+
+    Other empty columns are left out, because a stray cell may be 16,000 columns away.
+    """
     used = _find_used_columns(rows)
     return sorted(used | {at - 1 for at in used if at})
 
@@ -248,7 +253,7 @@ def _as_stored(cell: Any) -> Any:
     return cell.stored if isinstance(cell, _Percentage) else cell
 
 
-def _column(cells: Cells) -> Column:
+def _build_column(cells: Cells) -> Column:
     """Return cells by their type if they have one, else as text."""
     kinds = {type(cell) for cell in cells if cell is not None}
     if kinds in ({int}, {float}, {int, float}, {bool}, {datetime}):

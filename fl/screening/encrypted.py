@@ -173,6 +173,6 @@ def _doubling(start: int, end: int) -> tuple[int, ...]:
 def _draw_mask(parameters: CkksParameters, rng: np.random.Generator) -> NDArray[np.float64]:
     """Random numbers for every slot but the first."""
     bound = 2.0 ** (parameters.integer_bits - 1)
-    cover = rng.uniform(-bound, bound, parameters.slots)
-    cover[0] = 0
-    return cover
+    mask = rng.uniform(-bound, bound, parameters.slots)
+    mask[0] = 0
+    return mask

@@ -1,6 +1,7 @@
-"""Tests what a party can read from the data that it holds.
+"""Tests whether a party to an encrypted screening can read secrets from the data that it holds.
 
-Every piece is searched for the plaintext, and tried as a secret key on every other piece.
+Each message or key that it holds is searched for the plaintext, and is tried as a secret key on all
+the others.
 """
 
 from collections.abc import Mapping, Sequence
@@ -27,7 +28,7 @@ def find_exposed(
         held: Everything that a party has made or received.
         truths: The secret values, float64[n] each, in the units of the ciphertexts.
     """
-    exposed = {name for name, truth in truths.items() for each in held if truth.tobytes() in each}
+    exposed = {name for name, truth in truths.items() for piece in held if truth.tobytes() in piece}
     for key in _keys(parameters, held):
         for piece in held:
             with suppress(HomomorphicError):

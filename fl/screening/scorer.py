@@ -1,7 +1,7 @@
 """Models in a form that can be computed under encryption: sums and products alone.
 
 A logistic model is one weighted sum. In a network with one hidden layer each ReLU is replaced by
-the parabola that fits it best on volunteers, and the weights behind it go into the parabola: what
+the parabola that fits it best on volunteers' plaintext records, scaled by its output weight. What
 is left is a sum of squares minus a sum of squares, two products in a row.
 
 A score is the difference of the two classes' outputs, which is the log odds of the second class.

@@ -85,15 +85,15 @@ def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
     """Return the columns of a preprocessing as in `fl.models.pipeline`."""
     return tuple(
         ModelColumn(
-            name=each["name"],
-            missing=tuple(each.get("missing_texts", ())),
-            categories=tuple(each.get("categories", ())),
-            limits=each.get("limits", False),
-            unit=each.get("unit"),
-            dates=each.get("dates"),
-            pools="other" in each,
+            name=column["name"],
+            missing=tuple(column.get("missing_texts", ())),
+            categories=tuple(column.get("categories", ())),
+            limits=column.get("limits", False),
+            unit=column.get("unit"),
+            dates=column.get("dates"),
+            pools="other" in column,
         )
-        for each in preprocessing["columns"]
+        for column in preprocessing["columns"]
     )
 
 
@@ -181,7 +181,7 @@ def score_visits(
         if term not in sums:
             what = f"category {term.category!r} in" if term.category else "numeric"
             raise VaultError(f"the model needs the {what} column {term.column!r}; no visit has it")
-    products = (evaluator.multiply(sums[term], evaluator.read(each)) for term, each in weights)
+    products = (evaluator.multiply(sums[term], evaluator.read(weight)) for term, weight in weights)
     return evaluator.write(reduce(evaluator.add, products))
 
 

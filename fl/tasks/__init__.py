@@ -1,5 +1,10 @@
 """What is learned: the targets, the loss and the scores of each task.
 
+Start with `base`, whose `Task` documents the methods that the others override. A "tally" is the few
+numbers per row that a score needs, and "strata" are the groups by which a split is stratified.
+Scores are integers in millionths. G is the shared validation set, on which hospitals score a model
+to vote on it.
+
 Importing this does not load torch, so that data can be checked without it.
 """
 

@@ -125,10 +125,10 @@ class Task(ABC):
     def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
         """Return `score` for each resample, NaN for none. An override only does this faster."""
         scores = (
-            self.score(name, tallies.repeat(each, axis=0)) if each.any() else None
-            for each in counts
+            self.score(name, tallies.repeat(count, axis=0)) if count.any() else None
+            for count in counts
         )
-        return np.array([math.nan if each is None else each for each in scores], np.float64)
+        return np.array([math.nan if score is None else score for score in scores], np.float64)
 
     def corrupt(
         self,

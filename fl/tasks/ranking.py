@@ -53,12 +53,15 @@ def resampled_concordance(
         is_later, starts = (positions >> bit & 1).astype(bool), (positions >> bit + 1) * size
         keys, earlier = starts + ranks, events & ~is_later
         order = np.flatnonzero(is_later)[keys[is_later].argsort()]
-        later, start, own = keys[order], starts[earlier], keys[earlier]
+        later_keys, start, event_keys = keys[order], starts[earlier], keys[earlier]
         below = np.zeros((len(order) + 1, len(counts)), np.int64)  # of later rows, by key
         counts.T[order].cumsum(axis=0, out=below[1:])
-        before, weights = below[later.searchsorted(start)], counts.T[earlier]
-        pairs += (weights * (below[later.searchsorted(start + size)] - before)).sum(axis=0)
-        lower = below[later.searchsorted(own)] + below[later.searchsorted(own, "right")]
+        before, weights = below[later_keys.searchsorted(start)], counts.T[earlier]
+        pairs += (weights * (below[later_keys.searchsorted(start + size)] - before)).sum(axis=0)
+        lower = (
+            below[later_keys.searchsorted(event_keys)]
+            + below[later_keys.searchsorted(event_keys, "right")]
+        )
         halves += (weights * (lower - 2 * before)).sum(axis=0)
     return halves, pairs
 

@@ -79,7 +79,7 @@ class Regression(Task):
         rng: np.random.Generator,
     ) -> Targets:
         """Reverse the order of each target: the smallest value is exchanged with the largest."""
-        return np.column_stack([each[opposite_rows(each)[rows]] for each in targets.T])
+        return np.column_stack([column[opposite_rows(column)[rows]] for column in targets.T])
 
     def _standardise(self, targets: "Tensor") -> "Tensor":
         return (targets - targets.new_tensor(self.means)) / targets.new_tensor(self.deviations)

@@ -99,13 +99,13 @@ class Segmentation(Task):
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """For Dice: its sum over the labels that an image has, and their number."""
-        kind, _, only = name.partition(" ")
+        kind, _, structure_number = name.partition(" ")
         if kind != "dice":
             return super().tally(name, outputs, targets)
         count = outputs.shape[1]
         members = self._members(count)
-        if only:
-            members = members[int(only) - 1 : int(only)]
+        if structure_number:
+            members = members[int(structure_number) - 1 : int(structure_number)]
         tallies = []
         for output, predicted, mask in zip(outputs, self.predict(outputs), targets, strict=True):
             cells = count * mask.long() + predicted
@@ -123,7 +123,7 @@ class Segmentation(Task):
         if not self.regions:
             return np.eye(label_count, dtype=np.int64)[1:]
         labels = np.arange(label_count)
-        return np.array([np.isin(labels, each.labels) for each in self.regions], np.int64)
+        return np.array([np.isin(labels, region.labels) for region in self.regions], np.int64)
 
     def score(self, name: str, tallies: Tallies) -> int | None:
         if not name.startswith("dice"):
@@ -136,7 +136,7 @@ class Segmentation(Task):
     def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
         if not name.startswith("dice") or not np.isfinite(tallies).all():
             return super().score_resamples(name, tallies, counts)
-        totals, label_counts = ((counts * each).sum(axis=1) for each in tallies.T)
+        totals, label_counts = ((counts * column).sum(axis=1) for column in tallies.T)
         return in_millionths(totals, label_counts)
 
     def corrupt(

@@ -90,8 +90,8 @@ class Learner:
     validation: Sequence[Samples] = ()
     """The sets on which the learning rate and the last round are chosen; may be empty."""
     served_counts: NDArray[np.intp] | None = None
-    """The rows of each class in the population on which a linear fit is scored, to correct its
-    intercepts; None for no correction."""
+    """The class counts of the population on which a linear fit is scored, for correcting its
+    intercepts to that prevalence; None for no correction."""
 
     @property
     def row_count(self) -> int:
@@ -160,12 +160,12 @@ def list_learners(
     root = [cohort.root_set] if len(cohort.root_set) else []
     public = [cohort.global_set, *root]
     if semantics.trains_lone_hospitals_on_l:
-        own_sets = [[share.train, share.local] for share in shares]
-        alone = sample_lone_hospitals(spec, len(shares), semantics, by_site=by_site)
+        hospital_sets = [[share.train, share.local] for share in shares]
+        lone_hospitals = sample_lone_hospitals(spec, len(shares), semantics, by_site=by_site)
     else:
-        own_sets = [[share.train] for share in shares]
-        alone = range(len(shares))
-    with_global = alone if by_site else space_evenly(len(shares), WITH_GLOBAL_MAX)
+        hospital_sets = [[share.train] for share in shares]
+        lone_hospitals = range(len(shares))
+    with_global = lone_hospitals if by_site else space_evenly(len(shares), WITH_GLOBAL_MAX)
 
     method = _choose_method(spec, cohort, training, semantics)
     training_sets = [*(share.train for share in shares), *root]
@@ -178,7 +178,7 @@ def list_learners(
     else:
         pooled = Learner("pooled", training_sets, Method.UNTUNED)
 
-    # A hospital that is no site is scored on everybody's patients, whatever its own mix of classes.
+    # Unless hospitals are the data's sites, each is scored on all patients, whatever its class mix.
     served_counts = None
     if method is Method.LINEAR_FIT and spec.task.has_classes and not by_site:
         labels = np.concatenate([part.labels for part in pooled.parts])
@@ -198,9 +198,12 @@ def list_learners(
     return [
         Learner("global", public, method),
         pooled,
-        *(at_hospital("local", [*own_sets[position], *given_rows[position]]) for position in alone),
         *(
-            at_hospital("local_with_global", own_sets[position] + public)
+            at_hospital("local", [*hospital_sets[position], *given_rows[position]])
+            for position in lone_hospitals
+        ),
+        *(
+            at_hospital("local_with_global", hospital_sets[position] + public)
             for position in with_global
         ),
     ]
@@ -258,7 +261,7 @@ def train_baselines(
             trained.update(zip(keys, next(results), strict=True))
         progress(done_count, len(learners))
 
-    # The mean of the other hospitals' models would pass for that of all.
+    # If one model failed, its whole baseline is dropped: a partial mean would be misleading.
     failed = {learner.baseline for key, learner in enumerate(learners) if key not in trained}
     models: dict[str, list[Weights]] = {}
     for key, learner in enumerate(learners):
@@ -339,7 +342,7 @@ def _fit(
     if learner.served_counts is not None:
         # By Bayes' rule, another prevalence changes only the intercepts. Class weights do not
         # correct it already: they are the same for all hospitals, whatever their own mix.
-        own_counts = np.bincount(samples.labels, minlength=spec.class_count)
-        shifts = log_counts(learner.served_counts) - log_counts(own_counts)
+        training_counts = np.bincount(samples.labels, minlength=spec.class_count)
+        shifts = log_counts(learner.served_counts) - log_counts(training_counts)
         model[: spec.class_count] += torch.tensor(shifts - shifts.mean(), dtype=torch.float32)
     return model

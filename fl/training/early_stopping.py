@@ -1,9 +1,12 @@
-"""Trains models round by round without a coalition, and stops them early by validation.
+"""Tunes and trains the baseline models, which train without federation.
 
-The lowest loss on a few held-out rows is mostly luck, and does not carry over to a training on all
-rows. A model therefore keeps the scenario's rate and rounds unless others are clearly better.
+A "trial" trains a copy of a model on most of its rows, and measures the loss on the held-out ones
+after each round. The lowest such loss is mostly luck, so a model keeps the scenario's learning rate
+and number of rounds unless others are clearly better. Training ends with a "cool-down": one epoch
+at a lower rate.
 
-Rounds exist for the coalition's sake, so their length should not decide how good a baseline is.
+Only federated training needs rounds. Where possible, a baseline therefore regroups its steps into
+rounds that suit tuning, so that the scenario's round length does not decide how good it is.
 """
 
 import math
@@ -131,15 +134,15 @@ def count_validated_work(
 
 def divide_steps(training: TrainingSpec, round_count: int) -> tuple[TrainingSpec, int]:
     """Divide a tuned baseline's total steps into rounds; return the settings and count."""
-    if not _has_own_rounds(training):
+    if not _regroups_steps(training):
         return training, round_count
     # Long rounds rise above the noise of batches, and many rounds show where overfitting begins.
     step_count = (training.steps or training.epochs) * round_count
-    own_count = math.isqrt(step_count)
-    return replace(training, steps=math.ceil(step_count / own_count)), own_count
+    new_round_count = math.isqrt(step_count)
+    return replace(training, steps=math.ceil(step_count / new_round_count)), new_round_count
 
 
-def _has_own_rounds(training: TrainingSpec) -> bool:
+def _regroups_steps(training: TrainingSpec) -> bool:
     # A user's loop may ignore `steps`, and its schedule needs the scenario's rounds.
     if training.loop is not None or not training.evens_baseline_rounds:
         return False
@@ -162,8 +165,8 @@ def train_with_hold_out(
     if round_count == 1:
         return train_to_end(spec, trainees, training)
     trials = _tune(spec, trainees, folds, training)
-    unbroken = _train_unbroken(spec, trials, training, round_count)
-    if others := [trainee for trainee in trainees if trainee not in unbroken]:
+    finished = _train_without_restarts(spec, trials, training, round_count)
+    if others := [trainee for trainee in trainees if trainee not in finished]:
         train_to_end(spec, others, training)
 
     # A cool-down damps the noise of the last steps, as averaging does for a coalition.
@@ -173,11 +176,14 @@ def train_with_hold_out(
     return torch.stack([trainee.weights for trainee in trainees])
 
 
-def _train_unbroken(
+def _train_without_restarts(
     spec: ModelSpec, trials: Mapping[Trainee, _Trial], training: TrainingSpec, round_count: int
 ) -> list[Trainee]:
-    """Train without restarts of the optimiser, which cost momentum; return the finished models."""
-    if training.steps is None or not _has_own_rounds(training):
+    """Train in one long round, because the optimiser loses its momentum at the start of each round.
+
+    Return the models for which that was no worse than their trial; they need no further training.
+    """
+    if training.steps is None or not _regroups_steps(training):
         return []
     # A model that stops early needs the restarts, to end where its trial did.
     copies = {trainee: replace(trainee) for trainee in trials if trainee.round_count == round_count}
@@ -224,11 +230,11 @@ def _tune(
     """
     trials = {}
     slow_trials = {}
-    for trainee, own_folds in zip(trainees, folds, strict=True):
-        training_rows = np.flatnonzero(own_folds != 0)
+    for trainee, row_folds in zip(trainees, folds, strict=True):
+        training_rows = np.flatnonzero(row_folds != 0)
         if len(training_rows) >= TRIAL_ROWS_MIN:
             reduced = replace(trainee, samples=trainee.samples.take(training_rows))
-            validation_set = trainee.samples.take(np.flatnonzero(own_folds == 0))
+            validation_set = trainee.samples.take(np.flatnonzero(row_folds == 0))
             patience = _choose_patience(reduced, training)
             trials[trainee] = _Trial(reduced, validation_set, patience=patience)
             slow_trials[trainee] = _Trial(reduced, validation_set, LOW_RATE_FACTOR, patience)

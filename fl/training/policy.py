@@ -55,8 +55,8 @@ def improve_policies(
         ]
         sizes = np.array([len(observations) for observations, _ in rollouts], dtype=np.int64)
         features, targets = (
-            torch.nn.utils.rnn.pad_sequence(list(each), batch_first=True)
-            for each in zip(*rollouts, strict=True)
+            torch.nn.utils.rnn.pad_sequence(list(tensors), batch_first=True)
+            for tensors in zip(*rollouts, strict=True)
         )
         step = replace(training, epochs=1, batch_size=int(sizes.max()))
         policies = train_slices(
@@ -70,23 +70,23 @@ def _roll_out(
 ) -> tuple[torch.Tensor, torch.Tensor]:
     """The observations, float32[k, d], and the targets that give the gradient, [k, doses]."""
     treatment = DosePlanning(np.repeat(patients.features, REPEATS, axis=0))
-    now, _ = treatment.reset()
-    observations, odds, choices = [], [], []
-    returns = np.zeros(len(now))
+    observation, _ = treatment.reset()
+    observations, dose_probabilities, choices = [], [], []
+    returns = np.zeros(len(observation))
     for _ in range(WEEKS):
-        observations.append(torch.from_numpy(now.astype(np.float32)))
-        odds.append(torch.softmax(scores(spec, weights, observations[-1]), dim=1))
-        reached = odds[-1].double().cumsum(dim=1).numpy()
-        drawn = rng.random(len(now))[:, None] * reached[:, -1:]
-        choices.append((drawn > reached[:, :-1]).sum(axis=1))
-        now, rewards, *_ = treatment.step(choices[-1])
+        observations.append(torch.from_numpy(observation.astype(np.float32)))
+        dose_probabilities.append(torch.softmax(scores(spec, weights, observations[-1]), dim=1))
+        cumulative = dose_probabilities[-1].double().cumsum(dim=1).numpy()
+        thresholds = rng.random(len(observation))[:, None] * cumulative[:, -1:]
+        choices.append((thresholds > cumulative[:, :-1]).sum(axis=1))
+        observation, rewards, *_ = treatment.step(choices[-1])
         returns += rewards
-    own = returns.reshape(-1, REPEATS)
-    advantage = own - own.mean(axis=1, keepdims=True)
+    returns_by_patient = returns.reshape(-1, REPEATS)
+    advantage = returns_by_patient - returns_by_patient.mean(axis=1, keepdims=True)
     advantage = torch.from_numpy((advantage / (advantage.std() + 1e-6)).astype(np.float32))
-    chosen = torch.nn.functional.one_hot(
-        torch.from_numpy(np.concatenate(choices)), odds[0].shape[1]
+    one_hot = torch.nn.functional.one_hot(
+        torch.from_numpy(np.concatenate(choices)), dose_probabilities[0].shape[1]
     )
-    probabilities = torch.cat(odds)
+    probabilities = torch.cat(dose_probabilities)
     weight = advantage.reshape(-1).repeat(WEEKS)[:, None]
-    return torch.cat(observations), probabilities - weight * (probabilities - chosen)
+    return torch.cat(observations), probabilities - weight * (probabilities - one_hot)

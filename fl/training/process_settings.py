@@ -15,10 +15,12 @@ from importlib import import_module
 from typing import Any, Final
 
 _DETERMINISTIC: Final = 1
-"""The debug mode `warn`. Unlike `use_deterministic_algorithms`, it does not load the compiler.
+"""Torch's deterministic debug mode `warn`. Setting it, unlike `use_deterministic_algorithms`, does
+not load torch's compiler.
 
-It chooses the same algorithms as `error`, which refuses operations such as `MaxUnpool2d`. On a CPU,
-those differ only if threads race, and there is one thread.
+It chooses the same algorithms as the mode `error`, but also allows operations without a
+deterministic implementation, such as `MaxUnpool2d`. On a CPU, their results vary only if threads
+race, and there is one thread.
 """
 
 _RACE_WARNING: Final = re.compile(".* does not have a deterministic implementation", re.IGNORECASE)

@@ -1,4 +1,4 @@
-"""A cache of the kernel's results, for searches whose runs share many rounds.
+"""A cache of training results, for studies that search over many runs with identical early rounds.
 
 The key holds every argument of `train_sets`, which depends on nothing else. Outside of
 `reusing_trainings` the cache is not used, so single runs and audits compute everything.

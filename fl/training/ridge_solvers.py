@@ -125,7 +125,7 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
     squares = np.square(objective.columns)
     # A start that is confidently wrong on some rows has no curvature there to guide the steps.
     starts = map(objective.evaluate, (start, np.zeros_like(start)))
-    point = min(starts, key=lambda each: each.value)
+    point = min(starts, key=lambda candidate: candidate.value)
     # The signs alternate, because a softmax and Cox's loss ignore a common shift.
     probe = (-1.0) ** np.indices(point.outputs.shape[1:]).sum(axis=0)
     for _ in range(_NEWTON_STEPS_MAX):

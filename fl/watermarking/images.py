@@ -67,7 +67,7 @@ def trace_images(
         raise DataError(
             f"images of {cropped[0]} x {cropped[1]} pixels cannot be crops of {full[0]} x {full[1]}"
         )
-    places = math.prod(each + 1 for each in spare)
+    places = math.prod(margin + 1 for margin in spare)
     if places > PLACES_MAX:
         raise DataError(
             f"images of {cropped[0]} x {cropped[1]} pixels have {places} possible positions in "
@@ -84,7 +84,7 @@ def trace_images(
     return tuple(
         max(
             (match(name, values, key, _PURPOSE, searched) for values in spectra),
-            key=lambda each: each.deviations,
+            key=lambda result: result.deviations,
         )
         for name in destinations
     )

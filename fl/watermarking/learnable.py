@@ -69,7 +69,7 @@ def trace_training(
             f"expected a model of 2 classes and {pixels.shape[1]} pixels, found "
             f"{spec.class_count} classes and {spec.input_count} inputs"
         )
-    spread = pixels.std(0) + np.float32(1)  # of a grey level: a margin is black in all images
+    spread = pixels.std(0) + np.float32(1)  # plus one grey level, since margins do not vary
     inputs = torch.tensor((pixels - pixels.mean(0)) / spread, requires_grad=True)
     outputs = logits(weights, inputs)
     (slopes,) = torch.autograd.grad((outputs[:, 1] - outputs[:, 0]).sum(), inputs)

@@ -116,19 +116,19 @@ def _content(images: Images) -> list[Value]:
 def _embed(images: Images, signature: bytes) -> Images:
     """Embed a signature, and the data needed to undo it, in the differences of 0."""
     left, right = _pairs(images)
-    white = right == _WHITE  # has no room above; these are listed and put back
+    white = right == _WHITE  # cannot be raised, so these are recorded and restored
     lowered = np.where(white, _WHITE - 1, right)
-    listed = zlib.compress(np.packbits(white).tobytes(), 9)
-    payload = len(listed).to_bytes(_LENGTH_SIZE) + listed + signature
+    white_map = zlib.compress(np.packbits(white).tobytes(), 9)
+    payload = len(white_map).to_bytes(_LENGTH_SIZE) + white_map + signature
     carries = lowered == left
     bits = np.unpackbits(np.frombuffer(payload, dtype=np.uint8))
-    room = int(carries.sum())
-    if len(bits) > room:
+    capacity_bits = int(carries.sum())
+    if len(bits) > capacity_bits:
         raise DataSignatureError(
-            f"the images have room for {room} bits, and their seal has {len(bits)}; seal more "
-            "images at once, or a detached seal"
+            f"the images have room for {capacity_bits} bits, and their seal has {len(bits)}; "
+            "seal more images at once, or a detached seal"
         )
-    carried = np.zeros(room, dtype=np.uint8)
+    carried = np.zeros(capacity_bits, dtype=np.uint8)
     carried[: len(bits)] = bits
     moved = lowered + (lowered > left)
     moved[carries] += carried
@@ -140,15 +140,15 @@ def _embed(images: Images, signature: bytes) -> Images:
 def _extract(images: Images) -> tuple[Images, bytes]:
     """Undo `_embed`; the result is arbitrary for images without a signature."""
     left, right = _pairs(images)
-    off = right.astype(np.int16) - left
-    bits = np.packbits((off == 1)[(off == 0) | (off == 1)]).tobytes()
+    differences = right.astype(np.int16) - left
+    bits = np.packbits((differences == 1)[(differences == 0) | (differences == 1)]).tobytes()
     size = _LENGTH_SIZE + int.from_bytes(bits[:_LENGTH_SIZE])
     original = images.copy()
-    restored = right - (off > 0)
+    restored = right - (differences > 0)
     try:
         unpacker = zlib.decompressobj()
-        listed = unpacker.decompress(bits[_LENGTH_SIZE:size], right.size // 8 + 1)
-        white = np.unpackbits(np.frombuffer(listed, dtype=np.uint8), count=right.size)
+        white_map = unpacker.decompress(bits[_LENGTH_SIZE:size], right.size // 8 + 1)
+        white = np.unpackbits(np.frombuffer(white_map, dtype=np.uint8), count=right.size)
     except (zlib.error, ValueError):
         raise DataSignatureError("the images carry no seal") from None
     restored[white.reshape(right.shape) == 1] = _WHITE

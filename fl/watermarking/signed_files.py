@@ -59,7 +59,7 @@ def sign_data_file(path: Path, key: PrivateKey) -> bytes:
         DataError: The file cannot be read.
     """
     seal = sign_rows([leaf.value for leaf in leaves(path)], key)
-    fields = {"leaves": [each.hex() for each in seal.leaves], "signature": seal.signature.hex()}
+    fields = {"leaves": [leaf.hex() for leaf in seal.leaves], "signature": seal.signature.hex()}
     return json.dumps(fields).encode() + b"\n"
 
 
@@ -120,7 +120,7 @@ def public_key(text: str) -> PublicKey:
 def _read_seal(path: Path) -> DetachedSignature:
     try:
         fields = json.loads(read_bytes(path))
-        rows = tuple(Digest(bytes.fromhex(each)) for each in fields["leaves"])
+        rows = tuple(Digest(bytes.fromhex(leaf)) for leaf in fields["leaves"])
         return DetachedSignature(rows, bytes.fromhex(fields["signature"]))
     except (ValueError, KeyError, TypeError, RecursionError):
         raise DataSignatureError(f"{path} is not a tclearn seal") from None

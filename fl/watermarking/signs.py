@@ -57,8 +57,8 @@ def fair_signs(key: bytes, purpose: str, *, count: int) -> Floats:
 
 def signs(key: bytes, purpose: str, name: str, count: int) -> Floats:
     """Return the signs of a name, float64[count] of -1 and 1; all names share the same biases."""
-    drawn = _uniform(_seed(purpose, key, name), count)
-    return np.where(drawn < _biases(key, purpose, count), 1.0, -1.0)
+    uniform = _uniform(_seed(purpose, key, name), count)
+    return np.where(uniform < _biases(key, purpose, count), 1.0, -1.0)
 
 
 def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1) -> Match:
@@ -88,7 +88,7 @@ def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1
 
 def significant_matches(matches: tuple[Match, ...]) -> tuple[str, ...]:
     """Return the names whose match is significant."""
-    return tuple(each.name for each in matches if each.p_value < ALPHA)
+    return tuple(match.name for match in matches if match.p_value < ALPHA)
 
 
 @lru_cache(maxsize=8)
@@ -97,15 +97,15 @@ def _biases(key: bytes, purpose: str, count: int) -> Floats:
     points, weights = np.polynomial.legendre.leggauss(_BIAS_COUNT)
     values = (points + 1) / 2
     shares = np.cumsum(weights / np.sqrt(values * (1 - values)))
-    drawn = _uniform(_seed(f"{purpose}-biases", key), count)
-    biases: Floats = values[np.searchsorted(shares[:-1] / shares[-1], drawn, "right")]
+    uniform = _uniform(_seed(f"{purpose}-biases", key), count)
+    biases: Floats = values[np.searchsorted(shares[:-1] / shares[-1], uniform, "right")]
     biases.setflags(write=False)
     return biases
 
 
 def _uniform(seed: bytes, count: int) -> Floats:
-    drawn: Floats = np.frombuffer(expand_seed(seed, 4 * count), dtype="<u4") / 2.0**32
-    return drawn
+    values: Floats = np.frombuffer(expand_seed(seed, 4 * count), dtype="<u4") / 2.0**32
+    return values
 
 
 def _seed(purpose: str, *fields: Value) -> bytes:

@@ -78,13 +78,13 @@ def trace_table(
         raise DataError("the suspect table has none of the measurements of the original")
     scale = _scale(original)
     original_scaled, suspect_scaled = (
-        np.nan_to_num((each / scale)[:, is_marked]) for each in (original, suspect)
+        np.nan_to_num((table / scale)[:, is_marked]) for table in (original, suspect)
     )
     _, rows = cKDTree(original_scaled).query(suspect_scaled)
-    off = np.zeros(original.shape)
-    off[np.ix_(rows, is_marked)] = 0
-    np.add.at(off, rows, np.nan_to_num((suspect - original[rows]) / scale) * is_marked)
-    values = np.clip(off, -STRENGTH, STRENGTH).ravel()
+    differences = np.zeros(original.shape)
+    differences[np.ix_(rows, is_marked)] = 0
+    np.add.at(differences, rows, np.nan_to_num((suspect - original[rows]) / scale) * is_marked)
+    values = np.clip(differences, -STRENGTH, STRENGTH).ravel()
     return tuple(match(name, values, key, _PURPOSE, len(destinations)) for name in destinations)
 
 

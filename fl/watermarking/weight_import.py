@@ -51,7 +51,7 @@ def import_weights(data: bytes) -> Weights:
     if len(layers) > LAYER_COUNT_MAX or size > PARAMETER_COUNT_MAX:
         raise WeightsError(f"over {LAYER_COUNT_MAX} layers or {PARAMETER_COUNT_MAX} parameters")
     chain = _order_layers(layers)
-    if not chain or any(each.ndim > 2 for each in tensors.values()):
+    if not chain or any(tensor.ndim > 2 for tensor in tensors.values()):
         raise WeightsError(
             f"expected the tensors of a logistic model or an mlp, found {sorted(tensors)[:4]}"
         )
@@ -101,7 +101,7 @@ def _read_tensors(data: bytes) -> Mapping[str, torch.Tensor]:
 def _read_checkpoint(data: bytes) -> Mapping[str, torch.Tensor]:
     if data.startswith(_ZIP):
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            if sum(each.file_size for each in archive.infolist()) > UNPACKED_BYTES_MAX:
+            if sum(member.file_size for member in archive.infolist()) > UNPACKED_BYTES_MAX:
                 raise WeightsError(f"more than {UNPACKED_BYTES_MAX} bytes unpacked")
             if any(name.endswith("/constants.pkl") for name in archive.namelist()):
                 raise UnpicklingError  # TorchScript
@@ -110,7 +110,7 @@ def _read_checkpoint(data: bytes) -> Mapping[str, torch.Tensor]:
     # Training scripts nest the weights: {"epoch": 3, "state_dict": …, "optimizer": …}.
     for state in (saved, *saved.values()) if isinstance(saved, Mapping) else ():
         if isinstance(state, Mapping) and any(str(name).endswith("weight") for name in state):
-            return {str(key): each for key, each in state.items() if torch.is_tensor(each)}
+            return {str(key): value for key, value in state.items() if torch.is_tensor(value)}
     return {}
 
 
@@ -120,7 +120,7 @@ def _read_onnx(data: bytes) -> Mapping[str, torch.Tensor]:
     except ImportError:
         raise WeightsError(f"reading ONNX needs a package: {pip_install('onnx')}") from None
     return {
-        each.name: torch.tensor(onnx.numpy_helper.to_array(each))
-        for each in onnx.load_from_string(data).graph.initializer
-        if each.data_location != each.EXTERNAL  # a suspect file must not name other files
+        tensor.name: torch.tensor(onnx.numpy_helper.to_array(tensor))
+        for tensor in onnx.load_from_string(data).graph.initializer
+        if tensor.data_location != tensor.EXTERNAL  # a suspect file must not name other files
     }

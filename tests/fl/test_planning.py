@@ -58,7 +58,7 @@ def test_one_step_is_that_of_the_policy_gradient(monkeypatch: pytest.MonkeyPatch
     original = DosePlanning.step
 
     def step(self: DosePlanning, actions: np.ndarray) -> object:
-        seen = self._now.astype(np.float32)
+        seen = self._state.astype(np.float32)
         found = original(self, actions)
         told.append((seen, np.asarray(actions), found[1]))
         return found

@@ -1,4 +1,9 @@
-"""Finds a column that sites code differently, such as 1/2 at one site and 0/1 at another."""
+"""Finds a column that sites code differently, such as 1/2 at one site and 0/1 at another.
+
+The sign is that two groups of sites each use a value that the other group hardly ever does,
+although it has enough rows to expect it. A "stray" is one of the rare exceptions, which may be a
+typing error.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
@@ -24,22 +29,22 @@ Counts = Mapping[str, Mapping[str, int]]
 
 def remark_on_codes(counts: Counts) -> Remark | None:
     """Name the sites that seem to have other codes for a feature, with the remedy."""
-    # One value for all patients describes the site.
-    varied = {site: own for site, own in counts.items() if len(own) > 1}
-    odd: dict[str, Mapping[str, int]] = {}
-    usual: list[str] = []
-    while groups := _find_rival_sites(varied):
-        fewer, usual = sorted(groups, key=len)
-        odd |= {site: varied.pop(site) for site in fewer}
-    if not odd:
+    # A column that is constant at a site describes the site, so it is not compared.
+    varied = {site: site_counts for site, site_counts in counts.items() if len(site_counts) > 1}
+    odd_sites: dict[str, Mapping[str, int]] = {}
+    usual_sites: list[str] = []
+    while groups := _find_differently_coded_sites(varied):
+        fewer, usual_sites = sorted(groups, key=len)
+        odd_sites |= {site: varied.pop(site) for site in fewer}
+    if not odd_sites:
         return None
 
-    sites = ", ".join(odd)
-    own = _list_common(odd.values())
-    others = _list_common(varied[site] for site in usual)
+    sites = ", ".join(odd_sites)
+    odd_codes = _list_common(odd_sites.values())
+    others = _list_common(varied[site] for site in usual_sites)
     return Remark(
-        f"is {own} at {sites}, but {others} at {usual[0]}"
-        f"{' and others' if usual[1:] else ''}: {_REMEDY}",
+        f"is {odd_codes} at {sites}, but {others} at {usual_sites[0]}"
+        f"{' and others' if usual_sites[1:] else ''}: {_REMEDY}",
         f"has other codes at {sites}: {_REMEDY}",
     )
 
@@ -58,17 +63,17 @@ def remark_on_categories(counts: Counts) -> Remark | None:
     return remark_on_codes(counts)
 
 
-def _find_rival_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
+def _find_differently_coded_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
     """Return two groups of sites, of which each has a value that the other hardly ever writes."""
     rows: dict[str, Counter[str]] = {}
-    for site, own in counts.items():
-        for text, count in own.items():
+    for site, site_counts in counts.items():
+        for text, count in site_counts.items():
             rows.setdefault(fold_text(text), Counter())[site] += count
     if not 2 < len(rows) <= 2 * CODES_MAX:
         return None
-    sizes = {site: sum(own.values()) for site, own in counts.items()}
+    sizes = {site: sum(site_counts.values()) for site, site_counts in counts.items()}
 
-    def is_missed(value: Counter[str], users: list[str], others: list[str]) -> bool:
+    def is_unexpectedly_absent(value: Counter[str], users: list[str], others: list[str]) -> bool:
         share = sum(value[site] for site in users) / sum(sizes[site] for site in users)
         expected = share * sum(sizes[site] for site in others)
         strays = sum(value[site] for site in others)
@@ -77,18 +82,24 @@ def _find_rival_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
     for one, other in permutations((rows[key] for key in sorted(rows)), 2):
         with_one = [site for site in one if one[site] >= other[site]]
         with_other = [site for site in other if other[site] > one[site]]
-        if not (with_one and with_other and is_missed(one, with_one, with_other)):
+        if not (with_one and with_other and is_unexpectedly_absent(one, with_one, with_other)):
             continue
-        # Of a flag, the second code may be rare.
+        # In a binary column, the second code may be too rare for its absence to prove anything.
         are_flags = all(len(counts[site]) == 2 for site in (*one, *other))
-        if (are_flags and one.keys().isdisjoint(other)) or is_missed(other, with_other, with_one):
+        if (are_flags and one.keys().isdisjoint(other)) or is_unexpectedly_absent(
+            other, with_other, with_one
+        ):
             return with_other, with_one
     return None
 
 
 def warn_of_codings(classes: Counts) -> Iterator[str]:
     """Warn if sites each have two classes, but not the same two: 0 and 1 here, 1 and 2 there."""
-    sites = {format_names(sorted(own)): site for site, own in classes.items() if len(own) == 2}
+    sites = {
+        format_names(sorted(class_counts)): site
+        for site, class_counts in classes.items()
+        if len(class_counts) == 2
+    }
     if len(sites) > 1 and max(map(len, classes.values())) == 2:
         codings = [f"{site} writes {codes}" for codes, site in sites.items()]
         yield f"{', and '.join(codings[:2])}: if they mean the same two classes, recode one site"
@@ -96,13 +107,21 @@ def warn_of_codings(classes: Counts) -> Iterator[str]:
 
 def warn_of_sites(names: Counts) -> Iterator[str]:
     """Explain which sites use none of the categories of the others, in any spelling."""
-    keys = {site: set(map(fold_text, own)) for site, own in names.items() if own}
-    site_counts = Counter(key for own in keys.values() for key in own)
-    odd_sites = [site for site, own in keys.items() if all(site_counts[key] == 1 for key in own)]
+    keys = {
+        site: set(map(fold_text, categories)) for site, categories in names.items() if categories
+    }
+    site_counts = Counter(key for categories in keys.values() for key in categories)
+    odd_sites = [
+        site
+        for site, categories in keys.items()
+        if all(site_counts[key] == 1 for key in categories)
+    ]
     if len(keys) < 2 or not odd_sites:
         return
     first, *further = odd_sites
-    others = sorted({name for site, own in names.items() if site != first for name in own})
+    others = sorted(
+        {name for site, categories in names.items() if site != first for name in categories}
+    )
     text = f"{first} writes {format_names([*names[first]][:_EXAMPLES_MAX])}"
     text += f", and the others write {format_names(others[:_EXAMPLES_MAX])}"
     if further and len(keys) > 2:

@@ -38,7 +38,7 @@ from ..columns import (
     drop_incomplete_rows,
     encode_categories,
     read_numbers,
-    state_reason,
+    strip_file_name,
 )
 from ..dataset import Dataset
 from ..folds import read_test_fold
@@ -61,7 +61,7 @@ from .column_warnings import find_row_counters
 from .endpoint_names import names_event
 from .intervals import INTERVALS, has_starts_and_ends
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
-from .reading import with_doubts
+from .reading import with_reading_warnings
 from .role_names import find_patient_columns, find_site_columns
 from .site_inference import find_site_traits
 from .stacking import find_unshared_columns
@@ -177,12 +177,15 @@ def infer_columns(
     spec = replace(spec, missing_where=markers)
     if spec.positive_class is not None:
         dataset = with_positive_class(dataset, spec.positive_class)
-    dataset = with_doubts(dataset, table.files, spec).with_task(TASKS[proposal.task])
+    dataset = with_reading_warnings(dataset, table.files, spec).with_task(TASKS[proposal.task])
     obstacle = proposal.obstacle or ("" if spec.outcomes else _NO_LABEL)
 
     # If no name shows the time of the intervals, their event may have been taken for a class.
-    is_open = not (declared.label or spec.targets or only_label) and task in (None, "survival")
-    may_be_survival = is_open and any(map(names_event, table.names))
+    is_outcome_undecided = not (declared.label or spec.targets or only_label) and task in (
+        None,
+        "survival",
+    )
+    may_be_survival = is_outcome_undecided and any(map(names_event, table.names))
     if (proposal.task == "survival" and INTERVALS in dataset.remarks) or (
         may_be_survival and has_starts_and_ends(dataset.patients, complete.files, spec)
     ):
@@ -202,7 +205,7 @@ def _leave_out(spec: TableSpec, reasons: Mapping[str, str], remarks: list[str]) 
 
 
 def _leave_out_bookkeeping(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
-    """Drop REDCap's own columns, unless they are declared, so that no guess takes one."""
+    """Drop REDCap's undeclared administrative columns, so none becomes an outcome or feature."""
     names = [name for name in find_bookkeeping(table) if name not in dict(spec.named())]
     if names:
         remarks.append(f"REDCap's bookkeeping is left out: {format_names(names)}")
@@ -310,7 +313,9 @@ def _infer_test_fold(table: Table, spec: TableSpec, remarks: list[str]) -> Table
                 )
                 read_test_fold([complete], name, values, patients, spec.semantics)
             except DataError as error:
-                remarks.append(f"{name!r} cannot give the test fold: {state_reason(table, error)}")
+                remarks.append(
+                    f"{name!r} cannot give the test fold: {strip_file_name(table, error)}"
+                )
                 return spec
             return replace(spec, test={name: values})
     return spec
@@ -332,7 +337,7 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
             check_length(table.path, len(complete))
             read_classes([complete], tried, None, ())
         except DataError as error:
-            remarks.append(f"{name!r} cannot be the outcome: {state_reason(table, error)}")
+            remarks.append(f"{name!r} cannot be the outcome: {strip_file_name(table, error)}")
             continue
         others = candidates[position:]
         if not names_outcome(name) or any(map(names_outcome, others)):
@@ -359,18 +364,20 @@ def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
         if yes and no and len(yes) + len(no) == len(texts) > 2:
             spec = replace(spec, positive=yes, negative=no)
         else:
-            flagged = table.files[0].codebooks.get(spec.label, Codebook()).find_flagged(counts)
+            flagged = (
+                table.files[0].codebooks.get(spec.label, Codebook()).find_class_coded_one(counts)
+            )
             spec = replace(spec, positive_class=propose_positive_class(counts, flagged))
     return drop_if_incomplete(table, spec, spec.label)
 
 
 def _remark_on_positive(table: Table, spec: TableSpec, declared: TableSpec) -> Iterator[str]:
-    """Explain that neither the labels nor the codes of an outcome have shown its positive class."""
+    """Warn if a labelled column's positive class was chosen only because it is rarer."""
     codebook = table.files[0].codebooks.get(spec.label)
     if codebook is None or spec.positive_class == declared.positive_class:
         return
     classes = read_names(table.cells(spec.label), spec.gaps(spec.label)).texts
-    if not (likely_positive(classes) or codebook.find_flagged(classes)):
+    if not (likely_positive(classes) or codebook.find_class_coded_one(classes)):
         yield (
             f"the positive class {spec.positive_class!r} is a guess, because it is the rarer one; "
             "data.label.positive chooses the other"
@@ -380,12 +387,12 @@ def _remark_on_positive(table: Table, spec: TableSpec, declared: TableSpec) -> I
 def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the columns of site and patient by their names."""
     assigned = (*spec.outcomes, spec.site, spec.patient, *spec.drop, *spec.categories)
-    free = [name for name in table.names if name not in assigned]
+    unassigned = [name for name in table.names if name not in assigned]
     check_complete_rows(table.files, spec)
     for file in drop_incomplete_rows(table, spec).parts.values():
         if not len(file):
             raise DataError(f"{file.path}: no row has an outcome; fill it in, or omit the file")
-    for name in find_site_columns(free) if spec.site is None else (spec.site,):
+    for name in find_site_columns(unassigned) if spec.site is None else (spec.site,):
         if table.parts and spec.site is None:
             spec = _leave_out(spec, {name: "each file is a site, unless data.site is set"}, remarks)
             continue
@@ -395,7 +402,7 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
         except DataError as error:
             if name == spec.site:
                 raise
-            spec = _leave_out(spec, {name: state_reason(table, error)}, remarks)
+            spec = _leave_out(spec, {name: strip_file_name(table, error)}, remarks)
             continue
         with suppress(DataError):
             _, names = read_sites({"": drop_incomplete_rows(table, tried)}, tried)
@@ -408,24 +415,24 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
                     f"{len(table)} rows: drop it, or set data.site and join them with data.merge"
                 )
     if spec.merge and spec.site is None and not table.parts:  # reading reports an unknown name
-        spec = replace(spec, site=next(iter(find_site_columns(free)), None))
-    unrepeated = None
-    for name in _rank_patient_columns(table, free, spec) if spec.patient is None else ():
-        if unrepeated and has_few_values(table, name, spec):
+        spec = replace(spec, site=next(iter(find_site_columns(unassigned)), None))
+    unique_id_column = None
+    for name in _rank_patient_columns(table, unassigned, spec) if spec.patient is None else ():
+        if unique_id_column and has_few_values(table, name, spec):
             break
         tried, complete = replace(spec, patient=name), drop_incomplete_rows(table, spec)
         try:
             patients, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
         except DataError as error:
-            remarks.append(f"{name!r} is left out: {state_reason(table, error)}")
+            remarks.append(f"{name!r} is left out: {strip_file_name(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
             continue
         count = 0 if patients is None else len(np.unique(patients))
         if CLASSES_MAX < count < len(complete):
             return tried
         if count > CLASSES_MAX:  # it may number the rows, beside a column that groups them
-            unrepeated = unrepeated or name
-    return replace(spec, patient=spec.patient or unrepeated)
+            unique_id_column = unique_id_column or name
+    return replace(spec, patient=spec.patient or unique_id_column)
 
 
 def _rank_patient_columns(table: Table, names: Sequence[str], spec: TableSpec) -> list[str]:
@@ -444,7 +451,7 @@ def _rank_patient_columns(table: Table, names: Sequence[str], spec: TableSpec) -
 
 
 def _infer_feature(
-    table: Table, name: str, spec: TableSpec, signs: Sequence[Separator]
+    table: Table, name: str, spec: TableSpec, separators: Sequence[Separator]
 ) -> tuple[TableSpec, str]:
     """Find the type of a feature; if none fits, drop the column and return the reason."""
     sample = read_names(table.cells(name)[:SAMPLE_ROWS], spec.gaps(name))
@@ -463,9 +470,9 @@ def _infer_feature(
             if name in tried.categories:
                 values, names, _ = encode_categories(table.files, name, tried)
             else:
-                values, _ = read_numbers(table.files, name, tried, signs)
+                values, _ = read_numbers(table.files, name, tried, separators)
         except DataError as error:
-            reason = state_reason(table, error)
+            reason = strip_file_name(table, error)
             continue
         present = int((~np.isnan(values)).sum())
         if len(names) > min(CATEGORIES_MAX, len(table) / 2):
@@ -501,7 +508,7 @@ def _candidate_rules(table: Table, name: str, spec: TableSpec) -> Iterator[Table
             spec = replace(spec, limits=(*spec.limits, name))
         # One site may write the unit that the others leave out.
         by_file = (read_names(file.cells(name), gaps).texts for file in table.files)
-        units = (mode(map(parse_unit, own)) for own in by_file if own)
+        units = (mode(map(parse_unit, file_texts)) for file_texts in by_file if file_texts)
         if unit := next(filter(None, units), ""):
             spec = replace(spec, units={name: unit, **spec.units})
         yield spec

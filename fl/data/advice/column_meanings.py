@@ -38,7 +38,7 @@ _CONTACT_WORDS: Final = frozenset(
     | {"ssn", "mrn", "nhs", "passport", "iban"}
 )
 _SERIAL_NUMBER: Final = re.compile(r"\+?\d{7,}(\.0)?")
-_FEW: Final = 10
+_DISTINCT_VALUES_MAX: Final = 10
 """The most distinct values of a column that may be a flag or a score."""
 
 
@@ -93,7 +93,7 @@ def likely_positive(classes: Sequence[str]) -> str | None:
 
 
 def propose_positive_class(counts: Mapping[str, int], flagged: str | None = None) -> str | None:
-    """Return the class that a starter declares as positive, given the rows of each class.
+    """Return the class that a generated scenario declares positive, given each class's row count.
 
     The names decide if they can, then the class that is `flagged` by the code 1, and otherwise it
     is the rarer class. It is None unless there are two classes, and for pairs that need no
@@ -112,7 +112,7 @@ def may_be_fold(name: str, texts: Collection[str]) -> bool:
     """Whether a column with these distinct values may assign rows to training and test sets."""
     words = split_words(name)
     if words & _FOLD_WORDS and words <= _FOLD_WORDS | _FOLD_QUALIFIERS:
-        return len(texts) <= _FEW
+        return len(texts) <= _DISTINCT_VALUES_MAX
     return len(texts) > 1 and all(_FOLDS.fullmatch(fold_text(text)) for text in texts)
 
 
@@ -136,7 +136,9 @@ def non_feature_reason(name: str, texts: Collection[str], row_count: int) -> str
         return "it seems to assign rows to training and test sets"
     if fold_text(name) in ("rownames", "row.names", "row names"):
         return "R names the rows with it"
-    if len(texts) <= _FEW or any(re.fullmatch(r"\d+[.,]\d*[1-9]", text) for text in texts):
+    if len(texts) <= _DISTINCT_VALUES_MAX or any(
+        re.fullmatch(r"\d+[.,]\d*[1-9]", text) for text in texts
+    ):
         return ""
     if words & _CONTACT_WORDS:
         return "its name suggests that it identifies a person"

@@ -69,7 +69,7 @@ def warn_of_numbers(
 def _warn_of_id(name: str, numbers: Measurements, distinct_count: int) -> str:
     """Explain why whole numbers may identify rows or patients; empty if nothing suggests it."""
     if distinct_count == len(numbers):
-        if _counts_rows(numbers):
+        if _is_row_counter(numbers):
             return _ROW_COUNTER
         if _is_named_like_id(name):
             return "is a different number in each row: an id? drop it"
@@ -94,7 +94,7 @@ def find_row_counters(dataset: Dataset) -> Iterator[str]:
         steps = np.diff(np.sort(column))
         # Distinct measurements lie far apart; a counter has gaps only where rows were removed.
         is_serial = steps.all() and (np.median(steps) == 1 or _is_named_like_id(name))
-        if is_serial or _counts_rows(column):
+        if is_serial or _is_row_counter(column):
             yield name
 
 
@@ -200,7 +200,7 @@ def group_rows_by_site(dataset: Dataset) -> Mapping[str, Rows]:
 
 def warn_of_categories(names: Sequence[str]) -> Iterator[str]:
     """Explain what looks odd in the names of categories."""
-    yield from _spellings(names, "categories")
+    yield from _warn_of_spellings(names, "categories")
     numbers = [name for name in names if as_number(name) is not None]
     if len(numbers) > CODES_MAX and len(numbers) > len(names) / 2:
         yield f"{len(numbers)} of its {len(names)} categories are numbers: is it a measurement?"
@@ -238,7 +238,7 @@ def warn_of_positive(classes: Sequence[str]) -> Iterator[str]:
 
 def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
     """Warn about site names that may denote the same site."""
-    return _spellings(names, "sites")
+    return _warn_of_spellings(names, "sites")
 
 
 def collect_warnings(dataset: Dataset) -> Iterator[str]:
@@ -266,11 +266,11 @@ def _remark_on_columns(
             on_sites = _compare_numbers(column, missing_codes(column), by_site, only_clear=True)
             yield from ((name, remark) for remark in on_sites)
     for index, names in dataset.categories.items():
-        for text in _spellings(names, "categories"):
+        for text in _warn_of_spellings(names, "categories"):
             yield dataset.feature_names[index], Remark(text)
     for index in dataset.rules:
         is_numeric = index not in dataset.categories
-        if is_numeric and _counts_rows(dataset.measurements[:ROWS_MAX, index]):
+        if is_numeric and _is_row_counter(dataset.measurements[:ROWS_MAX, index]):
             yield dataset.feature_names[index], Remark(_ROW_COUNTER)
         for text in warn_of_leak(dataset, index):
             yield dataset.feature_names[index], Remark(text)
@@ -283,18 +283,18 @@ def _compare_sites(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) ->
     column = dataset.measurements[:, index]
     if index in dataset.categories:
         yield from compare_categories(column, dataset.categories[index], by_site)
-    elif not _counts_rows(column[:ROWS_MAX]):
+    elif not _is_row_counter(column[:ROWS_MAX]):
         yield from _compare_numbers(column, missing_codes(column), by_site, only_clear=True)
 
 
-def _counts_rows(column: Measurements) -> bool:
+def _is_row_counter(column: Measurements) -> bool:
     """Whether a column rises or falls in every row by a whole number."""
     steps = np.diff(column)
     is_monotonic = (steps > 0).all() or (steps < 0).all()
     return len(steps) > 1 and bool(is_monotonic and (steps % 1 == 0).all())
 
 
-def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
+def _warn_of_spellings(names: Sequence[str], what: str) -> Iterator[str]:
     if groups := group_spellings(names):
         listing = " and ".join(map(_format_list, groups[:_EXAMPLES_MAX]))
         more = " and others" if len(groups) > _EXAMPLES_MAX else ""
@@ -316,7 +316,7 @@ def _count_placeholders(values: Measurements, counts: Labels) -> dict[float, int
 
 
 def _find_sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
-    """Return the least or largest value if it looks like a code for a missing value."""
+    """Return the smallest (`at` 0) or largest (`at` -1) value if it looks like a missing code."""
     value, others = float(values[at]), values[1:] if at == 0 else values[:-1]
     nearest, spread = float(others[at]), float(others[-1] - others[0])
     if value in SENTINELS and spread and abs(nearest - value) > max(spread / 2, 1):

@@ -144,7 +144,7 @@ def build_dictionary(
     events = count_events(tables, spec) if dataset.task.name == "survival" else None
     entries = []
     columns = {}
-    texts = {dataset.feature_names[index]: each for index, each in dataset.categories.items()}
+    texts = {dataset.feature_names[index]: names for index, names in dataset.categories.items()}
     for name in tables[0].names:
         if name in features:
             entries.append(_add_missing_markers(features[name], dataset, tables))
@@ -164,7 +164,7 @@ def build_dictionary(
                 name, roles.get(name, "dropped"), cell_names.codes, cell_names.texts, by_site
             )
             entries.append(_add_remarks(entry, spec))
-            # The rows of one date agree in its weekday and its season.
+            # Dates are skipped: their rows share weekday and season, so they would look like ids.
             if not any(map(looks_like_date, cell_names.texts[:1])):
                 codes = cell_names.codes[:ROWS_MAX]
                 columns[name] = np.where(codes < 0, np.nan, codes)
@@ -256,15 +256,15 @@ def _describe_numbers(column: Measurements) -> ValueSummary:
 def _describe_names(
     name: str, role: Role, codes: Labels, texts: Sequence[str], by_site: Mapping[str, Rows]
 ) -> ColumnSummary:
-    """Describe names, given as indices; one below 0 is a missing one."""
+    """Summarise a text column, given as indices into `texts`, which are negative if missing."""
 
     def counted(rows: Labels) -> ValueSummary:
         missing = int((rows < 0).sum())
         if role in ("patient", "image", "mask") or (role == "dropped" and len(texts) > NAMES_MAX):
             return ValueSummary(missing)  # ids and free text may identify patients
         counts = np.bincount(rows[rows >= 0], minlength=len(texts))
-        most = np.argsort(-counts, kind="stable")[:NAMES_MAX]
-        names = {texts[index]: int(counts[index]) for index in most if counts[index]}
+        most_frequent = np.argsort(-counts, kind="stable")[:NAMES_MAX]
+        names = {texts[index]: int(counts[index]) for index in most_frequent if counts[index]}
         return ValueSummary(missing, names=names)
 
     sites = {site: counted(codes[rows]) for site, rows in by_site.items()}

@@ -20,8 +20,8 @@ _ENDPOINTS: Final = {
 _INITIALS: Final = {"d": DEATH, "r": "relapse", "p": "progression"}
 """The endpoint that an initial stands for, as in `dtime` and `pstat`."""
 
-_COMMON: Final = frozenset({"overall", "vital", "living"})
-"""Words of endpoints that other names have too: `vital_capacity`."""
+_AMBIGUOUS_WORDS: Final = frozenset({"overall", "vital", "living"})
+"""Endpoint words that also occur in the names of ordinary features, such as `vital_capacity`."""
 _CENSORED: Final = frozenset({"censored", "censorship", "cnsr"})
 _ALIVE: Final = frozenset({"alive", "living", "survived", "survivor"})
 _CENSOR: Final = frozenset({"cens", "censor", "censoring"})
@@ -52,7 +52,7 @@ _SPELLED_OUT: Final = {
     "ttp": "time to progression",
 }
 """Whole names that textbooks of survival analysis and their data sets use."""
-_EARLIER: Final = frozenset(
+_BASELINE_WORDS: Final = frozenset(
     {"prior", "previous", "history", "hx", "family", "baseline", "risk", "score", "predicted"}
 )
 """Words that make an event something that is known at the start: `prior_relapse`."""
@@ -122,16 +122,16 @@ def names_date(name: str) -> bool:
 def names_survival(name: str) -> bool:
     """Whether a name speaks of survival or an endpoint: `futime`, `cause_of_death`, not `time`."""
     words, _ = _split(name)
-    telling = (_EVENT_WORDS | _FOLLOW_UP) - _EVENTS - _COMMON - {"contact"}
-    is_telling = not words.isdisjoint(telling) or words >= {"vital", "status"}
-    return is_telling and words.isdisjoint(_EARLIER)
+    specific_words = (_EVENT_WORDS | _FOLLOW_UP) - _EVENTS - _AMBIGUOUS_WORDS - {"contact"}
+    has_specific_word = not words.isdisjoint(specific_words) or words >= {"vital", "status"}
+    return has_specific_word and words.isdisjoint(_BASELINE_WORDS)
 
 
 def endpoints_of(name: str) -> set[str]:
     """Return the endpoints that a name mentions; `time` and `status` mention none."""
     words, abbreviations = _split(name)
     named = {_ENDPOINTS[word] for word in words if word in _ENDPOINTS}
-    return named | {_INITIALS.get(each, each) for each in abbreviations}
+    return named | {_INITIALS.get(abbreviation, abbreviation) for abbreviation in abbreviations}
 
 
 def meaning_of_one(name: str) -> Literal["event", "censored", "unclear"]:
@@ -150,7 +150,7 @@ def describes_event(text: str) -> bool | None:
     if negated and negated[1].lower() in {"event", "censored", *_ENDPOINTS}:
         return not describes_event(negated[1])
     words = split_words(text)
-    is_event = not words.isdisjoint({"event", *_ENDPOINTS} - _ALIVE - _COMMON)
+    is_event = not words.isdisjoint({"event", *_ENDPOINTS} - _ALIVE - _AMBIGUOUS_WORDS)
     if not words.isdisjoint(_CENSORED | _CENSOR | _ALIVE | {"lost"}):
         return None if is_event else False
     if not words.isdisjoint(_NEGATIONS):

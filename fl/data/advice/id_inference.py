@@ -1,6 +1,9 @@
-"""Detects a column of patient ids by its values: rows of one patient agree in traits such as age.
+"""Detects an undeclared column of patient ids by its values.
 
-Columns are given as float64[n], with the codes of texts, and NaN for a missing value.
+The rows of one patient agree in "traits": columns such as sex or year of birth that are constant
+per patient, but differ between patients. A column whose small groups of equal values share several
+traits is probably an id. Columns are given as float64[n], with the codes of texts, and NaN for a
+missing value.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -30,7 +33,7 @@ def warn_of_patient_column(
 ) -> Iterator[str]:
     """Warn about the candidate that looks most like the ids of patients with several rows."""
     traits = {name: _find_traits(name, columns, sites) for name in candidates}
-    name = max(traits, key=lambda each: len(traits[each]), default="")
+    name = max(traits, key=lambda trait: len(traits[trait]), default="")
     if len(traits.get(name, ())) >= TRAITS_MIN:
         yield (
             f"{name!r} may identify patients, because rows with the same value agree in "
@@ -55,7 +58,7 @@ def find_constant_columns(
     ids: Measurements, columns: Mapping[str, Measurements], sites: Labels
 ) -> list[str]:
     """Return the columns that agree in the rows with one id at one site, and differ between ids."""
-    # One large group would decide alone, as those with 0 pack years, who all smoke 0 cigarettes.
+    # The largest group is ignored: non-smokers share 0 pack years and 0 cigarettes, but no id.
     distinct, counts = np.unique(ids[~np.isnan(ids)], return_counts=True)
     ids = np.where(ids == distinct[counts.argmax()], np.nan, ids)
     rows, is_repeat = _sort_into_groups(ids, sites)

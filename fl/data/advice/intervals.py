@@ -29,7 +29,8 @@ _ROWS_MIN: Final = 10
 _SHARE_MIN: Final = 0.9
 """The share of rows that must fit the pattern; it allows for gaps and typing errors."""
 _RISING_MAX: Final = 8
-"""The most columns that are compared in pairs."""
+"""The most columns, among those that rise within each patient, that are tried as interval
+bounds."""
 
 
 def has_intervals(dataset: Dataset, tables: Sequence[Table], spec: TableSpec) -> bool:
@@ -73,7 +74,10 @@ def _ends_with_events(
 
 
 def _pair_rows(patients: Labels | None, order: Measurements) -> tuple[Rows, Rows]:
-    """Return rows, and the next of the same patient; without ids, the next if `order` rises."""
+    """Return the indices of all pairs of consecutive rows of one patient, sorted by `order`.
+
+    Without patient ids, a pair is two adjacent rows between which `order` rises.
+    """
     if patients is None:
         earlier = np.flatnonzero(np.diff(order) > 0)
         return earlier, earlier + 1
@@ -83,7 +87,10 @@ def _pair_rows(patients: Labels | None, order: Measurements) -> tuple[Rows, Rows
 
 
 def _are_adjacent(patients: Labels | None, times: Measurements, column: Measurements) -> bool:
-    """Whether the times are the ends, starts or lengths of adjacent intervals with a column."""
+    """Whether `times` and another column define intervals of which each ends where the next begins.
+
+    `times` is tried as the end, the start and the length of the intervals.
+    """
     times = times[: len(column)]
     earlier, later = _pair_rows(patients, column)
     is_sorted = patients is None and (np.diff(column) < 0).sum() < _ROWS_MIN

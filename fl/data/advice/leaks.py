@@ -1,7 +1,8 @@
-"""Finds features that give the outcome away; `data check` and a run say the same of them.
+"""Finds features that leak the outcome. `data check` and a run give the same warnings.
 
-A feature leaks if its values or its gaps predict a class for nearly all rows. It also leaks if many
-patients with one value, or with any value, have the same outcome, and chance cannot explain that.
+A feature leaks if its values, or whether they are missing, predict a class for nearly all rows. It
+also leaks if many patients with one particular value, or all who have a value at all, share an
+outcome, and chance cannot explain that.
 """
 
 from collections.abc import Iterator, Sequence
@@ -15,8 +16,8 @@ _ROWS_MAX: Final = 20_000
 """The most rows that are sampled to test whether a column predicts the outcome alone."""
 _CLASSES_MAX: Final = 10
 """The most classes that are each tested against all others."""
-_NEARLY_ALL: Final = 0.995
-_CHANCE_MAX: Final = 1e-9
+_LEAK_ACCURACY_MIN: Final = 0.995
+_P_VALUE_MAX: Final = 1e-9
 """The largest p-value, for all rows with one value sharing their outcome, that counts as a leak. It
 is tiny because strong risk factors reach far below 1 %."""
 _IMPLYING_ROWS_MIN: Final = 20
@@ -33,7 +34,7 @@ def warn_of_leak(dataset: Dataset, index: int) -> Iterator[str]:
             f"alone predicts the outcome for {100 * accuracy:.1f} % of the rows: was it known "
             "before the outcome?"
         )
-    elif fact := _find_later_fact(column, categories, dataset):
+    elif fact := _describe_implied_outcome(column, categories, dataset):
         yield f"{fact}: if it is known only later, list it under data.columns.drop"
 
 
@@ -56,12 +57,14 @@ def _predict_alone(values: Measurements, labels: Labels, category_count: int) ->
             right_counts = np.append(right_counts, table.max(axis=1).sum())
         shares = right_counts / len(values)
         accuracy = float(np.maximum(shares, 1 - shares).max())
-        if accuracy >= _NEARLY_ALL > max(members.mean(), 1 - members.mean()):
+        if accuracy >= _LEAK_ACCURACY_MIN > max(members.mean(), 1 - members.mean()):
             return accuracy
     return None
 
 
-def _find_later_fact(column: Measurements, categories: Sequence[str], dataset: Dataset) -> str:
+def _describe_implied_outcome(
+    column: Measurements, categories: Sequence[str], dataset: Dataset
+) -> str:
     """Describe a value whose rows share one outcome, such as a death; empty if none."""
     if dataset.targets is None:
         outcomes = dataset.labels
@@ -73,7 +76,7 @@ def _find_later_fact(column: Measurements, categories: Sequence[str], dataset: D
         return ""
     present = ~np.isnan(column)
     groups = [("a value", np.flatnonzero(present), outcomes)]
-    # The highest grade of a finding may well leave no doubt, so other numbers are not judged.
+    # Only categories and binary columns are tested: a top grade may rightly imply the outcome.
     if categories or len(np.unique(column[present][:_ROWS_MAX])) <= 2:
         values = np.unique(column[present])
         known = outcomes[present]
@@ -81,11 +84,13 @@ def _find_later_fact(column: Measurements, categories: Sequence[str], dataset: D
             name = repr(categories[int(value)]) if categories else f"{value:g}"
             groups.append((name, np.flatnonzero(column == value), known))
     for name, rows, compared in groups:
-        own = outcomes[rows]
-        if len(own) < _IMPLYING_ROWS_MIN or (own != own[0]).any():
+        group_outcomes = outcomes[rows]
+        if len(group_outcomes) < _IMPLYING_ROWS_MIN or (group_outcomes != group_outcomes[0]).any():
             continue
-        patient_count = len(own if dataset.patients is None else np.unique(dataset.patients[rows]))
-        p_value = (compared == own[0]).mean() ** patient_count
-        if patient_count >= _IMPLYING_ROWS_MIN and p_value <= _CHANCE_MAX:
-            return f"all {len(own)} rows with {name} {meanings[own[0]]}"
+        patient_count = len(
+            group_outcomes if dataset.patients is None else np.unique(dataset.patients[rows])
+        )
+        p_value = (compared == group_outcomes[0]).mean() ** patient_count
+        if patient_count >= _IMPLYING_ROWS_MIN and p_value <= _P_VALUE_MAX:
+            return f"all {len(group_outcomes)} rows with {name} {meanings[group_outcomes[0]]}"
     return ""

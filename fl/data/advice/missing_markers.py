@@ -1,4 +1,8 @@
-"""Warns about markers of missing values, and about labelled codes that may be such markers."""
+"""Warns about markers of missing values, such as `NA` or 999, that may be declared wrongly.
+
+A declared marker may match no cell. In files with value labels, such as those of SPSS and Stata, a
+code with a label like "unknown" may have been read as missing, or as a value.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -42,14 +46,14 @@ def _list_unmatched(tables: Sequence[Table], spec: TableSpec) -> Iterator[tuple[
     """Yield each key that declares values, with its entries that match no cell."""
     for key, markers, names in list_markers(tables, spec):
         # Usual words are listed as a precaution.
-        own = [text for text in markers if not is_missing_marker(text)]
-        yield key, [text for text in own if not has_match(text, tables, names, spec)]
+        entries = [text for text in markers if not is_missing_marker(text)]
+        yield key, [text for text in entries if not has_match(text, tables, names, spec)]
 
     for key, values, names in list_outcome_values(spec):
-        if own := [value for value in values if value]:
+        if entries := [value for value in values if value]:
             columns = (table.cells(name) for table in tables for name in names)
             texts = {text for cells in columns for text in read_names(cells, frozenset()).texts}
-            yield key, [value for value in own if not match_name(value, texts, any_case=True)]
+            yield key, [value for value in entries if not match_name(value, texts, any_case=True)]
 
 
 def _list_doubtful(table: Table, spec: TableSpec) -> Iterator[tuple[str, str, str]]:
@@ -58,7 +62,7 @@ def _list_doubtful(table: Table, spec: TableSpec) -> Iterator[tuple[str, str, st
         if name in table.labels and not codebook.uses_labels and name not in spec.drop:
             labels = find_used_labels(table, name)
             if name == spec.label and len(labels) == len(codebook.entries) == 2:
-                continue  # neither of two classes can be spared
+                continue  # an outcome with two classes needs both, so neither means missing
             for code in sorted(find_doubtful_codes(labels)):
                 if code not in spec.gaps(name):
                     yield name, code, labels[code]

@@ -1,4 +1,8 @@
-"""Finds columns that are known only after the follow-up, and so must not be features."""
+"""Finds columns that are known only after the follow-up, and so must not be features.
+
+A survival table often records several endpoints, such as relapse and death. Those that are not the
+target would leak it. They are recognised by their names, or by how their values follow the target.
+"""
 
 from dataclasses import replace
 from typing import Final
@@ -59,13 +63,13 @@ def find_hidden_endpoints(dataset: Dataset, declared: TableSpec) -> dict[str, st
     has_many_times = len(np.unique(times)) >= _DISTINCT_TIMES_MIN
     reasons = {}
     for name, column in features.items():
-        if _goes_with(np.isnan(column), events == 0):
+        if _are_correlated(np.isnan(column), events == 0):
             reasons[name] = "it is filled in mostly after the event, like a cause of death"
         elif has_many_times and (column.astype(np.float32) == times).mean() >= _SAME_TIME_SHARE:
             reasons[name] = "it often equals the time of follow-up, like that of another endpoint"
             is_earlier = column.astype(np.float32) < times
             for other, flags in features.items():
-                if _is_binary(flags) and _goes_with(flags == np.nanmax(flags), is_earlier):
+                if _is_binary(flags) and _are_correlated(flags == np.nanmax(flags), is_earlier):
                     reasons[other] = f"it seems to be the event of {name!r}"
     return reasons
 
@@ -74,8 +78,8 @@ def _is_binary(column: Measurements) -> bool:
     return len(np.unique(column[~np.isnan(column)])) == 2
 
 
-def _goes_with(one: BoolArray, other: BoolArray) -> bool:
+def _are_correlated(one: BoolArray, other: BoolArray) -> bool:
     """Whether two conditions hold in nearly the same rows."""
-    if not all(each.any() and not each.all() for each in (one, other)):
+    if not all(condition.any() and not condition.all() for condition in (one, other)):
         return False
     return bool(np.corrcoef(one, other)[0, 1] >= _CORRELATION_MIN)

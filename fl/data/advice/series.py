@@ -83,19 +83,24 @@ def _warn_of_sites(values: Measurements, dataset: Dataset) -> Iterator[Remark]:
     # Signals such as an ECG have a median near 0 in any unit, so magnitudes are compared.
     low, median, high = {}, {}, {}
     for number, site in enumerate(dataset.site_names):
-        own = np.abs(values[dataset.sites == number])
-        if np.isnan(own).all():
+        magnitudes = np.abs(values[dataset.sites == number])
+        if np.isnan(magnitudes).all():
             yield Remark(f"has no value at {site}")
-        elif (own > 0).any(axis=1).sum() >= SITE_ROWS_MIN:
-            low[site], median[site], high[site] = np.percentile(own[own > 0], (5, 50, 95))
+        elif (magnitudes > 0).any(axis=1).sum() >= SITE_ROWS_MIN:
+            low[site], median[site], high[site] = np.percentile(
+                magnitudes[magnitudes > 0], (5, 50, 95)
+            )
     if not median:
         return
-    least = min(median, key=median.__getitem__)
-    most = max(median, key=median.__getitem__)
+    lowest_site = min(median, key=median.__getitem__)
+    highest_site = max(median, key=median.__getitem__)
     # Celsius and Fahrenheit differ by a small factor, but their ranges do not meet.
-    if median[most] >= UNIT_FACTOR * median[least] or low[most] > high[least]:
+    if (
+        median[highest_site] >= UNIT_FACTOR * median[lowest_site]
+        or low[highest_site] > high[lowest_site]
+    ):
         yield Remark(
-            f"has a typical size of {median[least]:.3g} at {least} and {median[most]:.3g} at "
-            f"{most}: another unit?",
-            describe_odd_site(median, least, most),
+            f"has a typical size of {median[lowest_site]:.3g} at {lowest_site} and "
+            f"{median[highest_site]:.3g} at {highest_site}: another unit?",
+            describe_odd_site(median, lowest_site, highest_site),
         )

@@ -1,12 +1,13 @@
-"""Tells by its values which column may name the sites, whatever the column is called.
+"""Detects an undeclared column of sites by its values, whatever the column is called.
 
-Sex and diagnosis form large groups too, so that alone proves nothing. They also need one of these:
+Sites divide the rows into large groups, but so do sex and diagnosis. A column therefore also needs
+one of these signs:
 
 - values such as `Hospital A`;
 - blocks of rows, some of which lack columns that others have;
-- many groups that each agree in other columns, such as region and size.
+- many groups that are each constant in other columns ("traits"), such as region and size.
 
-Columns are as in `id_inference`.
+Columns are given as float64[n], with the codes of texts, and NaN for a missing value.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -61,12 +62,12 @@ def warn_of_site_column(
 ) -> Iterator[str]:
     """Warn about the first candidate that looks like the sites; each comes with its texts."""
     for name, texts in candidates.items():
-        if reason := _find_sign(columns[name], texts, columns, patients):
+        if reason := _explain_evidence(columns[name], texts, columns, patients):
             yield f"{name!r} may name the sites, because {reason}: if so, name it under data.site"
             return
 
 
-def _find_sign(
+def _explain_evidence(
     values: Measurements,
     texts: Sequence[str],
     columns: Mapping[str, Measurements],
@@ -81,7 +82,7 @@ def _find_sign(
     named = [*filter(is_name_of_site, texts)]
     if len(named) > 0.75 * len(texts):
         return f"it has values such as {named[0]!r}"
-    if patients is not None and _has_moves(patients[rows], sites):
+    if patients is not None and _varies_within_patients(patients[rows], sites):
         return ""
     if len(unrecorded := _find_unrecorded(rows, sites, columns)) >= TRAITS_MIN:
         return (
@@ -92,7 +93,7 @@ def _find_sign(
     return ""
 
 
-def _has_moves(patients: Labels, sites: Labels) -> bool:
+def _varies_within_patients(patients: Labels, sites: Labels) -> bool:
     """Whether some patient has several values, as a visit number would, but a site would not."""
     return len(np.unique(patients * (sites.max() + 1) + sites)) > len(np.unique(patients))
 
@@ -112,7 +113,7 @@ def _find_unrecorded(rows: Rows, sites: Labels, columns: Mapping[str, Measuremen
 
 
 def _find_traits(values: Measurements, columns: Mapping[str, Measurements]) -> list[str]:
-    """The columns such as region and size, but none that is another name for each value."""
+    """Return the columns that are constant within each group, except renamings of the groups."""
     count = len(np.unique(values))
     constant = find_constant_columns(values, columns, np.zeros(len(values), np.int64))
     return [name for name in constant if len(np.unique(columns[name])) < count]

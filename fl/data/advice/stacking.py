@@ -80,7 +80,7 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
                 for file in files
                 if name in file.names
             )
-            if any(count > 1 for own in ids for count in own.counts().values()):
+            if any(count > 1 for file_ids in ids for count in file_ids.counts().values()):
                 raise DataError(
                     f"{name!r} seems to keep each patient's rows together, but {reasons[name]}; "
                     "give it one name in all files, or list it under data.columns.drop"

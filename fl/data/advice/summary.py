@@ -34,7 +34,9 @@ def missing_by_column(dataset: Dataset, rows: Rows) -> dict[str, int]:
     """Count the missing values of each column that has any in the whole data set."""
     if dataset.is_time_series:
         by_channel = ((name, np.isnan(values)) for name, values in read_channels(dataset))
-        return {name: int(each[rows].sum()) for name, each in by_channel if each.any()}
+        return {
+            name: int(is_missing[rows].sum()) for name, is_missing in by_channel if is_missing.any()
+        }
     gaps = dataset.gaps(slice(None))
     return {
         dataset.feature_names[column]: int(gaps[rows, column].sum())

@@ -1,6 +1,8 @@
-"""Proposes the task of a table, its targets, and what their values mean.
+"""Proposes the learning task of a table, its target columns, and what their values mean.
 
-A task that the user named is kept, or refused with the reason. Every guess gets a remark.
+A task that the user named is kept, or rejected with the reason. Every guess comes with a warning.
+Survival has two targets, a time and an event. In multi-label classification, each target is a
+"finding" that is present or absent.
 """
 
 import re
@@ -20,7 +22,7 @@ from ...readers.numbers import infer_decimal_separator
 from ...readers.table import BoolArray, Table
 from ...readers.text import format_names, split_words
 from ...tasks import CLASSIFICATION
-from ..columns import drop_if_incomplete, state_reason
+from ..columns import drop_if_incomplete, strip_file_name
 from ..dataset import Measurements
 from ..spec import TableSpec
 from ..targets import plain_flag, read_flags
@@ -95,7 +97,7 @@ def propose_targets(table: Table, spec: TableSpec, task: str | None) -> Proposal
 
 
 def propose_for_frame(table: Table, spec: TableSpec) -> Proposal:
-    """Propose classification, the only task of a frame, and say if it looks like survival."""
+    """Propose classification, the only task for a DataFrame, and warn if it looks like survival."""
     pairs = _rank_pairs(table, list(table.names), spec)
     why = "a frame is only classified; save it as a .csv file, and check that"
     remarks = (
@@ -255,7 +257,7 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
     names = [name for name in table.names if name not in (*spec.drop, spec.censoring_time)]
     pairs = _rank_pairs(table, names, spec)
     if not pairs:
-        lack = _explain_lack(table, names, spec)
+        lack = _explain_missing_survival_column(table, names, spec)
         if is_named:
             raise DataError(f"{table.path}: {lack or _NO_PAIR}")
         return Proposal(spec, remarks=(lack,) if lack else ())
@@ -274,7 +276,7 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
     except DataError as error:
         if is_named:
             raise
-        remark = f"{not_survival}: {state_reason(table, error)}"
+        remark = f"{not_survival}: {strip_file_name(table, error)}"
         others = [name for name in names if not (names_event(name) or names_survival(name))]
         if any(map(suggests_outcome, others)):
             return Proposal(spec, remarks=(remark,))
@@ -286,7 +288,7 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
     return Proposal(_with_complete_rows(table, survival_spec), "survival", tuple(remarks))
 
 
-def _explain_lack(table: Table, names: list[str], spec: TableSpec) -> str:
+def _explain_missing_survival_column(table: Table, names: list[str], spec: TableSpec) -> str:
     """Explain what a table with signs of survival lacks; empty if it has no such signs."""
     if times := list(filter(_names_censored_time, names)):
         return (
@@ -337,7 +339,7 @@ def _complete_survival(table: Table, spec: TableSpec, remarks: list[str]) -> Tab
         spec = _guess_censoring_time(table, spec, is_censored, remarks)
     for name in filter(None, (time, spec.censoring_time)):
         times = _read_numbers(table, name, spec)
-        negative = tuple(f"{each:.15g}" for each in np.unique(times[times < 0]))
+        negative = tuple(f"{value:.15g}" for value in np.unique(times[times < 0]))
         if len(negative) > CLASSES_MAX:
             raise DataError(
                 f"{table.path}, column {name!r}: {(times < 0).sum()} times are negative"

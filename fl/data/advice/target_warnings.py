@@ -1,4 +1,7 @@
-"""Warnings about an event column that can be read, but may mean something else."""
+"""Warns if the event column of survival data may have swapped or mixed up event and censoring.
+
+`places` is the site of each row, as an index into `site_names`.
+"""
 
 from collections.abc import Iterator, Sequence
 

@@ -68,8 +68,8 @@ def have_two_scales(by_site: Mapping[str, Measurements]) -> bool:
 
     A site with unusual patients, such as a children's hospital, rarely leaves such a gap.
     """
-    sizes = [np.sort(np.abs(own)) for own in by_site.values() if len(own) >= SITE_ROWS_MIN]
-    sizes.sort(key=lambda own: own[len(own) // 2])
+    sizes = [np.sort(np.abs(values)) for values in by_site.values() if len(values) >= SITE_ROWS_MIN]
+    sizes.sort(key=lambda values: values[len(values) // 2])
     return any(
         high[len(high) // 2] >= UNIT_FACTOR * low[len(low) // 2] > 0
         and high[len(high) // 4] > low[3 * len(low) // 4]

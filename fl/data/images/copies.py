@@ -23,7 +23,10 @@ def find_originals(images: npt.NDArray[Any]) -> Rows:
     by_checksum: dict[int, list[int]] = {}
     for row, image in enumerate(map(np.ascontiguousarray, images)):
         earlier = by_checksum.setdefault(zlib.crc32(image.data), [])
-        equal = next((each for each in earlier if images[each].tobytes() == image.tobytes()), None)
+        equal = next(
+            (previous for previous in earlier if images[previous].tobytes() == image.tobytes()),
+            None,
+        )
         if equal is None:
             earlier.append(row)
         elif np.fmin.reduce(image) < np.fmax.reduce(image):  # these skip the padding

@@ -42,23 +42,25 @@ def read_descriptions(paths: Sequence[Path]) -> Description:
     regions: dict[str, tuple[int, ...]] = {}
     channels: tuple[str, ...] = ()
     for path in paths:
-        own = _read_description(path)
-        for value, name in own.labels.items():
+        description = _read_description(path)
+        for value, name in description.labels.items():
             if fold_text(labels.setdefault(value, name)) != fold_text(name):
                 raise DataError(
                     f"{path}: label {value} is {name!r} here and {labels[value]!r} at another "
                     "site; number the labels alike"
                 )
-        for name, values in own.regions.items():
+        for name, values in description.regions.items():
             if regions.setdefault(name, values) != values:
                 raise DataError(
                     f"{path}: the region {name!r} is {list(values)} here and "
                     f"{list(regions[name])} at another site; number the labels alike"
                 )
-        channels = channels or own.channels
-        if own.channels and [*map(fold_text, own.channels)] != [*map(fold_text, channels)]:
+        channels = channels or description.channels
+        if description.channels and [*map(fold_text, description.channels)] != [
+            *map(fold_text, channels)
+        ]:
             raise DataError(
-                f"{path}: the channels are {format_names(own.channels)} here and "
+                f"{path}: the channels are {format_names(description.channels)} here and "
                 f"{format_names(channels)} at another site; order and name them alike"
             )
     return Description(labels, regions, channels)
@@ -75,7 +77,7 @@ def read_label_names(paths: Sequence[Path]) -> Description:
 def _read_description(path: Path, *, with_channels: bool = True) -> Description:
     try:
         tree = json.loads(read_bytes(path, _BYTES_MAX))
-        entries = [_read_entry(*each) for each in tree.get("labels", {}).items()]
+        entries = [_read_entry(*entry) for entry in tree.get("labels", {}).items()]
         channels = _read_channels(tree) if with_channels else ()
     except (ValueError, TypeError, AttributeError, RecursionError):
         raise DataError(

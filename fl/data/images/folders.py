@@ -23,7 +23,7 @@ from ..dataset import FOR_G, FOR_T, FREE
 from .description import DESCRIPTION
 from .formats import look_like_masks
 from .pairing import (
-    Found,
+    FoundFile,
     Pair,
     expects_masks,
     is_named_as_mask,
@@ -80,8 +80,8 @@ class Listing:
     @property
     def files(self) -> tuple[Path, ...]:
         """Every file that the data depend on."""
-        masks = (each.mask for each in self.images if each.mask is not None)
-        channels = (path for each in self.images for path in each.channels)
+        masks = (image.mask for image in self.images if image.mask is not None)
+        channels = (path for image in self.images for path in image.channels)
         return (*channels, *masks, *self.descriptions)
 
 
@@ -94,8 +94,8 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
     entries = list(islice(_walk(root, ()), ENTRY_COUNT_MAX + 1))
     if len(entries) > ENTRY_COUNT_MAX:
         raise DataError(f"{root}: more than {ENTRY_COUNT_MAX:,} files; name a folder with fewer")
-    files = sorted(filter(None, entries), key=lambda each: relative_name(root, each.path))
-    images = [each for each in files if each.path.name.lower().endswith(IMAGE_SUFFIXES)]
+    files = sorted(filter(None, entries), key=lambda file: relative_name(root, file.path))
+    images = [file for file in files if file.path.name.lower().endswith(IMAGE_SUFFIXES)]
     if not images:
         raise DataError(
             f"{root}: found no file that ends in {', '.join(IMAGE_SUFFIXES)}; name a folder of "
@@ -107,10 +107,10 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
         listed = _label_above_sets(root, images)
     descriptions: tuple[Path, ...] = ()
     if listed[0].mask is not None:
-        descriptions = tuple(each.path for each in files if each.path.name == DESCRIPTION)
+        descriptions = tuple(file.path for file in files if file.path.name == DESCRIPTION)
     used = {*Listing(listed, (), descriptions).files}
     why = "without a mask or an image of the same name" if listed[0].mask else "outside the classes"
-    unused_images = [each.path for each in images if each.path not in used]
+    unused_images = [image.path for image in images if image.path not in used]
     used.update(unused_images)
     skipped = {why: unused_images, "of other types": [f.path for f in files if f.path not in used]}
     remarks = tuple(
@@ -121,13 +121,13 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
     return Listing(listed, remarks, descriptions)
 
 
-def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[Found | None]:
+def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[FoundFile | None]:
     """Yield each visible file, and None for each folder, so that a caller can count both."""
     if len(above) > DEPTH_MAX:
         raise DataError(f"{folder}: more than {DEPTH_MAX} levels of folders; name one further down")
     try:
         with os.scandir(folder) as scan:
-            entries = [(each.name, each.is_dir(), each.is_file()) for each in scan]
+            entries = [(entry.name, entry.is_dir(), entry.is_file()) for entry in scan]
     except OSError as error:
         reason = str(error.strerror).lower()
         raise DataError(f"{folder}: cannot be read ({reason}); name a readable folder") from None
@@ -138,7 +138,7 @@ def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[Found | None]:
             yield None
             yield from _walk(folder / name, (*above, normalise_text(_printable(name))))
         elif is_file or not name.lower().endswith(IMAGE_SUFFIXES):
-            yield Found(above, folder / name)
+            yield FoundFile(above, folder / name)
         else:
             raise DataError(f"{folder / name}: a broken link, or not a file; replace or remove it")
 
@@ -148,29 +148,29 @@ def _printable(name: str) -> str:
     return os.fsencode(name).decode(errors="backslashreplace")
 
 
-def _label_by_folder(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ...]:
+def _label_by_folder(root: Path, images: Sequence[FoundFile]) -> tuple[ImageFile, ...]:
     """Take the folder of each image for its class; images above all classes are strays."""
-    depths = [len(each.folders) for each in images]
+    depths = [len(image.folders) for image in images]
     depth = max(sorted(set(depths), reverse=True), key=depths.count)
     if not depth:
         raise DataError(
             f"{root}: the images have no labels; put them in one folder for each class, add "
             "masks in labels/ next to images/, or list them in a table"
         )
-    branches = {each.folders[:end] for each in images for end in range(len(each.folders))}
+    branches = {image.folders[:end] for image in images for end in range(len(image.folders))}
     usual = images[depths.index(depth)]
-    for each in images:
-        is_stray = len(each.folders) < depth and each.folders in branches
-        if len(each.folders) != depth and not is_stray:
+    for image in images:
+        is_stray = len(image.folders) < depth and image.folders in branches
+        if len(image.folders) != depth and not is_stray:
             raise DataError(
-                f"{root}: {_format_paths(root, [usual.path, each.path])} lie at different "
+                f"{root}: {_format_paths(root, [usual.path, image.path])} lie at different "
                 "depths; arrange all images as class/image or as site/class/image"
             )
-    labelled = [each for each in images if len(each.folders) == depth]
-    places = _read_places(root, [each.folders[:-1] for each in labelled])
+    labelled = [image for image in images if len(image.folders) == depth]
+    places = _read_sites_and_sets(root, [image.folders[:-1] for image in labelled])
     return tuple(
-        ImageFile((each.path,), None, each.folders[-1], *place)
-        for each, place in zip(labelled, places, strict=True)
+        ImageFile((image.path,), None, image.folders[-1], *place)
+        for image, place in zip(labelled, places, strict=True)
     )
 
 
@@ -179,34 +179,34 @@ def _are_sets(names: set[str]) -> bool:
     return FREE in sets and None not in sets
 
 
-def _label_above_sets(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ...]:
+def _label_above_sets(root: Path, images: Sequence[FoundFile]) -> tuple[ImageFile, ...]:
     """Read `class/train/` as `train/class/`."""
     in_sets = [
-        each._replace(folders=(each.folders[-1], *each.folders[:-1]))
-        for each in images
-        if len(each.folders) > 1 and fold_text(each.folders[-1]) in _SETS
+        image._replace(folders=(image.folders[-1], *image.folders[:-1]))
+        for image in images
+        if len(image.folders) > 1 and fold_text(image.folders[-1]) in _SETS
     ]
     if not in_sets:
         raise DataError(f"{root}: the folders name sets, but no classes; add one for each class")
     return _label_by_folder(root, in_sets)
 
 
-def _list_neighbours(root: Path, files: Sequence[Found]) -> tuple[ImageFile, ...]:
+def _list_neighbours(root: Path, files: Sequence[FoundFile]) -> tuple[ImageFile, ...]:
     """Give each image its mask from a neighbouring folder, and otherwise its class."""
     pairs = pair_neighbours(files)
-    return _place_pairs(root, pairs) if pairs else _label_by_folder(root, files)
+    return _pairs_to_image_files(root, pairs) if pairs else _label_by_folder(root, files)
 
 
-def _list_images(root: Path, files: Sequence[Found]) -> tuple[ImageFile, ...]:
+def _list_images(root: Path, files: Sequence[FoundFile]) -> tuple[ImageFile, ...]:
     """Give each image its mask if there are masks, and otherwise its class."""
     if pairs := pair_by_folders(files):
-        return _place_pairs(root, _without_case_folders(pairs))
+        return _pairs_to_image_files(root, _without_case_folders(pairs))
     pairs = pair_by_names(files)
     if len(pairs) >= PAIRED_SHARE_MIN * (len(files) - len(pairs)):
-        return _place_pairs(root, _without_case_folders(pairs))
+        return _pairs_to_image_files(root, _without_case_folders(pairs))
     if masks := _find_evident_masks(files):
         if pairs := pair_with_siblings(files):
-            return _place_pairs(root, _without_case_folders(pairs))
+            return _pairs_to_image_files(root, _without_case_folders(pairs))
         raise DataError(
             f"{root}: {_format_paths(root, masks)} are masks, but no image has a mask of its name; "
             "give each mask the name of its image, or list both in a table"
@@ -216,35 +216,35 @@ def _list_images(root: Path, files: Sequence[Found]) -> tuple[ImageFile, ...]:
             f"{root}: there is a folder of masks, but no image has a mask in it; give each mask "
             "the name of its image, or list both in a table"
         )
-    strays = {each.mask for each in pairs}
-    return _label_by_folder(root, [each for each in files if each.path not in strays])
+    strays = {pair.mask for pair in pairs}
+    return _label_by_folder(root, [file for file in files if file.path not in strays])
 
 
-def _find_evident_masks(files: Sequence[Found]) -> list[Path]:
+def _find_evident_masks(files: Sequence[FoundFile]) -> list[Path]:
     """Return the files that are named as masks, if they are many and only they look like masks."""
-    masks = [each.path for each in files if is_named_as_mask(each)]
+    masks = [file.path for file in files if is_named_as_mask(file)]
     if not PAIRED_SHARE_MIN * len(files) <= len(masks) < len(files):
         return []
-    others = [each.path for each in files if not is_named_as_mask(each)]
+    others = [file.path for file in files if not is_named_as_mask(file)]
     return masks if look_like_masks(masks) and not look_like_masks(others) else []
 
 
 def _without_case_folders(pairs: Sequence[Pair]) -> Sequence[Pair]:
     """Drop the innermost folder if each pair has its own: it names a case, not a site."""
-    if len({each.folders for each in pairs}) < len(pairs):
+    if len({pair.folders for pair in pairs}) < len(pairs):
         return pairs
-    return [each._replace(folders=each.folders[:-1]) for each in pairs]
+    return [pair._replace(folders=pair.folders[:-1]) for pair in pairs]
 
 
-def _place_pairs(root: Path, pairs: Sequence[Pair]) -> tuple[ImageFile, ...]:
-    places = _read_places(root, [each.folders for each in pairs])
+def _pairs_to_image_files(root: Path, pairs: Sequence[Pair]) -> tuple[ImageFile, ...]:
+    places = _read_sites_and_sets(root, [pair.folders for pair in pairs])
     return tuple(
-        ImageFile(each.channels, each.mask, "", *place)
-        for each, place in zip(pairs, places, strict=True)
+        ImageFile(pair.channels, pair.mask, "", *place)
+        for pair, place in zip(pairs, places, strict=True)
     )
 
 
-def _read_places(root: Path, chains: Sequence[tuple[str, ...]]) -> list[tuple[str, int]]:
+def _read_sites_and_sets(root: Path, chains: Sequence[tuple[str, ...]]) -> list[tuple[str, int]]:
     """Return the site and the reserved set that each chain of folders names."""
     places = {}
     for chain in dict.fromkeys(chains):

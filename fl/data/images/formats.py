@@ -224,7 +224,7 @@ def _read_palette(entries: npt.NDArray[np.uint8], codes: npt.NDArray[np.uint8]) 
     values = np.where(
         _is_visible(alpha, alpha[is_used].max()), _colour_values(entries), TRANSPARENT
     )
-    return [int(each) for each in values]
+    return [int(value) for value in values]
 
 
 def _is_visible(alpha: npt.NDArray[np.uint8], most: int) -> npt.NDArray[np.bool_]:

@@ -58,7 +58,7 @@ def _share_qform(one: Header, other: Header) -> bool:
     """Whether two files have the same qform, and one of them states no other grid."""
     if one.qform is None or other.qform is None or not np.allclose(one.qform, other.qform):
         return False
-    affines = (each.affine for each in (one, other) if each.affine is not None)
+    affines = (header.affine for header in (one, other) if header.affine is not None)
     return any(np.allclose(affine, one.qform) for affine in affines)
 
 

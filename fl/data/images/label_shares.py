@@ -74,7 +74,7 @@ def _remark_on_large_labels(
             share = by_site[sites, label].sum() / by_site[sites].sum()
             where = ""
             if len(sites) < len(by_site):
-                where = f" at {format_names([dataset.site_names[each] for each in sites])}"
+                where = f" at {format_names([dataset.site_names[site] for site in sites])}"
             covers = f"covers most of the pixels{where} ({100 * share:.1f} %)"
             yield f"the label {name!r} {covers}: {advice}"
         elif len(rows):

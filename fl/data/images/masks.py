@@ -1,7 +1,9 @@
 """Turns mask files into targets: labels that are numbered from 0, on the grid of the images.
 
-A mask means what a viewer shows. Black and transparent pixels are background, unless `dataset.json`
-declares another.
+A pixel has a "code", the number in the file, and a "value", the grey level or colour that an image
+viewer shows for it. They differ if the file has a palette. The values of all masks are then
+numbered as "labels". Black and transparent pixels are background, unless `dataset.json` declares
+another.
 """
 
 import math
@@ -44,7 +46,7 @@ _Values = Mapping[int, int]
 """For each code in a mask, in rising order, the value that it stands for."""
 
 
-class _Survey(NamedTuple):
+class _MaskSummary(NamedTuple):
     """What one mask contains."""
 
     path: Path
@@ -69,7 +71,11 @@ class _Labels:
     def values(self) -> list[list[str]]:
         """By label, the numbers or colours that stand for it."""
         return [
-            [_name_value(value) for value, own in self.of_values.items() if own == label]
+            [
+                _name_value(value)
+                for value, value_label in self.of_values.items()
+                if value_label == label
+            ]
             for label in range(len(self.names))
         ]
 
@@ -98,24 +104,27 @@ def with_masks(
     if semantics.refuses_oversized_masks and not is_volume(paths[0]):
         _refuse_huge(paths, headers)
     as_shown = semantics.reads_masks_as_shown
-    surveys = [_survey(path, with_transparency=as_shown) for path in paths]
-    by_index = not as_shown or _are_indices_labels(surveys, description)
-    values = _read_as_stored(surveys) if by_index else _read_as_shown(surveys)
+    summaries = [_summarise_mask(path, with_transparency=as_shown) for path in paths]
+    by_index = not as_shown or _are_indices_labels(summaries, description)
+    values = _read_as_stored(summaries) if by_index else _read_as_shown(summaries)
     _check_values(paths, values, description)
-    occurring = sorted({value for own in values for value in own.values()})
-    number = _number_by_name if semantics.follows_dataset_json else _number_in_order
-    labels = number(occurring, description)
+    occurring = sorted({value for mask_values in values for value in mask_values.values()})
+    number_labels = _number_by_name if semantics.follows_dataset_json else _number_in_order
+    labels = number_labels(occurring, description)
     if len(labels.names) == 1:
         advice = f"they {LOSES_DEPTH}" if headers[0].loses_depth else "check them"
         raise DataError(f"{paths[0].parent}: every mask is empty; {advice}")
-    tables = [np.array([labels.of_values[v] for v in own.values()], np.uint8) for own in values]
+    tables = [
+        np.array([labels.of_values[v] for v in mask_values.values()], np.uint8)
+        for mask_values in values
+    ]
     size = dataset.image_shape[1:]
-    masks = (_read_labels(*each, size, as_shown) for each in zip(surveys, tables, strict=True))
+    masks = (_read_labels(*pair, size, as_shown) for pair in zip(summaries, tables, strict=True))
     targets = gather(masks, (len(paths), *size), np.uint8)
     remarks = [
-        *_remark_on_files(surveys, headers, by_index),
+        *_remark_on_files(summaries, headers, by_index),
         *(_remark_on_names(labels, description) if semantics.follows_dataset_json else ()),
-        *_remark_on_cropping(surveys, tables, targets),
+        *_remark_on_cropping(summaries, tables, targets),
     ]
     return replace(
         dataset,
@@ -128,7 +137,7 @@ def with_masks(
 
 
 def _refuse_huge(paths: Sequence[Path], headers: Sequence[Header]) -> None:
-    pixels = [math.prod(each.size) for each in headers]
+    pixels = [math.prod(header.size) for header in headers]
     largest = pixels.index(max(pixels))
     if pixels[largest] > max(HUGE_PIXELS, HUGE_FACTOR * median_low(pixels)):
         raise DataError(
@@ -137,7 +146,7 @@ def _refuse_huge(paths: Sequence[Path], headers: Sequence[Header]) -> None:
         )
 
 
-def _survey(path: Path, *, with_transparency: bool) -> _Survey:
+def _summarise_mask(path: Path, *, with_transparency: bool) -> _MaskSummary:
     try:
         mask = read_mask(path, with_transparency=with_transparency)
         codes, counts = np.unique(mask.codes, return_counts=True)
@@ -147,28 +156,28 @@ def _survey(path: Path, *, with_transparency: bool) -> _Survey:
     if len(codes) > 2 * LABEL_COUNT_MAX:  # more than any palette has
         raise _too_many_values(path)
     shown = {code: mask.palette[code] if mask.palette else code for code in codes.tolist()}
-    return _Survey(path, shown, counts, mask.palette is not None, mask.is_translucent)
+    return _MaskSummary(path, shown, counts, mask.palette is not None, mask.is_translucent)
 
 
 def _read_labels(
-    survey: _Survey, table: npt.NDArray[np.uint8], size: Size, with_transparency: bool
+    summary: _MaskSummary, table: npt.NDArray[np.uint8], size: Size, with_transparency: bool
 ) -> npt.NDArray[np.uint8]:
     """Read a mask again, and give its codes the labels in a table."""
-    codes = read_mask(survey.path, with_transparency=with_transparency).codes
-    if is_volume(survey.path):
-        return centre(table[np.searchsorted(list(survey.shown), codes)], size, 0)
-    return table[np.searchsorted(list(survey.shown), resize_nearest(codes, size))]
+    codes = read_mask(summary.path, with_transparency=with_transparency).codes
+    if is_volume(summary.path):
+        return centre(table[np.searchsorted(list(summary.shown), codes)], size, 0)
+    return table[np.searchsorted(list(summary.shown), resize_nearest(codes, size))]
 
 
-def _are_indices_labels(surveys: Sequence[_Survey], description: Description) -> bool:
+def _are_indices_labels(summaries: Sequence[_MaskSummary], description: Description) -> bool:
     """Whether the masks share one palette that only colours their labels, as in Pascal VOC.
 
     Their indices then divide the pixels as a viewer does, and are the numbers that people know.
     """
     names_colours = any(value >= COLOUR for value in description.labels)
-    if names_colours or not all(each.is_indexed for each in surveys):
+    if names_colours or not all(summary.is_indexed for summary in summaries):
         return False
-    entries = {entry for each in surveys for entry in each.shown.items()}
+    entries = {entry for summary in summaries for entry in summary.shown.items()}
     palette = dict(entries)
     if not len(entries) == len(palette) == len(set(palette.values())):
         return False
@@ -176,21 +185,21 @@ def _are_indices_labels(surveys: Sequence[_Survey], description: Description) ->
     return all(code == 0 for code, value in entries if value == background)
 
 
-def _read_as_stored(surveys: Sequence[_Survey]) -> list[_Values]:
-    return [{code: code for code in each.shown} for each in surveys]
+def _read_as_stored(summaries: Sequence[_MaskSummary]) -> list[_Values]:
+    return [{code: code for code in summary.shown} for summary in summaries]
 
 
-def _read_as_shown(surveys: Sequence[_Survey]) -> list[_Values]:
+def _read_as_shown(summaries: Sequence[_MaskSummary]) -> list[_Values]:
     """Return the values of each mask, with 0 for its background.
 
     Raises:
         DataError: Black is the background of one mask, and drawn on that of another, or a
             number is a label in one and the index of a colour in another.
     """
-    _check_numbers_against_palettes(surveys)
-    with_black = [each for each in surveys if _BLACK in each.shown.values()]
-    overlays = [each for each in with_black if TRANSPARENT in each.shown.values()]
-    opaque = [each for each in with_black if TRANSPARENT not in each.shown.values()]
+    _check_numbers_against_palettes(summaries)
+    with_black = [summary for summary in summaries if _BLACK in summary.shown.values()]
+    overlays = [summary for summary in with_black if TRANSPARENT in summary.shown.values()]
+    opaque = [summary for summary in with_black if TRANSPARENT not in summary.shown.values()]
     if overlays and opaque:
         raise DataError(
             f"{overlays[0].path} has black on a transparent background, and {opaque[0].path} has a "
@@ -198,17 +207,23 @@ def _read_as_shown(surveys: Sequence[_Survey]) -> list[_Values]:
         )
     meanings = {TRANSPARENT: 0, _BLACK: COLOUR if overlays else 0}
     return [
-        {code: meanings.get(value, value) for code, value in each.shown.items()} for each in surveys
+        {code: meanings.get(value, value) for code, value in summary.shown.items()}
+        for summary in summaries
     ]
 
 
-def _check_numbers_against_palettes(surveys: Sequence[_Survey]) -> None:
+def _check_numbers_against_palettes(summaries: Sequence[_MaskSummary]) -> None:
     """Check that no mask has a colour for the label that another has as a plain number."""
-    plain = {code: each.path for each in surveys if not each.is_indexed for code in each.shown}
-    indexed = [each for each in surveys if each.is_indexed]
-    shown = {value for each in indexed for value in each.shown.values()}
-    for survey in indexed:
-        for code, value in survey.shown.items():
+    plain = {
+        code: summary.path
+        for summary in summaries
+        if not summary.is_indexed
+        for code in summary.shown
+    }
+    indexed = [summary for summary in summaries if summary.is_indexed]
+    shown = {value for summary in indexed for value in summary.shown.values()}
+    for summary in indexed:
+        for code, value in summary.shown.items():
             if (
                 code
                 and code in plain
@@ -217,8 +232,8 @@ def _check_numbers_against_palettes(surveys: Sequence[_Survey]) -> None:
                 and value not in plain
             ):
                 raise DataError(
-                    f"{plain[code]} marks with {code}, which the palette of {survey.path} shows as "
-                    f"{_name_value(value)}; save all masks with one palette, or all without"
+                    f"{plain[code]} marks with {code}, which the palette of {summary.path} shows "
+                    f"as {_name_value(value)}; save all masks with one palette, or all without"
                 )
 
 
@@ -226,16 +241,20 @@ def _check_values(
     paths: Sequence[Path], values: Sequence[_Values], description: Description
 ) -> None:
     """Check that the values can be labels, and that the masks agree on them."""
-    by_mask = {path: set(own.values()) for path, own in zip(paths, values, strict=True)}
+    by_mask = {
+        path: set(mask_values.values()) for path, mask_values in zip(paths, values, strict=True)
+    }
     occurring = {0}
-    for path, own in by_mask.items():
-        occurring |= own
+    for path, mask_values in by_mask.items():
+        occurring |= mask_values
         if len(occurring) > LABEL_COUNT_MAX:
             raise _too_many_values(path)
     if occurring != {0, 1, 255} or {1, 255} <= description.labels.keys():
         return
-    if not any({1, 255} <= own for own in by_mask.values()):
-        one, other = (next(p for p, own in by_mask.items() if v in own) for v in (1, 255))
+    if not any({1, 255} <= mask_values for mask_values in by_mask.values()):
+        one, other = (
+            next(p for p, mask_values in by_mask.items() if v in mask_values) for v in (1, 255)
+        )
         raise DataError(f"{one} marks with 1, and {other} with 255; use one value for one label")
 
 
@@ -252,7 +271,7 @@ def _number_in_order(values: Sequence[int], description: Description) -> _Labels
     declared = {0: _BACKGROUND} | {
         value: name for value, name in description.labels.items() if name
     }
-    names = tuple(declared.get(each) or _name_value(each) for each in values)
+    names = tuple(declared.get(value) or _name_value(value) for value in values)
     return _Labels(names, {value: label for label, value in enumerate(values)})
 
 
@@ -290,24 +309,27 @@ def _declare_task(labels: _Labels, description: Description) -> Segmentation:
 
 
 def _remark_on_files(
-    surveys: Sequence[_Survey], headers: Sequence[Header], by_index: bool
+    summaries: Sequence[_MaskSummary], headers: Sequence[Header], by_index: bool
 ) -> Iterator[str]:
     """Yield remarks on masks that could be read in another way."""
-    if not by_index and any(each.is_indexed for each in surveys):
+    if not by_index and any(summary.is_indexed for summary in summaries):
         yield "masks with a palette are read by the colours that a viewer shows, not by index"
-    if translucent := [each.path.name for each in surveys if each.is_translucent]:
+    if translucent := [summary.path.name for summary in summaries if summary.is_translucent]:
         yield (
             f"{len(translucent)} masks, such as {translucent[0]!r}, are partly transparent: pixels "
             "of at most half their greatest opacity are background"
         )
-    deep = [s.path.name for s, header in zip(surveys, headers, strict=True) if header.loses_depth]
+    deep = [s.path.name for s, header in zip(summaries, headers, strict=True) if header.loses_depth]
     if deep:
         yield f"{len(deep)} masks, such as {deep[0]!r}, {LOSES_DEPTH}"
 
 
 def _remark_on_names(labels: _Labels, description: Description) -> Iterator[str]:
     """Yield remarks on values that `dataset.json` omits or unites."""
-    declared = {*description.labels, *(v for each in description.regions.values() for v in each)}
+    declared = {
+        *description.labels,
+        *(v for region in description.regions.values() for v in region),
+    }
     unnamed = [_name_value(value) for value in labels.of_values if value and value not in declared]
     if declared and unnamed:
         yield f"the masks contain {format_names(unnamed)}, which {DESCRIPTION} does not name"
@@ -318,15 +340,15 @@ def _remark_on_names(labels: _Labels, description: Description) -> Iterator[str]
 
 
 def _remark_on_cropping(
-    surveys: Sequence[_Survey],
+    summaries: Sequence[_MaskSummary],
     tables: Sequence[npt.NDArray[np.uint8]],
     targets: npt.NDArray[np.uint8],
 ) -> Iterator[str]:
-    if not is_volume(surveys[0].path):
+    if not is_volume(summaries[0].path):
         return
     labelled = sum(
-        int(survey.counts[(table > 0) & (table != IGNORED)].sum())
-        for survey, table in zip(surveys, tables, strict=True)
+        int(summary.counts[(table > 0) & (table != IGNORED)].sum())
+        for summary, table in zip(summaries, tables, strict=True)
     )
     kept = sum(np.count_nonzero(mask) - np.count_nonzero(mask == IGNORED) for mask in targets)
     if lost := labelled - kept:

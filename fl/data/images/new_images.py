@@ -87,12 +87,12 @@ def restore_mask(mask: npt.NDArray[Any], path: Path) -> npt.NDArray[Any]:
     size = read_header(path).size
     if not is_volume(path):
         return resize_nearest(mask, size)
-    if any(own > seen for own, seen in zip(size, mask.shape, strict=True)):
+    if any(file_side > model_side for file_side, model_side in zip(size, mask.shape, strict=True)):
         warnings.warn(
             f"{path}: the model sees the central {format_size(mask.shape)} of its "
             f"{format_size(size)} voxels; the others are returned as background",
             stacklevel=2,
         )
-    # Mirrored, an odd margin is taken from the end at which `centre` has added it.
+    # Flipping makes `centre` remove an odd margin from the same end at which it was added.
     upright = np.flip(centre(np.flip(mask), size, 0))
     return restore_orientation(upright, path)

@@ -59,10 +59,12 @@ def read_headers(images: Sequence[Channels]) -> list[Header]:
                 f"{files[0]}: expected {len(fullest)} files of channels, as {fullest[0].name} has; "
                 f"found {len(files)}. Add the missing file, or remove the case"
             )
-        own = [read_header(path) for path in files]
-        for path, header in zip(files[1:], own[1:], strict=True):
-            check_same_grid(path, header, own[0], files[0].name)
-        headers.append(own[0] if len(own) == 1 else _stack_headers(files, own))
+        file_headers = [read_header(path) for path in files]
+        for path, header in zip(files[1:], file_headers[1:], strict=True):
+            check_same_grid(path, header, file_headers[0], files[0].name)
+        headers.append(
+            file_headers[0] if len(file_headers) == 1 else _stack_headers(files, file_headers)
+        )
     return headers
 
 
@@ -73,7 +75,7 @@ def _stack_headers(files: Channels, headers: Sequence[Header]) -> Header:
                 f"{path}: expected one channel in each file of a case, found {header.channels}; "
                 "save each in a file of its own, and pictures in grey"
             )
-    widest = max(headers, key=lambda each: np.dtype(each.dtype).itemsize)
+    widest = max(headers, key=lambda header: np.dtype(header.dtype).itemsize)
     return replace(headers[0], channels=len(headers), dtype=widest.dtype)
 
 
@@ -96,11 +98,11 @@ def with_images(
     paths = [files[0] for files in images]
     are_volumes = all(map(is_volume, paths))
     if are_volumes and size is None and semantics.limits_padding:
-        check_padding(paths, [each.size for each in headers])
+        check_padding(paths, [header.size for header in headers])
     common = _common_header(paths, headers, size)
     shape = (common.channels, *common.size)
-    of_file = replace(common, channels=common.channels // len(images[0]))
-    pixels = (read_pixels(path, of_file) for files in images for path in files)
+    file_header = replace(common, channels=common.channels // len(images[0]))
+    pixels = (read_pixels(path, file_header) for files in images for path in files)
     measurements = gather(pixels, (len(paths), math.prod(shape)), common.dtype)
     profile = _profile_volumes(headers) if are_volumes else _profile_pictures(headers, measurements)
     return replace(
@@ -174,20 +176,20 @@ def _common_header(paths: Sequence[Path], headers: Sequence[Header], size: Size 
                 f"{path}: expected {first.channels} channels as in {paths[0].name}, found "
                 f"{header.channels}; give every volume the same channels"
             )
-    sides = zip(*(each.size for each in headers), strict=True)
+    sides = zip(*(header.size for header in headers), strict=True)
     size = size or tuple(map(max if are_volumes else median_low, sides))
     if len(size) != len(first.size):
         raise DataError(
             f"data.image_size: expected {len(first.size)} numbers, for images such as "
             f"{paths[0].name} of {format_size(first.size)}; found {len(size)}"
         )
-    channels = max(each.channels for each in headers)
+    channels = max(header.channels for header in headers)
     if channels * math.prod(size) > VALUE_COUNT_MAX:
         raise DataError(
             f"data.image_size: images of {format_size(size)} have more than {VALUE_COUNT_MAX:,} "
             "values; give a smaller size"
         )
-    widest = max(headers, key=lambda each: np.dtype(each.dtype).itemsize)
+    widest = max(headers, key=lambda header: np.dtype(header.dtype).itemsize)
     return Header(channels=channels, size=size, dtype=widest.dtype)
 
 
@@ -195,24 +197,26 @@ def _describe_changes(
     paths: Sequence[Path], headers: Sequence[Header], common: Header
 ) -> Iterator[str]:
     """Yield remarks on images that differ from each other."""
-    sizes = np.array([each.size for each in headers])
+    sizes = np.array([header.size for header in headers])
     if (sizes != sizes[0]).any():
-        least, most = (format_size(tuple(each)) for each in (sizes.min(axis=0), sizes.max(axis=0)))
+        least, most = (format_size(tuple(size)) for size in (sizes.min(axis=0), sizes.max(axis=0)))
         change = "padded or cropped" if headers[0].spacing else "resized"
         yield (
             f"the images measure {least} to {most}, and are {change} to "
             f"{format_size(common.size)} (data.image_size); the largest is "
             f"{paths[sizes.prod(axis=1).argmax()].name!r}"
         )
-    if grey := sum(each.channels < common.channels for each in headers):
-        colour = paths[[each.channels for each in headers].index(common.channels)].name
+    if grey := sum(header.channels < common.channels for header in headers):
+        colour = paths[[header.channels for header in headers].index(common.channels)].name
         yield f"{grey} of {len(headers)} images are grey, and are read in colour like {colour!r}"
-    if shallow := sum(each.dtype is not common.dtype for each in headers):
-        deep = paths[[each.dtype for each in headers].index(common.dtype)].name
+    if shallow := sum(header.dtype is not common.dtype for header in headers):
+        deep = paths[[header.dtype for header in headers].index(common.dtype)].name
         yield f"{shallow} of {len(headers)} images have 8 bits, and are scaled to 16 like {deep!r}"
-    if cut := [path.name for path, each in zip(paths, headers, strict=True) if each.loses_depth]:
+    if cut := [
+        path.name for path, header in zip(paths, headers, strict=True) if header.loses_depth
+    ]:
         yield f"{len(cut)} images, such as {cut[0]!r}, {LOSES_DEPTH}"
-    spacings = np.array([each.spacing for each in headers])
+    spacings = np.array([header.spacing for header in headers])
     finest, coarsest = spacings.min(axis=0), spacings.max(axis=0)
     if (coarsest > SPACING_RATIO_MAX * finest).any():
         least, most = map(format_spacing, (finest, coarsest))

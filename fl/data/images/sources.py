@@ -61,27 +61,29 @@ def read_folders(
     several = len(folders) > 1
     for site, folder in folders.items():
         listing = list_folder(folder, semantics)
-        images += [each._replace(site=site) if several else each for each in listing.images]
-        remarks += [f"{site}: {each}" if several else each for each in listing.remarks]
+        images += [image._replace(site=site) if several else image for image in listing.images]
+        remarks += [f"{site}: {remark}" if several else remark for remark in listing.remarks]
         descriptions += listing.descriptions
     read = read_descriptions if semantics.follows_dataset_json else read_label_names
     description = read(descriptions)
     where = ", ".join(map(str, folders.values()))
-    masks = [each.mask for each in images if each.mask is not None]
+    masks = [image.mask for image in images if image.mask is not None]
     if 0 < len(masks) < len(images):
         raise DataError(f"{where}: expected classes or masks at all sites, found both")
-    labels, class_names = _number([each.label for each in images], f"{where}, classes", semantics)
+    labels, class_names = _number_texts(
+        [image.label for image in images], f"{where}, classes", semantics
+    )
     if not masks:
         _check_classes(where, class_names)
     if len(images) < ROW_COUNT_MIN:
         raise DataError(
             f"{where}: {len(images)} images are too few to split; give at least {ROW_COUNT_MIN}"
         )
-    reserved = np.array([each.reserved for each in images], np.int8)
+    reserved = np.array([image.reserved for image in images], np.int8)
     if FREE not in reserved:
         raise DataError(f"{where}: all images are for validation or test; add a folder train/")
     sites, site_names = _read_sites(images, merge, semantics)
-    unread = Dataset(
+    without_pixels = Dataset(
         name=name,
         measurements=np.empty((len(images), 0)),
         labels=labels,
@@ -92,9 +94,9 @@ def read_folders(
         reserved=reserved if reserved.any() else None,
         remarks=tuple(remarks),
     )
-    files = [each.channels for each in images]
+    files = [image.channels for image in images]
     headers = read_headers(files)
-    dataset = with_images(unread, files, headers, size, semantics)
+    dataset = with_images(without_pixels, files, headers, size, semantics)
     if not masks:
         return replace(dataset, remarks=(*dataset.remarks, *_remark_on_masks_as_images(images)))
     dataset = _with_channel_names(dataset, description)
@@ -130,8 +132,8 @@ def _with_channel_names(dataset: Dataset, description: Description) -> Dataset:
 def _remark_on_masks_as_images(images: Sequence[ImageFile]) -> Iterator[str]:
     """Yield a remark if the files of some classes or sites look like masks, and others do not."""
     for what, names in (
-        ("class", [each.label for each in images]),
-        ("site", [each.site for each in images]),
+        ("class", [image.label for image in images]),
+        ("site", [image.site for image in images]),
     ):
         groups: dict[str, list[Path]] = {}
         for name, image in zip(names, images, strict=True):
@@ -206,7 +208,7 @@ def read_paths(table: "Table", column: str, spec: TableSpec) -> list[Path]:
                 f"{', '.join(IMAGE_SUFFIXES)}, found {quote_cell(text)}; {advice}"
             )
         spellings = [
-            table.path.parent / each for each in (text, unicodedata.normalize("NFD", text))
+            table.path.parent / spelling for spelling in (text, unicodedata.normalize("NFD", text))
         ]
         if (path := next(filter(os.path.isfile, spellings), None)) is None:
             raise DataError(
@@ -228,13 +230,13 @@ def _read_sites(
     return sites.codes, sites.texts
 
 
-def _number(
+def _number_texts(
     texts: Sequence[str], where: str, semantics: Semantics
 ) -> tuple[Labels, tuple[str, ...]]:
     """Return the index of each text among the sorted distinct texts, and those distinct texts."""
-    each_own = Names(np.arange(len(texts)), tuple(texts), ())
+    row_names = Names(np.arange(len(texts)), tuple(texts), ())
     as_numbers = not semantics.prefers_exact_names
-    names = sort_groups(where, rename_names(each_own, {}), as_numbers=as_numbers)
+    names = sort_groups(where, rename_names(row_names, {}), as_numbers=as_numbers)
     return names.codes, names.texts
 
 

@@ -1,4 +1,8 @@
-"""Says how new images, and the masks that are predicted for them, differ from those of training."""
+"""Warns if new images differ from the training images in a way that may spoil a prediction.
+
+It compares voxel spacing, size and bit depth with the stored `ImageProfile`. It also explains how
+the labels of a predicted mask map to the values in the training masks.
+"""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path

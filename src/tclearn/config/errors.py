@@ -22,7 +22,7 @@ def sanitise_input(text: str) -> str:
 class ScenarioError(Error):
     """A scenario cannot be used.
 
-    Each error is one sentence on its own line: the file and line, the YAML path, the expected and
+    Each error is one message on its own line: the file and line, the YAML path, the expected and
     the found value, and a remedy.
     """
 
@@ -39,8 +39,8 @@ class DataMismatchError(ScenarioError):
     kind = MistakeKind.MISFIT
 
     def __str__(self) -> str:
-        path, sentence = self.args
-        return f"{'.'.join(map(str, path))}: {sentence}"
+        path, message = self.args
+        return f"{'.'.join(map(str, path))}: {message}"
 
 
 class UnknownTagError(DataMismatchError):
@@ -52,7 +52,7 @@ class UnknownTagError(DataMismatchError):
 class InputChangedError(Error):
     """An input differs from the version with which the command began.
 
-    It is no `ScenarioError`, because a search skips the variants of a scenario that raise one.
+    It is not a `ScenarioError`, because a study skips the scenario variants that raise one.
     """
 
 

@@ -79,7 +79,7 @@ def sources() -> Digest:
 
 def digest_of_modules(modules: Iterable[tuple[str, Digest]]) -> Digest:
     """Digest of modules, each given by its path and its SHA-256."""
-    return digest("tclearn/sources/v1", [list(each) for each in sorted(modules)])
+    return digest("tclearn/sources/v1", [list(module) for module in sorted(modules)])
 
 
 def _modules() -> Iterator[tuple[str, Digest]]:

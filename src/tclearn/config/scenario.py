@@ -279,7 +279,9 @@ class Scenario(SectionWithTimeouts):
     @property
     def shows_updates(self) -> bool:
         """Whether all hospitals receive all updates, to recompute a filter, ranking or rule."""
-        return any(each is not None for each in (self.combination, self.admission, self.selection))
+        return any(
+            section is not None for section in (self.combination, self.admission, self.selection)
+        )
 
     @property
     def weights(self) -> Literal["rows", "equal"]:

@@ -75,11 +75,11 @@ def document_kind(document: Document) -> Kind | None:
 def _similar_files(path: Path) -> list[str]:
     """The YAML file with the most similar name in the folder of a missing one, if any."""
     try:
-        names = sorted(each.name for each in path.parent.glob("*.y*ml"))
+        names = sorted(file.name for file in path.parent.glob("*.y*ml"))
     except (OSError, ValueError):
         return []
-    near = get_close_matches(path.stem, {Path(each).stem for each in names}, n=1, cutoff=0.8)
-    return [str(path.parent / each) for each in names if Path(each).stem in near]
+    near = get_close_matches(path.stem, {Path(name).stem for name in names}, n=1, cutoff=0.8)
+    return [str(path.parent / name) for name in names if Path(name).stem in near]
 
 
 def _locate(name: str, kind: Kind) -> tuple[Path, str]:

@@ -42,7 +42,7 @@ def read_answers(path: Path) -> dict[int, int]:
 
 
 def _cells(table: Table, name: str) -> list[str]:
-    heading = next((each for each in table.names if each.casefold() == name), name)
+    heading = next((column for column in table.names if column.casefold() == name), name)
     table.check(heading, "column")
     cells: list[str] = normalise_column(table.cells(heading)).to_pylist()
     return cells

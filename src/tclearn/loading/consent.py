@@ -106,10 +106,10 @@ def withdrawal_lists(scenario: Scenario) -> dict[str, list[list[str]]]:
         DataError: A list cannot be read.
     """
     lists: dict[str, list[list[str]]] = {}
-    for each in scenario.withdraw:
-        if each.fraction_ppm is None:
-            ids = {patient for _, patient in listed_ids(each, scenario.data.patient)}
-            lists.setdefault(str(each.hospital), []).append(sorted(ids))
+    for withdrawal in scenario.withdraw:
+        if withdrawal.fraction_ppm is None:
+            ids = {patient for _, patient in listed_ids(withdrawal, scenario.data.patient)}
+            lists.setdefault(str(withdrawal.hospital), []).append(sorted(ids))
     return lists
 
 
@@ -180,14 +180,14 @@ def _list_patients(index: PatientIndex, home: int | None) -> Iterator[_Patient]:
 
 def _choose_patient(entry: str, candidates: Sequence[_Patient], path: Path, place: str) -> _Patient:
     """The patient with exactly this id, or else the only one with it up to leading zeros."""
-    own = [each for each in candidates if each.is_own]
-    matches = [each for each in own if each.id == entry] or own
+    own = [candidate for candidate in candidates if candidate.is_own]
+    matches = [patient for patient in own if patient.id == entry] or own
     if not matches:
         raise DataMismatchError(path, f"{place} names no patient of this hospital's site")
-    if len({each.id for each in matches}) > 1:
+    if len({match.id for match in matches}) > 1:
         advice = "write it with its zeros, and save the column as text"
         raise DataMismatchError(path, f"{place} matches several ids up to leading zeros; {advice}")
-    if len(matches) > 1 and any(each.row is not None for each in matches):
+    if len(matches) > 1 and any(match.row is not None for match in matches):
         advice = "use one hospital per site, or ids that are unique"
         raise DataMismatchError(path, f"{place} names patients in several files; {advice}")
     return matches[0]

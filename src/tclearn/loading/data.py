@@ -36,7 +36,7 @@ from tclearn.fl.data import (
     zkfl_pq,
 )
 from tclearn.fl.data.advice.column_warnings import collect_warnings
-from tclearn.fl.data.advice.reading import with_doubts
+from tclearn.fl.data.advice.reading import with_reading_warnings
 from tclearn.fl.data.ageing import ageing
 from tclearn.fl.data.arrivals import first_block
 from tclearn.fl.data.dose_planning import dose_planning
@@ -128,7 +128,7 @@ def data_warnings(data: DataSection, task: str = CLASSIFICATION.name) -> list[st
     if task in TASKS:  # a warning runs no code
         with suppress(DataError):  # the run reports it
             dataset = dataset.with_task(TASKS[task])
-    return [f"data: {each}" for each in collect_warnings(dataset)]
+    return [f"data: {warning}" for warning in collect_warnings(dataset)]
 
 
 def scenario_warnings(scenario: Scenario) -> list[str]:
@@ -137,7 +137,7 @@ def scenario_warnings(scenario: Scenario) -> list[str]:
     if not (scenario.data.files and scenario.keeps_blocks):
         return warnings
     _, remarks = account_for_rows(scenario, read_data(scenario.data))
-    return [*warnings, *(f"data: {each}" for each in remarks)]
+    return [*warnings, *(f"data: {remark}" for remark in remarks)]
 
 
 def account_for_rows(scenario: Scenario, dataset: Dataset) -> tuple[RowCounts, tuple[str, ...]]:
@@ -207,7 +207,7 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
         )
     if data.positive_class is not None:
         dataset = with_positive_class(dataset, data.positive_class)
-    return with_doubts(dataset, tables, spec), tables, spec
+    return with_reading_warnings(dataset, tables, spec), tables, spec
 
 
 def make_caching_reader() -> Read:

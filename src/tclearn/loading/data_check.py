@@ -126,7 +126,9 @@ def inspect_data_file(name: str | Sequence[str], overrides: Sequence[str] = ()) 
     data, keys = request.data, {"source": request.source}
     paths = list(data.files.values())
     if data.folders:
-        images = [each.path for path in paths for each in list_folder(path, data.behaviour).images]
+        images = [
+            image.path for path in paths for image in list_folder(path, data.behaviour).images
+        ]
         return _inspect_source(request, keys, images)
     if not paths or suffix_of(paths[0]) not in TABLE_SUFFIXES:
         return _inspect_source(request, keys)

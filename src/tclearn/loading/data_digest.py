@@ -13,7 +13,7 @@ from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 
 _SPLIT_FIELDS: Final = frozenset(
     {"partition", "alpha", "wards", "prepare", "random_salts"}
-    | {f"{each}_fraction_ppm" for each in ("global", "test", "root", "local", "expert")}
+    | {f"{name}_fraction_ppm" for name in ("global", "test", "root", "local", "expert")}
 )
 """The keys that do not affect reading."""
 

@@ -45,8 +45,8 @@ class OwnTask(Task):
         self._preparations: list[_Preparation] = []
         scores = getattr(self._own, "scores", ())
         if not isinstance(scores, tuple | list) or not all(
-            isinstance(each, str) and re.match(NAME_PATTERN, each) and each != DOSING.reported
-            for each in scores
+            isinstance(score, str) and re.match(NAME_PATTERN, score) and score != DOSING.reported
+            for score in scores
         ):
             plugin.refuse("scores that are a tuple of lower-case names", f"{scores!r:.60}")
         for method in ("output_shape", "loss", *(("tally", "score") if scores else ())):
@@ -72,7 +72,7 @@ class OwnTask(Task):
         self._preparations.append(("output_shape", targets))
         shape = self._call("output_shape", targets.copy())
         sizes = shape if isinstance(shape, tuple | list) else ()
-        if not sizes or not all(isinstance(each, Integral) and int(each) > 0 for each in sizes):
+        if not sizes or not all(isinstance(size, Integral) and int(size) > 0 for size in sizes):
             self._refuse("output_shape", "a tuple of sizes, such as (1,)", shape)
         return tuple(map(int, sizes))
 

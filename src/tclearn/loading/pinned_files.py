@@ -34,8 +34,12 @@ def pin_files(scenario: Scenario, code: Collection[str]) -> Pins:
         for field, file in iter_files(scenario)
         if not is_plugin(file.name)
     ]
-    inputs += [file_input(each.file) for each in scenario.withdraw if each.file is not None]
-    pins = {each.key: each.try_pin() for each in inputs}
+    inputs += [
+        file_input(withdrawal.file)
+        for withdrawal in scenario.withdraw
+        if withdrawal.file is not None
+    ]
+    pins = {source.key: source.try_pin() for source in inputs}
     return {**pins, **pin_checkpoints(code, scenario)}
 
 
@@ -52,7 +56,7 @@ def pin_checkpoints(code: Collection[str], scenario: Scenario | None = None) -> 
     paths = _list_checkpoints(code, scenario)
     if not paths or _find_writer(code, scenario):
         return {}
-    return {each.key: each.try_pin() for each in map(_checkpoint_input, paths)}
+    return {source.key: source.try_pin() for source in map(_checkpoint_input, paths)}
 
 
 def note_unpinned(code: Collection[str], scenario: Scenario) -> Iterator[str]:

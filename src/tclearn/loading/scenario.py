@@ -418,7 +418,7 @@ def _check_phases(scenario: Scenario) -> None:
         if fault.what not in words:
             path = ("faults", index, "what")
             advice = suggest_known(
-                fault.what, [each for each in words if re.match(NAME_PATTERN, each)]
+                fault.what, [word for word in words if re.match(NAME_PATTERN, word)]
             )
             protocol = Path(scenario.protocol.name).name
             raise DataMismatchError(
@@ -439,7 +439,7 @@ def _check_adversaries(scenario: Scenario) -> None:
             raise DataMismatchError(("faults", index), problem)
         first = first or fault.file
         if fault.file != first:
-            names = " and ".join(Path(each).name for each in (first, fault.file))
+            names = " and ".join(Path(file).name for file in (first, fault.file))
             raise DataMismatchError(("faults", index), f"expected one adversary, found {names}")
 
 

@@ -235,11 +235,11 @@ def as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
         "encoding": spec.encoding,
         "sheet": spec.sheet,
     }
-    return {key: value for key, each in keys.items() if (value := compact(each))}
+    return {key: value for key, entry in keys.items() if (value := compact(entry))}
 
 
 def compact(value: Any) -> Any:
     """Return a value in its YAML form, without empty entries."""
     if isinstance(value, Mapping):
-        return {key: short for key, each in value.items() if (short := compact(each))}
+        return {key: short for key, entry in value.items() if (short := compact(entry))}
     return list(value) if isinstance(value, tuple) else value

@@ -90,8 +90,8 @@ def build_timeline(
 
     return Timeline(
         first=build_cohort(dataset, first, preparation),
-        train=tuple(records(each.train) for each in division.hospitals),
-        local=tuple(records(each.local) for each in division.hospitals),
+        train=tuple(records(hospital.train) for hospital in division.hospitals),
+        local=tuple(records(hospital.local) for hospital in division.hospitals),
         global_set=records(division.global_rows),
         test_set=records(division.test_rows),
         calendar=calendar,
@@ -108,7 +108,9 @@ def remark_on_late_rows(
     if not rows.never_arrived or not timeline.used or timeline.calendar is None:
         return
     sets = (*timeline.train, *timeline.local, timeline.global_set, timeline.test_set)
-    needed = timeline.calendar.first_round(max(int(each.blocks.max(initial=0)) for each in sets))
+    needed = timeline.calendar.first_round(
+        max(int(subset.blocks.max(initial=0)) for subset in sets)
+    )
     cause = "data.arrivals.rate needs"
     if (days := dataset.days) is not None:
         cause = f"the dates from {format_day(days.min())} to {format_day(days.max())} need"

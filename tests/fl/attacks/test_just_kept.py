@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from tclearn.fl.attacks.collusion import Landscape
-from tclearn.fl.attacks.just_kept import _downhill_on_g
+from tclearn.fl.attacks.just_kept import _find_cost_descent
 from tclearn.fl.defences.selection import penalised_loss
 from tests.support.learning import COHORT, SPEC, honest
 
@@ -33,4 +33,4 @@ def test_the_attacker_retreats_along_the_slope_of_the_defenders_cost(decays_bias
 
     steps = 0.01 * torch.eye(len(model))
     fall = torch.tensor([cost(model - step) - cost(model + step) for step in steps])
-    assert _downhill_on_g(landscape, model) == pytest.approx(fall / fall.norm(), abs=1e-3)
+    assert _find_cost_descent(landscape, model) == pytest.approx(fall / fall.norm(), abs=1e-3)

@@ -113,8 +113,8 @@ def test_an_auditor_whose_guide_differs_convicts_nobody(monkeypatch, error, verd
 
 def test_an_auditors_tolerance_covers_the_guides_length_and_statistics_that_stay(monkeypatch):
     run("model={kind: 'own.py:NormalisedInputs'}")
-    renew, train = guide.renew_statistics, guide.train_guide
-    monkeypatch.setattr(guide, "renew_statistics", lambda *inputs: renew(*inputs) * (1 + 2e-7))
+    renew, train = guide.recompute_statistics, guide.train_guide
+    monkeypatch.setattr(guide, "recompute_statistics", lambda *inputs: renew(*inputs) * (1 + 2e-7))
     assert audit("L4")["verdict"] == "VALID"
     monkeypatch.setattr(guide, "train_guide", lambda *inputs: train(*inputs) * 1.003)
     assert audit("L5", "--tolerance", "1%")["verdict"].startswith("VALID")

@@ -1,4 +1,8 @@
-"""The defaults that `proof.guide` changes in a scenario, and whether advice may offer it."""
+"""The defaults that `proof.guide` implies, and whether a hint may recommend that setting.
+
+With `proof.guide: root`, a reference update sets the length of each step. It is trained on the root
+set, a small public data set, which the scenario therefore needs.
+"""
 
 from typing import Final
 

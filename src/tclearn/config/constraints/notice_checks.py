@@ -1,4 +1,8 @@
-"""Checks the notices of a scenario against its hospitals, rounds and protocol."""
+"""Checks the `notices` of a scenario against its hospitals, rounds and protocol.
+
+A notice is a request that a hospital puts on the ledger, for example to join, to leave, to change
+its quorum set (`trust`), to replace a lost key, or to record its experts' opinion of a model.
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 
@@ -46,7 +50,7 @@ def problems_in_notices(
         if isinstance(notice, Opinion) and notice.answers is not None:
             yield from _problems_in_answers((*path, "answers"), notice, notices)
         if isinstance(notice, Replace):
-            yield from _problems_in_loss(path, notice, notices, protocol)
+            yield from _problems_in_lost_key(path, notice, notices, protocol)
         if isinstance(notice, MembershipChange):
             yield from _problems_in_trust(path, notice, hospital_names, protocol)
 
@@ -58,37 +62,40 @@ def _problems_in_answers(
         yield path, f"expected a file whose name ends in {', '.join(ANSWER_SUFFIXES)}"
     if notice.rating_ppm is not None:
         yield path, "give either a rating or an answer file"
-    if sum(isinstance(each, Opinion) and each.hospital == notice.hospital for each in notices) > 1:
+    if (
+        sum(isinstance(other, Opinion) and other.hospital == notice.hospital for other in notices)
+        > 1
+    ):
         yield path, f"'{notice.hospital}' has other opinions; put them all into this file"
 
 
-def _problems_in_loss(
+def _problems_in_lost_key(
     path: Path, notice: Replace, notices: Sequence[Notice], protocol: ProtocolSection
 ) -> Iterator[Problem]:
-    """The lost key must be unambiguous: the first key of a member that never changed."""
+    """Check that the lost key is unambiguous: the hospital changes no other key or membership."""
     name = notice.hospital
     if name == protocol.authority:
         yield (*path, "hospital"), f"'{name}' is the authority and must keep its key"
-    others = (each for each in notices if each is not notice and each.hospital == name)
-    if any(isinstance(each, MembershipChange | Rotate | Replace) for each in others):
+    others = (other for other in notices if other is not notice and other.hospital == name)
+    if any(isinstance(other, MembershipChange | Rotate | Replace) for other in others):
         yield (*path, "hospital"), f"'{name}' loses its key; remove its other changes of membership"
 
 
 def _problems_in_trust(
     path: Path, notice: MembershipChange, hospitals: Collection[str], protocol: ProtocolSection
 ) -> Iterator[Problem]:
-    declares = protocol.rule == "quorum-sets"
-    if isinstance(notice, Trust) and not declares:
+    has_quorum_sets = protocol.rule == "quorum-sets"
+    if isinstance(notice, Trust) and not has_quorum_sets:
         yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
-    elif declares and not notice.quorum_sets:
+    elif has_quorum_sets and not notice.quorum_sets:
         yield (*path, "quorum_sets"), "missing; give the quorum sets after the change"
     elif (
-        declares
+        has_quorum_sets
         and not isinstance(notice, Leave)
         and not {notice.hospital, DEFAULT} & notice.quorum_sets.keys()
     ):
         missing = f"missing '{notice.hospital}'; give its quorum set or a default"
         yield (*path, "quorum_sets"), missing
-    elif notice.quorum_sets and not declares:
+    elif notice.quorum_sets and not has_quorum_sets:
         yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"
     yield from problems_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, hospitals)

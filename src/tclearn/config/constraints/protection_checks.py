@@ -1,4 +1,9 @@
-"""Checks that a scenario's protection settings can provide what they promise."""
+"""Checks that a scenario's `protection` and `proof` settings can provide what they promise.
+
+`protection.trust` states the goal: with level A anybody may see the models, B keeps them among the
+members, and C also hides each update from every member. "Openers" are the hospitals that decrypt a
+sum together under threshold encryption; the "holder" has the single key otherwise.
+"""
 
 from collections.abc import Iterator, Sequence
 

@@ -1,4 +1,7 @@
-"""Checks the `recall` section, and stolen keys, against the rest of a scenario."""
+"""Checks the `recall` section, and faults with stolen keys, against the rest of a scenario.
+
+A recall rolls the ledger's model back to an earlier one, after harm or a stolen key is discovered.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -30,7 +33,9 @@ def problems_in_recall(
 def problems_in_thefts(faults: Sequence[Fault], notices: Sequence[Notice]) -> Iterator[Problem]:
     """Check that a stolen key is a founder's only key."""
     changing = {
-        each.hospital for each in notices if isinstance(each, MembershipChange | Rotate | Replace)
+        notice.hospital
+        for notice in notices
+        if isinstance(notice, MembershipChange | Rotate | Replace)
     }
     for index, fault in enumerate(faults):
         if not isinstance(fault, Poison) or not fault.stolen_key:

@@ -16,7 +16,7 @@ from ..schema.withdrawals import Withdrawal
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordContext:
-    """The parts of a scenario that arrivals and withdrawals are checked against."""
+    """The parts of a scenario that new records and withdrawals of consent are checked against."""
 
     keeps_blocks: bool
     data: DataSection
@@ -39,11 +39,14 @@ def _problems_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
     section, path = scenario.data.arrivals, ("data", "arrivals")
     if section is None:
         return
-    later = (scenario.rounds - 1) * section.blocks_per_year // section.rounds_per_year
-    if later >= DATA_BLOCKS_MAX:
+    later_blocks = (scenario.rounds - 1) * section.blocks_per_year // section.rounds_per_year
+    if later_blocks >= DATA_BLOCKS_MAX:
         yield (
             path,
-            f"{later + 1} blocks, over the limit of {DATA_BLOCKS_MAX}; raise rounds_per_year",
+            (
+                f"{later_blocks + 1} blocks, over the limit of {DATA_BLOCKS_MAX}; "
+                "raise rounds_per_year"
+            ),
         )
     if section.column is None:
         return
@@ -56,19 +59,21 @@ def _problems_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
 
 
 def _problems_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
-    for index, each in enumerate(scenario.withdraw):
-        path, lists_ids = ("withdraw", index), each.fraction_ppm is None
-        if each.hospital is not None:
-            yield from unknown_hospital((*path, "hospital"), each.hospital, scenario.hospitals)
+    for index, withdrawal in enumerate(scenario.withdraw):
+        path, lists_ids = ("withdraw", index), withdrawal.fraction_ppm is None
+        if withdrawal.hospital is not None:
+            yield from unknown_hospital(
+                (*path, "hospital"), withdrawal.hospital, scenario.hospitals
+            )
         elif lists_ids:
             yield (*path, "hospital"), "missing; name the hospital that keeps these ids"
         if lists_ids and scenario.data.names_outcome and scenario.data.patient is None:
             yield (*path, "patients"), "ids require their column: name it in data.patient"
-        if each.from_round > scenario.rounds:
-            problem = f"at most {scenario.rounds}, found {each.from_round}"
+        if withdrawal.from_round > scenario.rounds:
+            problem = f"at most {scenario.rounds}, found {withdrawal.from_round}"
             yield (*path, "from_round"), f"expected a round of the run, {problem}"
     for index, notice in enumerate(scenario.notices):
-        earlier = (each.from_round <= notice.from_round for each in scenario.withdraw)
+        earlier = (request.from_round <= notice.from_round for request in scenario.withdraw)
         if isinstance(notice, Unlearn) and not any(earlier):
             yield (
                 ("notices", index),

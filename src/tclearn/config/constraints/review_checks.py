@@ -1,4 +1,4 @@
-"""Checks the `review` section against the hospitals of a scenario."""
+"""Checks the `review` section, under which hospitals rate the quality of each other's data."""
 
 from collections.abc import Iterator, Sequence
 
@@ -12,7 +12,7 @@ from ..schema.reviews import ReviewSection
 def problems_in_review(
     review: ReviewSection | None, hospitals: Sequence[NodeId]
 ) -> Iterator[Problem]:
-    """Check that there are hospitals enough without an interest."""
+    """Check that each hospital's data have enough reviewers without a conflict of interest."""
     if review is None:
         return
     hospital_names = frozenset(hospitals)
@@ -22,9 +22,9 @@ def problems_in_review(
         for index, name in enumerate(others):
             yield from unknown_hospital((*path, index), name, hospital_names)
     for owner in hospitals:
-        apart = {each for each, others in review.conflicts.items() if owner in others}
-        able = hospital_names - apart - {owner, *review.conflicts.get(owner, ())}
-        if len(able) < review.reviewers:
-            problem = f"{len(able)} may review the data of '{owner}'"
-            yield ("review", "reviewers"), f"expected at most {len(able)}: {problem}"
+        conflicted = {hospital for hospital, others in review.conflicts.items() if owner in others}
+        eligible = hospital_names - conflicted - {owner, *review.conflicts.get(owner, ())}
+        if len(eligible) < review.reviewers:
+            problem = f"{len(eligible)} may review the data of '{owner}'"
+            yield ("review", "reviewers"), f"expected at most {len(eligible)}: {problem}"
             return

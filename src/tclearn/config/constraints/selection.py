@@ -1,4 +1,8 @@
-"""What the `selection` section needs of a scenario, and the default that it changes."""
+"""Checks the `selection` section, and sets the default that it implies.
+
+Selection is loss-based filtering: each round leaves out the updates that harm the shared validation
+set most.
+"""
 
 from collections.abc import Iterator
 from typing import Final

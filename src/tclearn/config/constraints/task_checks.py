@@ -72,7 +72,7 @@ def problems_in_score(task: str, validation: ValidationSection) -> Iterator[Prob
 def problems_in_targets(task: str, data: DataSection) -> Iterator[Problem]:
     """Check that a table names a label for classification, and targets for any other task."""
     if task == CLASSIFICATION and data.targets:
-        others = ", ".join(each for each in TASK_SCORES if each != CLASSIFICATION)
+        others = ", ".join(score for score in TASK_SCORES if score != CLASSIFICATION)
         yield ("task",), f"data.targets needs one of {others}; to classify, use data.label"
     elif task != CLASSIFICATION and data.label is not None:
         yield ("data", "label"), "applies to classification; name the columns under data.targets"

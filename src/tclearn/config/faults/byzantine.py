@@ -462,8 +462,8 @@ class Split(BaseFault):
                 ("faulty",),
                 "'hospitals' already selects the Byzantine hospitals; remove one of the two",
             )
-        others = (each for each in run.faults if each is not self)
-        if any(isinstance(each, Split | Twin | Partition) for each in others):
+        others = (fault for fault in run.faults if fault is not self)
+        if any(isinstance(other, Split | Twin | Partition) for other in others):
             yield (
                 (),
                 "a split creates its own twins and partition; remove the split or the other faults",

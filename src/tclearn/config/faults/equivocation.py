@@ -30,14 +30,14 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import Digest, digest
 
-_KEPT_MAX: Final = 64
-"""The most cached rewritten statements; each is needed once for every receiver."""
+_CACHE_SIZE: Final = 64
+"""The number of rewritten statements that are cached; each is needed once for every receiver."""
 
 ValueSwap = Mapping[Digest, Digest]
 """The replacement of each value; other values are unchanged."""
 
 
-@lru_cache(_KEPT_MAX)
+@lru_cache(_CACHE_SIZE)
 def equivocate_statement(statement: Statement, values: tuple[Digest, ...]) -> Statement:
     """The statement that the second half of the peers receives; one object for all of them."""
     return swap_values(statement, make_value_swap(values))
@@ -73,7 +73,7 @@ def swap_values(statement: Statement, exchange: ValueSwap) -> Statement:
         case Externalized(commit=commit):
             return replace(statement, commit=_swap_ballot(commit, exchange))
         case Message(value=value, more=more) | Growing(value=value, more=more):
-            # A digest among the rest is exchanged as well: a block's parent, for example.
+            # A digest in a custom message's extra fields, such as a block's parent, is swapped too.
             rest = tuple(other(Digest(x)) if isinstance(x, bytes) else x for x in more)
             return replace(statement, value=None if value is None else other(value), more=rest)
         case ViewChange(prepared_value=value):

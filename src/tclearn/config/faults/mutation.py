@@ -1,7 +1,7 @@
 """Small-scope mutation: one field of one message differs a little from what the protocol says.
 
 Source: Winter et al., Randomized Testing of Byzantine Fault Tolerant Algorithms (ByzzFuzz), 2023.
-The random choice depends on the seed, the pair and the statement, not on earlier messages: a
+The random choice depends on the seed, sender, receiver and statement, not on earlier messages: a
 retransmitted statement is mutated in the same way.
 """
 
@@ -15,8 +15,11 @@ from tclearn.crypto.digest import Digest, digest
 ANY_FIELD: Final = "any"
 """Selects any field that `mutate` can change."""
 
-_UNTOUCHED: Final = frozenset({"reason", "scores"})
-MUTABLE_FIELDS: Final = {ANY_FIELD, *(f.name for kind in KINDS for f in fields(kind))} - _UNTOUCHED
+_IMMUTABLE_FIELDS: Final = frozenset({"reason", "scores"})
+MUTABLE_FIELDS: Final = {
+    ANY_FIELD,
+    *(f.name for kind in KINDS for f in fields(kind)),
+} - _IMMUTABLE_FIELDS
 """The fields that a mutation may change."""
 
 
@@ -36,14 +39,14 @@ def _choices(
 ) -> Iterator[tuple[str, Any]]:
     """Yield every possible small mutation as a field's name and its new value."""
     for field in fields(statement):
-        if field.name in _UNTOUCHED or target not in (ANY_FIELD, field.name):
+        if field.name in _IMMUTABLE_FIELDS or target not in (ANY_FIELD, field.name):
             continue
         least = 1 if field.name == "slot" else 0
-        for value in _near(getattr(statement, field.name), values, least):
+        for value in _nearby_values(getattr(statement, field.name), values, least):
             yield field.name, value
 
 
-def _near(original: Any, values: Sequence[Digest], least: int) -> Iterator[Any]:
+def _nearby_values(original: Any, values: Sequence[Digest], least: int) -> Iterator[Any]:
     """Values of the same type, close to the original."""
     if isinstance(original, bool):
         yield not original
@@ -53,9 +56,9 @@ def _near(original: Any, values: Sequence[Digest], least: int) -> Iterator[Any]:
         yield from (value for value in values if value != original)
         yield digest("tclearn/mutation/v1", [original])
     elif isinstance(original, Ballot):
-        for counter in _near(original.counter, values, 1):
+        for counter in _nearby_values(original.counter, values, 1):
             yield Ballot(counter, original.value)
-        for value in _near(original.value, values, 0):
+        for value in _nearby_values(original.value, values, 0):
             yield Ballot(original.counter, value)
     elif isinstance(original, tuple):
         yield from (original[:index] + original[index + 1 :] for index in range(len(original)))

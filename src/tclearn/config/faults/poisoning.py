@@ -410,5 +410,5 @@ Attack: TypeAlias = Annotated[
 def hospitals_with_stolen_keys(faults: Iterable[BaseFault]) -> list[NodeId]:
     """The hospitals whose first key is stolen, sorted."""
     return sorted(
-        {each.hospital for each in faults if isinstance(each, Poison) and each.stolen_key}
+        {fault.hospital for fault in faults if isinstance(fault, Poison) and fault.stolen_key}
     )

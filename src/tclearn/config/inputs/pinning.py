@@ -1,9 +1,9 @@
-"""Keeps a command on one version of each input, however often and wherever it is read.
+"""Makes sure that a command sees only one version of each input file, even in worker processes.
 
-The first digest of an input is pinned until the command ends, and workers receive the pins with
-their tasks. Every reader works inside `Input.unchanged`, which compares the content with its pin
-before the reading, and the status of the files after it. So a file that was changed and changed
-back is noticed too, if anybody read it meanwhile.
+The first digest of an input is stored ("pinned") until the command ends, and workers receive these
+pins with their tasks. Every reader works inside `Input.unchanged`, which compares the content with
+its pin before reading, and the status of the files (size and times) afterwards. A file that was
+changed and changed back is therefore noticed too, if anybody read it meanwhile.
 """
 
 import os
@@ -29,7 +29,8 @@ class InputKey(NamedTuple):
 
     path: str
     reading: str = ""
-    """How the input is read, if that decides which files belong to it or who checks them."""
+    """A description of how the input is read, if that affects which files belong to it or how they
+    are checked."""
 
 
 Pins: TypeAlias = Mapping[InputKey, Digest]
@@ -108,7 +109,7 @@ class Input:
             yield
         finally:  # a half-written file may have made the reader fail
             if self._read_status() != status:
-                raise self._refuse("changed while it was being read")
+                raise self._make_error("changed while it was being read")
 
     def _compare(self, status: int | None, pinned: Digest) -> None:
         try:
@@ -119,7 +120,7 @@ class Input:
             if pinned == _UNREADABLE:
                 return
             problem = f"is unusable ({error})" if exists(Path(self.key.path)) else "is missing"
-        raise self._refuse(problem)
+        raise self._make_error(problem)
 
     def _hash(self, status: int | None) -> Digest:
         content_digest = self.compute_digest()
@@ -135,7 +136,7 @@ class Input:
         except (Error, OSError, ValueError):  # ValueError: a zero byte in the path
             return None
 
-    def _refuse(self, problem: str) -> InputChangedError:
+    def _make_error(self, problem: str) -> InputChangedError:
         place = platform.node()
         if parent_process() is not None:
             place = f"the worker {place} (process {os.getpid()})"

@@ -1,6 +1,7 @@
-"""Finds the known names that fit an unknown one, for every message on a scenario or study.
+"""Finds the known names that an unknown key or value may stand for, for "did you mean" hints.
 
-A name fits if the vocabulary says so, if it differs by a typing slip, or if it shares a stem.
+A known name "fits" if `vocabulary` lists the unknown one as its synonym, if the two differ by a
+typo (a "slip"), or if they share a word stem.
 """
 
 import re
@@ -53,7 +54,7 @@ def find_synonyms(typed: str, names: Iterable[str]) -> list[str]:
     ]
 
 
-def find_slips(typed: str, names: Iterable[str]) -> list[str]:
+def find_typos(typed: str, names: Iterable[str]) -> list[str]:
     """Return the known name of which `typed` is a typo, in a list; empty if there is none."""
     typed = typed[:_TYPED_MAX]
     least = 3 / 4 if len(typed) == 4 else _SLIP_SIMILARITY
@@ -64,14 +65,14 @@ def find_slips(typed: str, names: Iterable[str]) -> list[str]:
 def _differs_by_word(typed: str, name: str) -> bool:
     """Whether two long names are alike only by their common words, as two timeouts are."""
     first, second = typed.split("_"), name.split("_")
-    own = "".join(word for word in first if word not in second)
-    other = "".join(word for word in second if word not in first)
-    return SequenceMatcher(None, own, other).ratio() <= 0.5
+    only_typed = "".join(word for word in first if word not in second)
+    only_known = "".join(word for word in second if word not in first)
+    return SequenceMatcher(None, only_typed, only_known).ratio() <= 0.5
 
 
 def find_fitting(typed: str, names: Collection[str]) -> list[str]:
     """Return the names that an unknown one may stand for."""
-    if fitting := find_synonyms(typed, names) or find_slips(typed, names):
+    if fitting := find_synonyms(typed, names) or find_typos(typed, names):
         return fitting
     stems = _list_stems(typed)
     shared = {name: len(stems & _list_stems(name)) for name in names}
@@ -99,7 +100,7 @@ def suggestion(typed: str, names: Iterable[str], meanings: Mapping[str, str] | N
     if not fitting:
         return ""
     # Whoever mistypes a name knows what it means.
-    if meanings is None or fitting == find_slips(typed, fitting):
+    if meanings is None or fitting == find_typos(typed, fitting):
         meanings = {}
     return "; " + offer({name: meanings.get(name, "") for name in fitting})
 

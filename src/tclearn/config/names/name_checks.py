@@ -14,7 +14,9 @@ def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Itera
     if name in hospitals:
         return
     if re.fullmatch(r"-?[0-9]+", name):
-        count = sum("/" not in each for each in hospitals)  # a twin has no number of its own
+        count = sum(
+            "/" not in hospital for hospital in hospitals
+        )  # a twin has no number of its own
         advice = f"the hospitals have the numbers 1 to {count}"
         if hospital_name(name) in hospitals:
             advice += f"; for the site {name}, write {hospital_name(name)}"

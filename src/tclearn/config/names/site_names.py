@@ -49,8 +49,8 @@ def name_hospitals_by_site(sites: Sequence[str], wards: int) -> tuple[str, ...]:
 def hospital_name(site: str) -> str:
     """Transliterate a site into a hospital's name; empty if that is not possible."""
     plain = unicodedata.normalize("NFKD", site.lower().translate(_LETTERS))
-    plain = "".join(each for each in plain if not unicodedata.combining(each))
-    if any(each.isalnum() and not each.isascii() for each in plain):
+    plain = "".join(letter for letter in plain if not unicodedata.combining(letter))
+    if any(letter.isalnum() and not letter.isascii() for letter in plain):
         return ""
     name = re.sub(r"[^a-z0-9]+", "-", plain).strip("-")
     return name if name[:1].isalpha() or not name else f"site-{name}"

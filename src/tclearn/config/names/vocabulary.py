@@ -455,9 +455,10 @@ EXPLANATIONS: Final[Sequence[tuple[str, str, str]]] = (
         "a halt leaves termination violated or undecided; 'expect.termination: any' allows both",
     ),
 )
-"""The words for which the nearest name would mislead: where they stand, and the advice.
+"""Advice for words for which suggesting the nearest name would mislead, as (places, words, advice).
 
-A place is a key, a kind of fault or file, or an attack. An entry without places applies everywhere.
+A place is where the word was written: a key, a kind of fault or file, or an attack. An entry
+without places applies everywhere.
 """
 
 _QUORUM_SETS: Final = "{default: {threshold: 3, validators: [1, 2, 3, 4]}}"

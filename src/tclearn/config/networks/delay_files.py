@@ -54,7 +54,7 @@ def read_times(path: Path) -> tuple[list[int], int | None]:
         unit = choose_unit(layout.heading, [layout.unit_below, *titles])
         for line in rows:
             cells.append(layout.cell(line.cells))
-            delays.append(units.parse_delay(cells[-1], layout.own_unit(line.cells) or unit))
+            delays.append(units.parse_delay(cells[-1], layout.row_unit(line.cells) or unit))
     except ScenarioError as error:
         raise ScenarioError(f"{path}:{line.number}: {error}") from None
     refuse_ambiguous_points(path, list(zip((row.number for row in rows), cells, strict=True)))
@@ -107,7 +107,7 @@ class _Layout(NamedTuple):
         """The name of the column of delays; empty without one."""
         return "" if self.column is None or not self.names else self.names[self.column]
 
-    def own_unit(self, cells: Sequence[str]) -> str | None:
+    def row_unit(self, cells: Sequence[str]) -> str | None:
         """Return the time unit in a row's `unit` cell; None for other text, such as a ward."""
         unit_at = find_unit_column(self.names)
         return None if unit_at is None or unit_at >= len(cells) else units.time_unit(cells[unit_at])

@@ -52,24 +52,24 @@ def note_network_files(network: NetworkSection, hospitals: Sequence[str]) -> Ite
         yield from _describe_ignored(graph, path)
         yield from _describe_shadow(graph, links, path)
         yield from _describe_node_order(graph, path, hospitals)
-    yield from _describe_unstated_trips(network, hospitals)
+    yield from _describe_assumed_one_way(network, hospitals)
 
 
 def _describe_ignored(graph: "nx.Graph[Any]", path: Path) -> Iterator[str]:
     """Yield notes on the traffic attributes of nodes and edges that the simulation ignores."""
     defaults = graph.graph.get("node_default")  # those of GraphML's keys
     nodes = (*graph.nodes.values(), defaults if isinstance(defaults, dict) else {})
-    of_nodes = {key for node in nodes for key in node} - _list_host_limits(graph)
-    of_edges: set[str] = set()
+    node_keys = {key for node in nodes for key in node} - _list_host_limits(graph)
+    edge_keys: set[str] = set()
     for keys in set(map(tuple, graph.edges.values())):
         read = supported_attributes(dict.fromkeys(keys), str(path))
         # Without a latency, a round trip is read, or else `_describe_unused` names it.
         trips = [key for key in keys if count_trips([key]) and "latency" not in read]
-        of_edges |= {*keys} - {*read.values(), *trips}
+        edge_keys |= {*keys} - {*read.values(), *trips}
 
     for part, unread, advice in (
-        ("nodes", of_nodes, "network.uplinks limits what a hospital sends"),
-        ("edges", of_edges, "an edge may have latency, jitter, loss and bandwidth"),
+        ("nodes", node_keys, "network.uplinks limits what a hospital sends"),
+        ("edges", edge_keys, "an edge may have latency, jitter, loss and bandwidth"),
     ):
         if names := [
             sanitise_input(key) for key in sorted(unread) if _TRAFFIC_ATTRIBUTES.search(key)
@@ -141,7 +141,7 @@ def _describe_node_order(
         )
 
 
-def _describe_unstated_trips(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+def _describe_assumed_one_way(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
     """Yield a note on the files that do not say whether their times are round trips."""
     trip_counts = {path: read_times(path)[1] for path in dict.fromkeys(list_delay_files(network))}
     if network.latencies is not None:

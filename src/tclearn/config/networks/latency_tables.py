@@ -68,10 +68,10 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
         column = _find_time(path, names, ends)
         heading = names[column]
         entries = list(_list_table(names, rows, (*ends, column)))
-    refuse_ambiguous_points(path, [(each.number, each.time) for each in entries])
+    refuse_ambiguous_points(path, [(entry.number, entry.time) for entry in entries])
     measured = _group_entries(entries, hospitals)
     _refuse_misspelt_sites(path, measured, hospitals)
-    unit_row = [each.time for each in entries[:1] if not each.sender]
+    unit_row = [entry.time for entry in entries[:1] if not entry.sender]
     unit = choose_unit(heading, [*unit_row, *titles])
     trip_count = count_trips([heading, *titles]) or 1
     delays = {}
@@ -82,8 +82,8 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
                 f"{path}: expected a time for each pair of hospitals, "
                 f"found none between '{sender}' and '{receiver}'"
             )
-        times_us = sorted(_parse_time(path, each, unit) for each in either_way)
-        delays[sender, receiver] = tuple(each // trip_count for each in times_us)
+        times_us = sorted(_parse_time(path, entry, unit) for entry in either_way)
+        delays[sender, receiver] = tuple(time_us // trip_count for time_us in times_us)
     _refuse_zero_fill(path, delays)
     return delays
 
@@ -100,8 +100,8 @@ def read_trip_count(path: Path, hospitals: Sequence[str]) -> int | None:
 
 def _refuse_zero_fill(path: Path, delays: Mapping[Pair, Sequence[int]]) -> None:
     """Refuse the zeros with which a triangular matrix may be filled."""
-    for (sender, receiver), there in delays.items():
-        if not any(there) and all(delays[receiver, sender]):
+    for (sender, receiver), outbound in delays.items():
+        if not any(outbound) and all(delays[receiver, sender]):
             raise ScenarioError(
                 f"{path}: the time from '{sender}' to '{receiver}' is 0, but not the time back; "
                 "leave it empty if it was not measured"
@@ -143,7 +143,7 @@ def _lists_pairs(lines: Sequence[Line], hospitals: Sequence[str]) -> bool:
 
 
 def _find_header(lines: Iterable[Line], hospitals: Sequence[str]) -> Line | None:
-    """Return the first line that names sender and receiver, or a hospital beside its corner."""
+    """Return the first line that names sender and receiver, or a hospital after its first cell."""
     for line in islice(lines, _TITLE_LINES_MAX):
         if _find_ends(line.cells) or set(hospitals) & set(map(hospital_name, line.cells[1:])):
             return line
@@ -160,9 +160,11 @@ def _find_ends(names: Sequence[str]) -> tuple[int, int] | None:
 
 def _find_columns(names: Sequence[str], words: frozenset[str]) -> list[int]:
     """Return the columns that are named by one of some words, alone or else beside a place."""
-    alone = [at for at, name in enumerate(names) if fold_text(name) in words]
+    exact = [at for at, name in enumerate(names) if fold_text(name) in words]
     others = (split_words(name) - _PLACES for name in names)
-    return alone or [at for at, own in enumerate(others) if own and own <= words]
+    return exact or [
+        at for at, name_words in enumerate(others) if name_words and name_words <= words
+    ]
 
 
 def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
@@ -232,7 +234,7 @@ def _refuse_misspelt_sites(
     pairs = list(permutations(hospitals, 2))
     two_way = {pair for pair in measured if pair[::-1] in measured}
     if two_way.isdisjoint(pairs):
-        return  # each pair stands once, so a misspelt name leaves one without any time
+        return  # each pair is listed once, so a misspelt name is reported as a missing pair
     known = frozenset(hospitals)
     gaps = [pair for pair in pairs if pair not in measured]
     lacking_senders = {receiver: sender for sender, receiver in gaps}

@@ -140,9 +140,9 @@ def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterat
             neighbours[first].add(second)
             neighbours[second].add(first)
     reached = _find_reachable(neighbours, hospitals[0])
-    if apart := [hospital for hospital in hospitals if hospital not in reached]:
+    if unreachable := [hospital for hospital in hospitals if hospital not in reached]:
         advice = "add an edge, or list only the links that differ under 'network.links'"
-        yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; {advice}"
+        yield path, f"no path leads from '{hospitals[0]}' to '{unreachable[0]}'; {advice}"
 
 
 def _problems_in_each_edge(
@@ -151,25 +151,25 @@ def _problems_in_each_edge(
     hospital_names = frozenset(hospitals)
     linked: set[frozenset[str]] = set()
     for index, edge in enumerate(edges):
-        here = (*path, index)
+        edge_path = (*path, index)
         unknown = [
-            broken
+            problem
             for end, name in enumerate((edge.first, edge.second))
-            for broken in unknown_hospital((*here, end), name, hospital_names)
+            for problem in unknown_hospital((*edge_path, end), name, hospital_names)
         ]
         yield from unknown
         if isinstance(edge.own, LinkSection):
             if edge.own.latency is not None:
-                yield from _problems_in_latency((*here, 2, "latency"), edge.own.latency)
+                yield from _problems_in_latency((*edge_path, 2, "latency"), edge.own.latency)
         elif edge.own is not None:
-            yield from _problems_in_latency((*here, 2), edge.own)
+            yield from _problems_in_latency((*edge_path, 2), edge.own)
         if unknown:
             continue
         ends = frozenset((edge.first, edge.second))
         if edge.first == edge.second:
-            yield here, f"links '{edge.first}' with itself; remove it"
+            yield edge_path, f"links '{edge.first}' with itself; remove it"
         elif ends in linked:
-            yield here, f"links '{edge.first}' and '{edge.second}' again; remove it"
+            yield edge_path, f"links '{edge.first}' and '{edge.second}' again; remove it"
         linked.add(ends)
 
 

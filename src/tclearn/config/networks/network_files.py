@@ -54,9 +54,9 @@ _PARTS: Final = {
     ".graphml": (re.compile("<"), 400_000, "tags"),
     ".gml": (re.compile(r"[^\s\[\]]+"), 1_000_000, "words"),
 }
-"""The limit on each kind of element, derived from the most links with a latency each. Parsers need
-about a thousand bytes per element.
-"""
+"""For each file format, the pattern of one element, the most elements allowed, and their name in
+messages. The limit allows for `EDGES_MAX` links with a latency each. Parsers need about a thousand
+bytes per element."""
 
 _GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
 """The beginning of a graph in GraphML."""
@@ -123,8 +123,8 @@ def read_graph(
         Edge(NodeId(first), NodeId(second), min(links, key=_slowness))
         for (first, second), links in sorted(parallel.items())
     )
-    for _, sentence in problems_in_edges(edges, hospitals):
-        raise ScenarioError(f"{path}: {sentence}")
+    for _, message in problems_in_edges(edges, hospitals):
+        raise ScenarioError(f"{path}: {message}")
     return edges
 
 
@@ -143,21 +143,21 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     Returns:
         The YAML path and the error of the first invalid file, or None.
     """
-    here: YamlPath = ("network", "graph")
+    current_path: YamlPath = ("network", "graph")
     try:
         if network.graph_file is not None:
             edges = read_graph(network.graph_file, hospitals, network)
             if absent := next(find_absent_links(network, (edge[:2] for edge in edges)), None):
                 return absent
         if network.latencies is not None:
-            here = ("network", "latencies")
+            current_path = ("network", "latencies")
             read_latencies(Path(network.latencies), hospitals)
         for path, latency in latencies_in(network):
-            here = path
+            current_path = path
             if isinstance(latency, Empirical) and latency.file is not None:
                 read_delays(Path(latency.file))
     except ScenarioError as error:
-        return here, str(error)
+        return current_path, str(error)
     return None
 
 
@@ -183,8 +183,8 @@ def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
         for index, edge in enumerate(edges):
             latency = edge.link.latency
             if latency is not None:
-                own = ("latency",) if isinstance(edge.own, LinkSection) else ()
-                latencies.append((("network", key, index, 2, *own), latency))
+                suffix = ("latency",) if isinstance(edge.own, LinkSection) else ()
+                latencies.append((("network", key, index, 2, *suffix), latency))
     return latencies
 
 
@@ -257,7 +257,7 @@ def name_nodes(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> 
         name = label if label in hospitals else hospital_name(label) or label
         counts[name] += 1
         names[node] = name if counts[name] == 1 else f"{name}-{counts[name]}"
-    are_numbered = all(re.fullmatch(r"hospital-\d+", each) for each in hospitals)
+    are_numbered = all(re.fullmatch(r"hospital-\d+", hospital) for hospital in hospitals)
     if are_numbered and counts.keys().isdisjoint(hospitals):
         if len(names) != len(hospitals):
             raise ScenarioError(
@@ -349,8 +349,8 @@ def _join_unit(attributes: Attributes, key: str) -> str:
 def _read_delay_us(attributes: Attributes, key: str) -> int:
     """Return a time of an edge. Its attribute `unit` may also be that of a length or a speed."""
     unit_at = find_unit_column([*attributes])
-    own_unit = None if unit_at is None else units.time_unit(str([*attributes.values()][unit_at]))
-    return units.parse_delay(str(attributes[key]), own_unit or choose_unit(key))
+    edge_unit = None if unit_at is None else units.time_unit(str([*attributes.values()][unit_at]))
+    return units.parse_delay(str(attributes[key]), edge_unit or choose_unit(key))
 
 
 def _read_trip_us(attributes: Attributes) -> int | None:

@@ -50,7 +50,10 @@ def _great_circle_km(first: Attributes, second: Attributes) -> float:
     """The distance of two nodes by the haversine formula; NaN unless both are on the globe."""
     north = [_find_number(node, _LATITUDE) for node in (first, second)]
     east = [_find_number(node, _LONGITUDE) for node in (first, second)]
-    if not (all(abs(each) <= 90 for each in north) and all(abs(each) <= 360 for each in east)):
+    if not (
+        all(abs(degrees) <= 90 for degrees in north)
+        and all(abs(degrees) <= 360 for degrees in east)
+    ):
         return nan
     along_meridian = sin(radians(north[1] - north[0]) / 2) ** 2
     along_equator = sin(radians(east[1] - east[0]) / 2) ** 2

@@ -1,7 +1,10 @@
-"""Says whether a protocol and its quorum sets can leave a correct hospital behind for good.
+"""Warns if a protocol and its quorum sets can leave a correct hospital permanently behind.
 
-Only under SCP does a hospital vote on a block that it copies. Under another protocol a missed vote
-stays missing, and a hospital that needs it refuses the block.
+A hospital that has fallen behind copies decided blocks from its peers, and accepts one only if the
+votes for it satisfy its own quorum set. Only under SCP does a hospital still vote on a block that
+it copies. Under another protocol a missed vote stays missing, so a hospital that needs that vote
+can never accept the block.
+
 Source: docs/spec/consensus.md, catching up without late votes.
 """
 
@@ -56,7 +59,7 @@ def _note_lost_keys(scenario: Scenario) -> Iterator[str]:
         stranded = [node for node in sets if not is_quorum_slice(sets[node], quorum)]
         if quorum and stranded:
             yield (
-                f"{_list(stranded)} will stay behind from round {loss.from_round} on: "
+                f"{_format_nodes(stranded)} will stay behind from round {loss.from_round} on: "
                 f"{loss.hospital} cannot vote while it lacks its key, and the other votes do not "
                 f"suffice; choose quorum sets that do not depend on {loss.hospital}"
             )
@@ -85,8 +88,9 @@ def _describe_risk(protocol: str, quorum_sets: tuple[tuple[NodeId, QuorumSet], .
         return "there are too many quorums to check that each satisfies every hospital"
     if unconvinced is None:
         return ""
-    return f"the quorum {{{_list(unconvinced.quorum)}}} does not satisfy {_list(unconvinced.nodes)}"
+    quorum = _format_nodes(unconvinced.quorum)
+    return f"the quorum {{{quorum}}} does not satisfy {_format_nodes(unconvinced.nodes)}"
 
 
-def _list(nodes: Iterable[NodeId]) -> str:
+def _format_nodes(nodes: Iterable[NodeId]) -> str:
     return abbreviate_names(sorted(nodes, key=natural_sort_key), _NAMES_MAX)

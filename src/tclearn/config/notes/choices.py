@@ -38,7 +38,7 @@ _DEPENDS_ON: Final = {"alpha": "partition", "wards": "partition", "sha256": "sou
 """Maps a key to the key of the same section whose change makes it meaningless."""
 
 
-def is_spelled_out(tree: Mapping[str, Any]) -> bool:
+def is_stored_scenario(tree: Mapping[str, Any]) -> bool:
     """Whether the values of a scenario come from a file that tclearn has stored."""
     sections = ((find(tree, path), keys) for path, keys in _STORED_KEYS.items())
     return any(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
@@ -63,7 +63,7 @@ def list_assigned(document: Document) -> set[str]:
 def list_chosen(document: Document, grammar: JsonSchema) -> set[str]:
     """Return the dotted keys that the author of a scenario has chosen."""
     tree = document.tree
-    if is_spelled_out(tree):
+    if is_stored_scenario(tree):
         defaults = _find_defaults(tree)
         paths = list(_list_changed(tree, (), defaults, grammar))
     else:
@@ -89,7 +89,7 @@ def _find_defaults(tree: Mapping[str, Any]) -> dict[str, Any]:
     semantics = next((row for row in SEMANTICS.values() if row.number == number), CURRENT_SEMANTICS)
     if not semantics.limits_steps:
         defaults["validation"]["checks"] = ["global", "local"]
-    if not semantics.keeps_explicit_timeouts or (number is None and is_spelled_out(tree)):
+    if not semantics.keeps_explicit_timeouts or (number is None and is_stored_scenario(tree)):
         for section in (defaults, defaults["protocol"]):
             section.update({key: LEAST_LENGTHS[key] for key in section.keys() & LEAST_LENGTHS})
     return defaults
@@ -120,9 +120,9 @@ def list_dropped(
     """
     if not any(isinstance(change.old, dict) for change in document.assignments):
         return  # only a replaced section can lose values
-    of_study = document.tree.get("scenario")
-    if defaults is None and isinstance(of_study, dict):
-        defaults = {"scenario": _find_defaults(of_study)}
+    study_scenario = document.tree.get("scenario")
+    if defaults is None and isinstance(study_scenario, dict):
+        defaults = {"scenario": _find_defaults(study_scenario)}
     elif defaults is None:
         defaults = _find_defaults(document.tree)
     for change in document.assignments:

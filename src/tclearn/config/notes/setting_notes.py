@@ -100,5 +100,5 @@ def describe_idle(idle: Mapping[str, Condition]) -> Iterator[str]:
         verdict = "have no effect" if keys[1:] else "has no effect"
         if is_within(keys[0], "expect"):
             verdict = "is unchecked"
-        sentence = f"{join_names(keys)} {verdict} {condition.cause}; {condition.remedy}"
-        yield sentence.replace("`", "'")
+        note = f"{join_names(keys)} {verdict} {condition.cause}; {condition.remedy}"
+        yield note.replace("`", "'")

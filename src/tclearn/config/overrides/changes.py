@@ -131,14 +131,14 @@ class Setter:
         path: YamlPath = ()
         rest = list(steps)
         while True:
-            step, rest = self._first(container, path, rest)
+            step, rest = self._split_first_step(container, path, rest)
             if isinstance(container, dict):
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
                 break
             path, container = self._step(container, (*path, step))
 
-        # A word decides which of the keys beside it stay, so it needs its full spelling now.
+        # A choice such as `kind` decides which other keys stay, so it is expanded first.
         if isinstance(container, dict) and isinstance(value, str):
             step, value = spell_choice(container, (*path, step), value, self._grammar)
 
@@ -166,7 +166,7 @@ class Setter:
             self._fit_other_keys(before, container, path, step)
             path = (*path, step)
         else:
-            raise self._no_container(container, path)
+            raise self._not_a_container_error(container, path)
         change = Assignment(
             author=author,
             path=path,
@@ -176,7 +176,7 @@ class Setter:
             is_override=self._place.is_override,
         )
         self._document.assignments.append(change)
-        # What is kept has its former place, which is also the base of a relative path.
+        # Kept keys retain their source location, which is the base of a relative path.
         places = {(*path, name): self._document.place((*path, name)) for name in kept}
         for below in [
             recorded for recorded in self._document.lines if recorded[: len(path)] == path
@@ -244,7 +244,9 @@ class Setter:
             names = ", ".join(dotted((*path, key)) for key in stale)
             warn(f"{self._place} drops {names}", DroppedSettingWarning, stacklevel=2)
 
-    def _first(self, container: Tree, path: YamlPath, rest: list[str]) -> tuple[str, list[str]]:
+    def _split_first_step(
+        self, container: Tree, path: YamlPath, rest: list[str]
+    ) -> tuple[str, list[str]]:
         """Return the next step and the rest; among dotted keys the longest existing one wins."""
         if isinstance(container, dict) and self._has_dots(path):
             for end in range(len(rest), 0, -1):
@@ -260,7 +262,7 @@ class Setter:
             index = self._index(container, tuple(above), str(step))
             return (*above, index), container[index]
         if not isinstance(container, dict):
-            raise self._no_container(container, tuple(above))
+            raise self._not_a_container_error(container, tuple(above))
         key = str(step)
         if container.get(key, NONE) == NONE:
             default = default_at(path, self._grammar)
@@ -276,8 +278,8 @@ class Setter:
             raise self._refuse(path, f"expected {expected}, found '{sanitise_input(step)}'")
         return int(step)
 
-    def _no_container(self, actual: Tree, path: YamlPath) -> ScenarioError:
+    def _not_a_container_error(self, actual: Tree, path: YamlPath) -> ScenarioError:
         return self._refuse(path, f"expected a mapping or a list, found {describe_value(actual)}")
 
-    def _refuse(self, path: YamlPath, sentence: str) -> ScenarioError:
-        return refuse_all(self._document.file, [Mistake(path, sentence, place=self._place)])
+    def _refuse(self, path: YamlPath, message: str) -> ScenarioError:
+        return refuse_all(self._document.file, [Mistake(path, message, place=self._place)])

@@ -62,7 +62,9 @@ def prune_and_check(document: Document, grammar: JsonSchema) -> Scenario:
             errors = _errors_from_resizing(document, original, error, grammar)
             if not errors:
                 raise
-            entries = sorted(_shorten(document, errors), key=lambda entry: (entry[0], entry[1]))
+            entries = sorted(
+                _trim_late_entries(document, errors), key=lambda entry: (entry[0], entry[1])
+            )
             left_out += [_describe(document, entry) for entry in entries]
             _remove(document, entries)
         else:
@@ -118,7 +120,7 @@ def _as_in_file(document: Document) -> Document:
 
 
 def _errors_from_resizing(
-    document: Document, whole: Document, error: ValidationError, grammar: JsonSchema
+    document: Document, original: Document, error: ValidationError, grammar: JsonSchema
 ) -> _ErrorsByEntry:
     """The errors caused by an overridden size; empty if there are other errors too."""
     if not _overridden_sizes(document):
@@ -131,7 +133,7 @@ def _errors_from_resizing(
             for entry, paths in wrong.items()
             for path in paths
         )
-        or wrong.keys() & _errors_in_file(whole, grammar).keys()
+        or wrong.keys() & _errors_in_file(original, grammar).keys()
     ):
         return {}
     return wrong
@@ -144,17 +146,17 @@ def _group_by_entry(error: ValidationError, grammar: JsonSchema) -> _ErrorsByEnt
     return by_entry
 
 
-def _errors_in_file(whole: Document, grammar: JsonSchema) -> _ErrorsByEntry:
+def _errors_in_file(original: Document, grammar: JsonSchema) -> _ErrorsByEntry:
     """The errors that the file has without overrides."""
-    _name_hospitals(whole)
+    _name_hospitals(original)
     try:
-        Scenario.model_validate(whole.tree)
+        Scenario.model_validate(original.tree)
     except ValidationError as error:
         return _group_by_entry(error, grammar)
     return {}
 
 
-def _shorten(document: Document, wrong: _ErrorsByEntry) -> Iterator[YamlPath]:
+def _trim_late_entries(document: Document, wrong: _ErrorsByEntry) -> Iterator[YamlPath]:
     """Let entries that only end too late last until the end of the run; yield the others."""
     for entry, paths in wrong.items():
         if paths == {("until_round",)}:

@@ -105,4 +105,4 @@ def _list_variants(
 def _allows(schema: JsonSchema, value: Tree) -> bool:
     words = schema.get("enum", [schema.get("const")])
     is_plugin = isinstance(value, str) and ".py" in value
-    return value in words or (is_plugin and any(each in words for each in _PLUGIN_KINDS))
+    return value in words or (is_plugin and any(kind in words for kind in _PLUGIN_KINDS))

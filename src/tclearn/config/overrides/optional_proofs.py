@@ -18,7 +18,7 @@ def has_optional_proofs(document: Document) -> bool:
     section = document.tree.get("proof")
     if not isinstance(section, dict):
         return False
-    # A guide has no bound that could be unsuitable, and it would be dropped with the proofs.
+    # Proofs with a reference update (`guide`) suit every model, and are never dropped.
     return section.get("optional") is True and section.get("guide", "none") == "none"
 
 
@@ -32,8 +32,8 @@ def drop_proofs(document: Document) -> None:
     if edits <= {(), ("optional",)} and (conflict := next(_conflicts(document), None)):
         path, reason = conflict
         del document.tree["proof"]
-        sentence = f"{document.place(path)} disables the norm proofs: {reason}"
-        warn(sentence, DroppedSettingWarning, stacklevel=2)
+        message = f"{document.place(path)} disables the norm proofs: {reason}"
+        warn(message, DroppedSettingWarning, stacklevel=2)
 
 
 def _conflicts(document: Document) -> Iterator[tuple[YamlPath, str]]:

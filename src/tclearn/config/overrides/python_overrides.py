@@ -35,7 +35,7 @@ def to_cli_settings(settings: Settings, beside: str | Path) -> tuple[str, ...]:
     if not isinstance(settings, Mapping):
         return tuple(settings)
     writer = _YamlWriter(Path(beside))
-    return tuple(f"{key}={writer.text(each, str(key))}" for key, each in settings.items())
+    return tuple(f"{key}={writer.text(value, str(key))}" for key, value in settings.items())
 
 
 def as_text(scenario: Mapping[str, object], beside: str | Path) -> str:
@@ -51,7 +51,7 @@ class _YamlWriter:
     """Converts objects to references, and saves source text to files."""
 
     def __init__(self, beside: Path) -> None:
-        self._beside = beside
+        self._source_stem = beside
 
     def text(self, value: object, where: str) -> str:
         """Return a value as JSON, which is also valid YAML."""
@@ -64,11 +64,13 @@ class _YamlWriter:
         """Return the value at a dotted path in the form of a scenario file."""
         match value:
             case Mapping():
-                return {str(key): self.plain(each, f"{path}.{key}") for key, each in value.items()}
+                return {
+                    str(key): self.plain(entry, f"{path}.{key}") for key, entry in value.items()
+                }
             case list() | tuple() | range():
-                return [self.plain(each, path) for each in value]
+                return [self.plain(entry, path) for entry in value]
             case set() | frozenset():
-                return sorted(self.plain(each, path) for each in value)
+                return sorted(self.plain(entry, path) for entry in value)
             case str() if "\n" in value and _WITHOUT_CODE.isdisjoint(path.split(".")):
                 return self._save_source(value)
             case Path():
@@ -85,16 +87,18 @@ class _YamlWriter:
                 return value
 
     def _save_source(self, text: str) -> str:
-        stem = self._beside.name
+        stem = self._source_stem.name
         names = (f"{stem}{SUFFIX}", *(f"{stem}-{number}{SUFFIX}" for number in range(2, FILES_MAX)))
-        for file in map(self._beside.with_name, names):
+        for file in map(self._source_stem.with_name, names):
             if not file.exists():
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_bytes(text.encode())
                 return str(file)
             if file.is_file() and file.read_bytes() == text.encode():
                 return str(file)
-        raise ScenarioError(f"{self._beside}{SUFFIX}: too many files of this name; remove some")
+        raise ScenarioError(
+            f"{self._source_stem}{SUFFIX}: too many files of this name; remove some"
+        )
 
 
 def _reference_to(definition: Any) -> str:

@@ -35,7 +35,8 @@ class Assignment:
     """A record that an override, a study's axis or a data frame has replaced a value."""
 
     author: str
-    """What notes call the change. Results store notes, so this contains no value or file name."""
+    """How notes refer to the change, such as `--set rounds`. Results store notes, so this contains
+    no value or file name."""
     path: YamlPath
     old: "Tree | None"
     new: Tree
@@ -241,9 +242,9 @@ def _normalise(key: object, value: Tree) -> Tree:
     if key in VERBATIM_KEYS:
         return value
     if isinstance(value, dict):
-        return {name: _normalise(name, each) for name, each in value.items()}
+        return {name: _normalise(name, entry) for name, entry in value.items()}
     if isinstance(value, list):
-        return [_normalise(key, each) for each in value]
+        return [_normalise(key, entry) for entry in value]
     if isinstance(value, str) and (text := normalise_text(value)) != value:
         return value if Path(value).root else text
     return value
@@ -254,7 +255,7 @@ def remap_entries(document: Document, section: str, origins: Sequence[int]) -> N
     for places in (document.lines, document.overrides):
         _move(places, section, origins)
     earlier = document.origins.get(section)
-    document.origins[section] = [earlier[each] for each in origins] if earlier else origins
+    document.origins[section] = [earlier[origin] for origin in origins] if earlier else origins
 
 
 def _move(places: dict[YamlPath, Any], section: str, origins: Sequence[int]) -> None:
@@ -335,7 +336,7 @@ def locate_all(document: Document, mistakes: Iterable[Mistake]) -> list[Mistake]
 
 
 def _find_list(document: Document, mistake: Mistake) -> YamlPath | None:
-    """The path of the list whose entries may share a mistake; None if it stands alone."""
+    """Return the path under which equal mistakes in a list are merged, or None for no merge."""
     path = mistake.path
     if path[-1:] == ("hospital",):
         return path  # a fault is checked once for each hospital that it lists

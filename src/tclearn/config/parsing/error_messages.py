@@ -51,8 +51,11 @@ def list_mistakes(
 ) -> Iterator[tuple[Mistake, Repair | None]]:
     """Yield each error with the repair that its hint implies; None if the hint is ambiguous."""
     errors = error.errors(include_url=False)
-    unknown = [each for each in errors if each["type"] == "extra_forbidden"][:_ADVISED_MAX]
-    advice = {each["loc"]: advise_on_key(each["loc"], each["input"], grammar) for each in unknown}
+    unknown = [error for error in errors if error["type"] == "extra_forbidden"][:_ADVISED_MAX]
+    advice = {
+        details["loc"]: advise_on_key(details["loc"], details["input"], grammar)
+        for details in unknown
+    }
     misnamed = {(*loc[:-1], key) for loc, hint in advice.items() for key in hint.meant}
     for details in errors:
         kind, loc, actual = details["type"], details["loc"], details["input"]
@@ -125,7 +128,7 @@ def _advise_on_form(
 
 
 def _is_latency(schemas: list[JsonSchema]) -> bool:
-    return any("distribution" in each.get("properties", ()) for each in schemas)
+    return any("distribution" in schema.get("properties", ()) for schema in schemas)
 
 
 def _describe_missing(schemas: list[JsonSchema]) -> str:
@@ -156,7 +159,7 @@ def _describe_wrong_tag(key: str, actual: object, schemas: list[JsonSchema]) -> 
 
 def _one_of(choices: list[str]) -> str:
     """List the allowed names; `own` means a user's file."""
-    names = [each for each in choices if each != "own"]
+    names = [choice for choice in choices if choice != "own"]
     listing = names[0] if len(names) == 1 else f"one of {', '.join(names)}"
     return listing if len(names) == len(choices) else f"{listing}, or a Python file of your own"
 

@@ -33,12 +33,12 @@ def default_at(path: Path, grammar: JsonSchema) -> object:
 
 def list_keys(schemas: list[JsonSchema]) -> list[str]:
     """Return the keys that any of some alternative schemas allows."""
-    return list(dict.fromkeys(key for each in schemas for key in each.get("properties", ())))
+    return list(dict.fromkeys(key for schema in schemas for key in schema.get("properties", ())))
 
 
 def list_words(schemas: list[JsonSchema]) -> list[str]:
     """Return the fixed words that any of some alternative schemas accepts."""
-    words = (word for each in schemas for word in each.get("enum", [each.get("const")]))
+    words = (word for schema in schemas for word in schema.get("enum", [schema.get("const")]))
     return [word for word in words if isinstance(word, str)]
 
 

@@ -14,8 +14,8 @@ from ..mistakes import Path
 from ..names.hints import (
     explain,
     find_fitting,
-    find_slips,
     find_synonyms,
+    find_typos,
     fold_name,
     offer,
     standard_key,
@@ -111,7 +111,7 @@ def advise_on_key(loc: Path, value: object, grammar: JsonSchema) -> Advice:
     synonyms = find_synonyms(typed, allowed)
     fitting = find_fitting(typed, allowed)
     # A study's own sections share many words with a scenario, but few keys.
-    is_near = fitting if section and _is_study(grammar) else synonyms or find_slips(typed, allowed)
+    is_near = fitting if section and _is_study(grammar) else synonyms or find_typos(typed, allowed)
     in_list = any(isinstance(step, int) for step in section)
     of_other_kind = key in list_keys(list_schemas(section, grammar))
     may_be_misplaced = not (in_list or of_other_kind or is_near)
@@ -166,7 +166,7 @@ def advise_on_section(path: Path, value: object, grammar: JsonSchema) -> str:
         return f"; {explanation}"
     if _means_off(value):
         return _advise_on_off(path) or "; leave the key out to get its default"
-    below = [each for each in list_paths(grammar) if each[:-1] == path]
+    below = [child for child in list_paths(grammar) if child[:-1] == path]
     if advice := next(_advise_by_value(value, below, grammar), ""):
         return f"; {advice}"
     for section, example in NESTED_EXAMPLES.items():
@@ -174,7 +174,7 @@ def advise_on_section(path: Path, value: object, grammar: JsonSchema) -> str:
             return f"; {_EXAMPLE} {_write_line(section, example)}"
     if path[0] in SECTION_EXAMPLES and (len(path) == 1 or path[0] == "tags"):
         return f"; {_advise_line(_write_line(path[:1], SECTION_EXAMPLES[str(path[0])]), _EXAMPLE)}"
-    return f"; its keys are {', '.join(str(each[-1]) for each in below)}" if below else ""
+    return f"; its keys are {', '.join(str(child[-1]) for child in below)}" if below else ""
 
 
 def advise_on_list(loc: Path, value: object, grammar: JsonSchema) -> str:
@@ -323,16 +323,16 @@ def _advise_elsewhere(
         is_plain = not isinstance(value, dict | list)
         if section and is_plain and not _may_write(homes[0], line, grammar):
             return  # a distant key that refuses the value only shares the name
-        # Needs that the hint names must not come again as mistakes of the draft.
+        # The hint already names the prerequisites, so the repair must not cause errors on them.
         repair = Repair() if find_prerequisites(line) else Repair(homes[0], is_elsewhere=True)
-        yield Advice(_advise_tried(homes[0], line, grammar), repair)
+        yield Advice(_advise_if_valid(homes[0], line, grammar), repair)
 
 
 def _find_homes(key: str, paths: Sequence[Path]) -> list[Path]:
-    """The least nested paths that end with a key, or with a name that it may mean."""
+    """Return the least nested paths where a misplaced key may belong, by name, synonym or typo."""
     homes = [path for path in paths if find_synonyms(key, [str(path[-1])])]
     homes = homes or [
-        path for path in paths if len(_as_typed(path)) == 1 and find_slips(key, [str(path[-1])])
+        path for path in paths if len(_as_typed(path)) == 1 and find_typos(key, [str(path[-1])])
     ]
     depth = min((len(_as_typed(path)) for path in homes), default=0)
     nearest = [path for path in homes if len(_as_typed(path)) == depth]
@@ -347,7 +347,7 @@ def _find_kind(value: object) -> object:
     return next((value[key] for key in keys if key in value), value)
 
 
-def _advise_tried(path: Path, line: str, grammar: JsonSchema) -> str:
+def _advise_if_valid(path: Path, line: str, grammar: JsonSchema) -> str:
     """Advise a line if a scenario accepts it, and otherwise name only its key."""
     if _may_write(path, line, grammar):
         return _advise_line(line)
@@ -381,7 +381,7 @@ def _advise_by_value(value: object, paths: Sequence[Path], grammar: JsonSchema) 
         line = _write_line(path, text)
         if companion := COMPANIONS.get(f"{path[-1]}: {text}"):
             line = _write_line(path[:-1], f"{{{path[-1]}: {text}, {companion}}}")
-        yield _advise_tried(path, line, grammar)
+        yield _advise_if_valid(path, line, grammar)
 
 
 def _write_line(path: Path, text: str) -> str:

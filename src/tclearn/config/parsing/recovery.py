@@ -59,7 +59,7 @@ class Recovery(Generic[_Checked]):
     left_out: frozenset[Path]
     """The paths of the values that the draft lacks."""
 
-    def casts_doubt_on(self, section: str) -> bool:
+    def depends_on_dropped_value(self, section: str) -> bool:
         """Whether the checks of a top-level key read a value that the draft lacks."""
         return any(section in _DEPENDENTS.get(str(path[0]), "").split() for path in self.left_out)
 
@@ -83,8 +83,8 @@ def recover(
         except ValidationError as error:
             new_mistakes = list(list_mistakes(error, grammar))
         except DataMismatchError as misfit:
-            path, sentence = misfit.args
-            new_mistakes = [(Mistake(path, sentence, misfit.kind), None)]
+            path, message = misfit.args
+            new_mistakes = [(Mistake(path, message, misfit.kind), None)]
         except ScenarioError:
             if not mistakes:
                 raise
@@ -94,7 +94,7 @@ def recover(
         for mistake, repair in new_mistakes:
             written = replace(mistake, path=attempt.as_written(mistake.path))
             repairs[written.path] = repair
-            if not _may_follow(written, find(attempt.tree, mistake.path), left_out):
+            if not _may_be_consequence(written, find(attempt.tree, mistake.path), left_out):
                 mistakes[written] = None
         if len(new_mistakes) > _MISTAKES_MAX:
             break
@@ -110,7 +110,7 @@ def recover(
     )
 
 
-def _may_follow(mistake: Mistake, value: object, left_out: Collection[Path]) -> bool:
+def _may_be_consequence(mistake: Mistake, value: object, left_out: Collection[Path]) -> bool:
     """Whether a mistake may only be a consequence of a value that was dropped from the draft."""
     path = mistake.path
     names_twin = isinstance(value, str) and hospital_of(value) != value
@@ -133,7 +133,7 @@ def _may_follow(mistake: Mistake, value: object, left_out: Collection[Path]) -> 
 
 
 def _is_entry(path: Path) -> bool:
-    """Whether a path is that of an entry which can go without changing the meaning of others."""
+    """Whether a path is that of a list entry that can be removed without affecting the others."""
     return len(path) == 2 and isinstance(path[1], int) and path[0] != "hospitals"
 
 

@@ -102,7 +102,7 @@ def resolve_selectors(document: Document) -> None:
         is_removed = str(former).partition("/")[0] not in hospitals
         return former if is_removed else selected
 
-    for path, selector in _find(document, (*_SINGLE, *(f"{each}.*" for each in _LISTS))):
+    for path, selector in _find(document, (*_SINGLE, *(f"{pattern}.*" for pattern in _LISTS))):
         at(document.tree, path[:-1])[path[-1]] = name(selector)
     for path, mapping in _find(document, _KEYED):
         if isinstance(mapping, dict):
@@ -160,7 +160,7 @@ def read_hospitals(value: "Tree | None") -> Sequence[str]:
         names = expand_hospital_count(5 if value is None else value)
     except PydanticCustomError:
         return ()
-    return [each for each in names if isinstance(each, str)] if isinstance(names, Sequence) else ()
+    return [name for name in names if isinstance(name, str)] if isinstance(names, Sequence) else ()
 
 
 def _find(document: Document, patterns: Iterable[str]) -> Iterator[tuple[YamlPath, Any]]:
@@ -198,7 +198,9 @@ def _resolve_tags(document: Document) -> None:
 
     for path, entries in _find(document, _LISTS):
         if isinstance(entries, list):
-            groups = [tagged(each, (*path, index)) or [each] for index, each in enumerate(entries)]
+            groups = [
+                tagged(entry, (*path, index)) or [entry] for index, entry in enumerate(entries)
+            ]
             entries[:] = [name for group in groups for name in group]
     for path, mapping in _find(document, _KEYED):
         if isinstance(mapping, dict):
@@ -227,7 +229,7 @@ def _repeat_entries(
 def _group_by_tag(tags: Any) -> Mapping[str, list[str]]:
     """The hospitals of each ``tag=value``; malformed tags are reported later."""
     return {
-        f"{tag}{_SIGN}{value}": [each for each in names if isinstance(each, str)]
+        f"{tag}{_SIGN}{value}": [name for name in names if isinstance(name, str)]
         for tag, values in (tags.items() if isinstance(tags, dict) else ())
         for value, names in (values.items() if isinstance(values, dict) else ())
         if isinstance(names, list)

@@ -17,7 +17,7 @@ from .document import Document
 from .grammar import JsonSchema, descend, list_keys, list_schemas, list_words
 from .yaml_loader import DEPTH_MAX
 
-_OWN_WORDS: Final = frozenset({"score", "what"})
+_CUSTOM_NAME_KEYS: Final = frozenset({"score", "what"})
 """The keys that also accept a name from custom code, and so are case-sensitive."""
 
 _NO_ENTRIES: Final = ("", "all", "no", "none", "off")
@@ -122,12 +122,14 @@ class _Speller:
 
         # No fault has both `hospital` and `hospitals`.
         acts_jointly = kind in ("collude", "split")
-        own, other = ("hospitals", "hospital") if acts_jointly else ("hospital", "hospitals")
+        right_key, wrong_key = (
+            ("hospitals", "hospital") if acts_jointly else ("hospital", "hospitals")
+        )
         may_be_count = isinstance(fault.get("hospitals"), int)
-        if other in fault and own not in fault and not may_be_count:
-            named = fault.pop(other)
-            self._document.copy_places((*path, other), (*path, own), named)
-            fault[own] = [named] if acts_jointly and not isinstance(named, list) else named
+        if wrong_key in fault and right_key not in fault and not may_be_count:
+            named = fault.pop(wrong_key)
+            self._document.copy_places((*path, wrong_key), (*path, right_key), named)
+            fault[right_key] = [named] if acts_jointly and not isinstance(named, list) else named
         return fault
 
     def _move_keys(self, section: dict[str, Any], path: Path, keys: list[str]) -> None:
@@ -149,7 +151,7 @@ class _Speller:
 
 def _takes_any_text(schemas: list[JsonSchema]) -> bool:
     """Whether a value is a name or a cell, so that only the data can tell if it is one."""
-    return not list_words(schemas) and any("string" in own.get("type", ()) for own in schemas)
+    return not list_words(schemas) and any("string" in schema.get("type", ()) for schema in schemas)
 
 
 def _spell_text(text: str, path: Path, schemas: list[JsonSchema]) -> Any:
@@ -159,7 +161,7 @@ def _spell_text(text: str, path: Path, schemas: list[JsonSchema]) -> Any:
         return {"agreement": "violated"}
     if path[:-1] in (("hospitals",), ("scenario", "hospitals")):
         return text.lower() if re.match(NAME_PATTERN, text.lower()) else text
-    if path[-1] in _OWN_WORDS:
+    if path[-1] in _CUSTOM_NAME_KEYS:
         return text
     return next((word for word in list_words(schemas) if fold_name(word) == fold_name(text)), text)
 

@@ -148,10 +148,10 @@ QuorumSets: TypeAlias = Mapping[NodeId, QuorumSet]
 def founders_of(hospitals: Sequence[NodeId], notices: Iterable[Notice]) -> tuple[NodeId, ...]:
     """The founding members: all hospitals except those whose first notice is to join."""
     first: dict[NodeId, Notice] = {}
-    for notice in sorted(notices, key=lambda each: each.from_round):
+    for notice in sorted(notices, key=lambda notice: notice.from_round):
         if isinstance(notice, Join | Leave):
             first.setdefault(notice.hospital, notice)
-    return tuple(each for each in hospitals if not isinstance(first.get(each), Join))
+    return tuple(hospital for hospital in hospitals if not isinstance(first.get(hospital), Join))
 
 
 def declared_after(change: MembershipChange, before: QuorumSets) -> QuorumSets:
@@ -159,5 +159,5 @@ def declared_after(change: MembershipChange, before: QuorumSets) -> QuorumSets:
     members = before.keys() | {change.hospital}
     if isinstance(change, Leave):
         members.remove(change.hospital)
-    unchanged = {each: before[each] for each in sorted(members) if each in before}
+    unchanged = {member: before[member] for member in sorted(members) if member in before}
     return unchanged | build_quorum_sets(change.quorum_sets, sorted(members))

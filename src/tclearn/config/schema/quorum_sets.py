@@ -40,10 +40,10 @@ def build_quorum_sets(
     A hospital with neither is omitted. The entries are sorted, as they are on a ledger.
     """
     declared = {owner: sort_quorum_set(_quorum_set(section)) for owner, section in sections.items()}
-    owners = {each: each if each in declared else DEFAULT for each in hospitals}
-    return {each: declared[name] for each, name in owners.items() if name in declared}
+    owners = {hospital: hospital if hospital in declared else DEFAULT for hospital in hospitals}
+    return {hospital: declared[name] for hospital, name in owners.items() if name in declared}
 
 
 def _quorum_set(section: QuorumSetSection) -> QuorumSet:
-    inner = tuple(_quorum_set(each) for each in section.inner_sets)
+    inner = tuple(_quorum_set(subset) for subset in section.inner_sets)
     return QuorumSet(section.threshold, section.validators, inner)

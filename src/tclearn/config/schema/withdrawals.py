@@ -21,7 +21,7 @@ _SETTING_WITH_IDS: Final = re.compile(r"(withdraw[^=]*)=.*", re.DOTALL)
 
 
 def _patients(value: object) -> str | tuple[str, ...]:
-    if isinstance(value, (list, tuple)) and all(type(each) in (str, int) for each in value):
+    if isinstance(value, (list, tuple)) and all(type(entry) in (str, int) for entry in value):
         return tuple(map(str, value))
     if isinstance(value, str) and value.lower().endswith(LIST_SUFFIXES):
         return value

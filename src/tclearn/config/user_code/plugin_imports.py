@@ -149,6 +149,6 @@ def _make_seeded(name: str, make: Callable[..., Any], *arguments: Any, **named: 
     given = (*arguments, *named.values())
     if not given and name in _NEED_SEED:
         _forbid(f"{name} without a seed")()
-    if all(each is None for each in given):
+    if all(argument is None for argument in given):
         return make(random.getrandbits(32))
     return make(*arguments, **named)

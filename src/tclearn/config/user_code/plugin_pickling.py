@@ -16,7 +16,9 @@ def keep_picklable(objects: Iterable[object]) -> None:
     """Make objects of user-defined classes restore their modules in `sys.modules` when pickled."""
     # The name of a sibling begins with that of its file.
     prefixes = tuple(module.__name__ for module in code_executed().values())
-    modules = {name: each for name, each in sys.modules.copy().items() if name.startswith(prefixes)}
+    modules = {
+        name: module for name, module in sys.modules.copy().items() if name.startswith(prefixes)
+    }
     for kind in set(map(type, objects)):
         if kind.__module__ in modules:
             _restore_before_pickling(kind, modules)

@@ -96,7 +96,7 @@ def holds_file(folder: Path, path: str) -> bool:
             return False
         # On macOS and Windows, `from nets import UNet` would also find nets/unet.py.
         steps = (file, *file.parents[: path.count("/")])
-        return all(step.name in (each.name for each in step.parent.iterdir()) for step in steps)
+        return all(step.name in (entry.name for entry in step.parent.iterdir()) for step in steps)
     return False
 
 
@@ -132,14 +132,14 @@ def _list_imports(source: bytes, package: str) -> tuple[_Import, ...]:
     imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
-            names = [each.name for each in node.names]
+            names = [name.name for name in node.names]
         elif isinstance(node, ast.ImportFrom):
             parent = _absolute_name(node.module or "", package, node.level)
-            names = [f"{parent}.{each.name}".lstrip(".") for each in node.names]
+            names = [f"{parent}.{name.name}".lstrip(".") for name in node.names]
         else:
             continue
         is_relative = isinstance(node, ast.ImportFrom) and node.level > 0
-        imports += [_Import(each, is_relative) for name in names for each in _lineage(name)]
+        imports += [_Import(package, is_relative) for name in names for package in _lineage(name)]
     return tuple(dict.fromkeys(imports))
 
 
@@ -164,8 +164,8 @@ class SiblingImporter:
         self._modules = {"": ModuleType(self._root), file.stem: main}
         sys.modules[self._root] = self._modules[""]
         setattr(self._modules[""], file.stem, main)
-        modules = (each.removesuffix(".py").removesuffix("/__init__") for each in self._sources)
-        self._names = {name for each in modules for name in _lineage(each.replace("/", "."))}
+        modules = (source.removesuffix(".py").removesuffix("/__init__") for source in self._sources)
+        self._names = {name for module in modules for name in _lineage(module.replace("/", "."))}
 
     def __call__(
         self,
@@ -196,7 +196,7 @@ class SiblingImporter:
             raise ModuleNotFoundError(f"No module named '{name}'")
         module = self._modules[name] = ModuleType(f"{self._root}.{name}")
         sys.modules[module.__name__] = module  # dataclasses and pickle look there
-        path = next((each for each in _paths_of(name) if each in self._sources), None)
+        path = next((path for path in _paths_of(name) if path in self._sources), None)
         if path is not None:  # a folder needs no __init__.py
             module.__package__ = f"{self._root}.{_package_of(path)}".rstrip(".")
             module.__file__ = str(self._file.parent / path)

@@ -115,7 +115,9 @@ class Plugin:
     def place_of(self, error: BaseException) -> str:
         """The line of the user's files that raised an error, or else the line of the definition."""
         file = Path(self.file)
-        names = {self.file: file.name} | {str(file.parent / each): each for each in self.siblings}
+        names = {self.file: file.name} | {
+            str(file.parent / sibling): sibling for sibling in self.siblings
+        }
         lines = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
         if isinstance(error, SyntaxError) and error.filename and error.lineno:
             lines.append((error.filename, error.lineno))
@@ -239,8 +241,8 @@ def read_string_literals(name: str) -> frozenset[str]:
     tree = read.calling(
         lambda: ast.parse(source, plugin_ref.file), "when it was read", STEP_SECONDS_MAX
     )
-    constants = (each.value for each in ast.walk(tree) if isinstance(each, ast.Constant))
-    return frozenset(each for each in constants if isinstance(each, str))
+    constants = (node.value for node in ast.walk(tree) if isinstance(node, ast.Constant))
+    return frozenset(constant for constant in constants if isinstance(constant, str))
 
 
 def describe_refusal(file: str, source: bytes) -> str:
@@ -274,7 +276,7 @@ def read_siblings(file: Path) -> Siblings:
     Raises:
         ScenarioError: An imported file cannot be read, or there are too many.
     """
-    return {path: each for path, each in read_sought(file).items() if each is not None}
+    return {path: source for path, source in read_sought(file).items() if source is not None}
 
 
 def read_sought(file: Path) -> Mapping[str, bytes | None]:
@@ -299,7 +301,7 @@ def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
     for plugin_ref in filter(None, map(parse_reference, names)):
         file = Path(plugin_ref.file)
         sources[plugin_ref.file] = read_content(file)
-        sources |= {str(file.parent / path): each for path, each in read_siblings(file).items()}
+        sources |= {str(file.parent / path): source for path, source in read_siblings(file).items()}
     return sources
 
 
@@ -313,7 +315,7 @@ def module_name(file: str, source: bytes) -> str:
 def _compile(file: str, source: bytes) -> tuple[CodeType, Mapping[str, int]]:
     """Return the code of a file, and the line of each class and function."""
     tree = ast.parse(source, file)
-    lines = {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
+    lines = {node.name: node.lineno for node in tree.body if isinstance(node, _DEFINITIONS)}
     return compile(tree, file, "exec"), lines
 
 
@@ -354,9 +356,9 @@ def _describe_missing(
 ) -> str:
     """The message for a missing name, with the line of a similar one or the names defined."""
     sought = (plugin_ref.name,) if plugin_ref.name else agreed
-    near = [each for name in sought for each in get_close_matches(name, lines, n=1, cutoff=0.5)]
+    near = [match for name in sought for match in get_close_matches(name, lines, n=1, cutoff=0.5)]
     there = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
-    what = " or ".join(f"'{sanitise_input(each)}'" for each in sought)
+    what = " or ".join(f"'{sanitise_input(name)}'" for name in sought)
     place = f"{Path(plugin_ref.file).name}:{lines[near[0]] if near else 1}"
     return f"{place}: expected a class or function {what}, found none; {there}"
 

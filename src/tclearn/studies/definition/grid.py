@@ -156,7 +156,7 @@ class AxisCombination:
         if written.tree.get("hospitals") == BY_SITE:
             return None  # only its data name the hospitals
         recovery = recover_scenario(written)
-        if not recovery.mistakes or recovery.casts_doubt_on("faults"):
+        if not recovery.mistakes or recovery.depends_on_dropped_value("faults"):
             return None
         lacks_tags = any(path[0] == "tags" for path in recovery.left_out)
         if lacks_tags and find(self._own_document.tree, ("faulty", "by")):

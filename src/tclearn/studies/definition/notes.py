@@ -12,7 +12,7 @@ from tclearn.config.networks.file_notes import note_network_files
 from tclearn.config.notes.catching_up import note_catching_up
 from tclearn.config.notes.choices import (
     describe_dropped,
-    is_spelled_out,
+    is_stored_scenario,
     list_assigned,
     list_chosen,
     list_dropped,
@@ -179,7 +179,7 @@ class SettingNotes:
 def _list_written(file: StudyFile) -> set[str]:
     """The keys that the study itself sets for all cells; a stored one includes its base."""
     keys = list_assigned(file.document)
-    if not is_spelled_out(file.study.scenario):
+    if not is_stored_scenario(file.study.scenario):
         written = (path for path, _ in list_leaves(dict(file.study.scenario), ("scenario",)))
         # An override may have replaced their section since.
         keys |= {dotted(path) for path in written if find(file.document.tree, path) is not None}

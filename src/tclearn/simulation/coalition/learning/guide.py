@@ -17,7 +17,7 @@ from typing import Final
 import torch
 
 from tclearn.fl.data import Samples
-from tclearn.fl.defences.guide import renew_statistics, train_guide, without_statistics
+from tclearn.fl.defences.guide import recompute_statistics, train_guide, without_statistics
 from tclearn.fl.defences.selection import penalised_loss
 from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.tasks import MILLION
@@ -147,4 +147,4 @@ class GuidedRound:
         """The model after a change of its weights."""
         guide = self._guide
         # The statistics of the base, or of the guide's training, belong to other weights.
-        return renew_statistics(guide.spec, self._base + delta, guide.root_set, guide.training)
+        return recompute_statistics(guide.spec, self._base + delta, guide.root_set, guide.training)
