@@ -1,8 +1,10 @@
 """One screening of a cohort: each patient has a separate key, and three roles exchange bytes.
 
     researcher --- model under the patient's public key --> cloud
-    patient ------ record, and keys that open nothing ----> cloud
+    patient ------ record, and evaluation keys -----------> cloud
     patient <----- score ---------------------------------- cloud
+
+Evaluation keys let the cloud compute on encrypted values, but not decrypt them.
 
 Times are processor times of this machine, which other work may share.
 

@@ -1,4 +1,7 @@
-"""Vaults over years: people add visits, and each year's model runs on all visits so far."""
+"""Vaults over years: people add visits, and each year's model runs on all visits so far.
+
+A *vault* holds one person's encrypted visits in the cloud; see `vault/`.
+"""
 
 import time
 from collections.abc import Callable, Sequence

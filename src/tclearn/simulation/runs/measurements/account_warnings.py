@@ -24,7 +24,11 @@ def warn_of_hospitals(scenario: Scenario, accounts: Accounts) -> Iterator[str]:
     honest = {
         name: account for name, account in accounts.hospitals.items() if not account.byzantine
     }
-    late = {name: e for name, e in honest.items() if e.late and e.late >= _OFTEN * e.due}
+    late = {
+        name: entry
+        for name, entry in honest.items()
+        if entry.late and entry.late >= _OFTEN * entry.due
+    }
     if late:
         late_count = sum(account.late for account in late.values())
         due = plural(sum(account.due for account in late.values()), "update")

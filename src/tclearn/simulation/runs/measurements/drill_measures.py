@@ -1,4 +1,8 @@
-"""Measures a run's recalls of harmful models, from its files, which survive a resumption."""
+"""Measures a run's recalls of harmful models, from its files, which survive a resumption.
+
+A *recall* rolls the model back to an earlier version. Measuring it like a fire drill shows how soon
+the alarm came after the attack began, and what the rollback cost or repaired.
+"""
 
 from collections.abc import Callable
 from itertools import takewhile
@@ -58,22 +62,22 @@ def _measure_recall(
 ) -> DrilledRecall:
     def is_poisoned(model: Ancestor) -> bool:
         return any(
-            each.active(model.round) and not (each.stolen_key and node in model.rekeyed)
+            fault.active(model.round) and not (fault.stolen_key and node in model.rekeyed)
             for node in model.records
-            for each in coalition.poisonings.get(node, ())
+            for fault in coalition.poisonings.get(node, ())
         )
 
     def change(measure: Callable[[Coalition, Weights], int | None]) -> tuple[int, int] | None:
         if not len(coalition.cohort.test_set):
             return None
-        files = (directory.models.get(each.file) for each in rollback.models)
+        files = (directory.models.get(version.file) for version in rollback.models)
         before, after = (measure(coalition, from_bytes(coalition.plan.model, f)) for f in files)
         return None if before is None or after is None else (before, after)
 
     # The clock starts with the attack, also if the recall does not reach back to its beginning.
     missed = list(takewhile(is_poisoned, reversed(rollback.kept)))
     poisoned = list(filter(is_poisoned, rollback.withdrawn))
-    starts = [each.time_us for each in (*missed, *poisoned) if each.time_us <= alarm_us]
+    starts = [model.time_us for model in (*missed, *poisoned) if model.time_us <= alarm_us]
     return DrilledRecall(
         height=rollback.height,
         author=rollback.notice.author,

@@ -38,11 +38,11 @@ _SHORTENED: Final = 0.8
 """The late updates were held back if they kept less than this share of their length."""
 _RISE_PPM: Final = 50_000
 """A model whose score on G rose this much in the late rounds was still learning."""
-_STIFLED: Final = 0.1
+_MIN_KEPT_SHARE: Final = 0.1
 """The limit is far too tight if most updates kept less than this share of their length."""
-_SCARCE: Final = 0.2
+_SCARCE_CLASS_RATIO: Final = 0.2
 """G hardly has a class if its share there is below this fraction of that in the training sets."""
-_LIFT: Final = "set validation.checks to [global, local], which gives up the limit's protection"
+_REMEDY: Final = "set validation.checks to [global, local], which gives up the limit's protection"
 
 
 def warn_of_held_back(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
@@ -132,23 +132,23 @@ def _describe_scarce_classes(coalition: Coalition) -> str | None:
     scarce = [
         name
         for label, name in enumerate(cohort.class_names)
-        if np.mean(in_g == label) < _SCARCE * np.mean(trained == label)
+        if np.mean(in_g == label) < _SCARCE_CLASS_RATIO * np.mean(trained == label)
     ]
     if not scarce:
         return None
     return (
         "updates were clipped to a step limit that may be too tight, because G has far fewer "
-        f"patients of {format_names(scarce)} than the hospitals; add some to G, or {_LIFT}"
+        f"patients of {format_names(scarce)} than the hospitals; add some to G, or {_REMEDY}"
     )
 
 
 def _describe_tight_limit(used: Sequence[UpdateRow]) -> str | None:
     kept = median(row.origin.kept_share for row in used)
-    if kept >= _STIFLED:
+    if kept >= _MIN_KEPT_SHARE:
         return None
     return (
         f"the step limit clipped the median honest update to {100 * kept:.2g} % of its norm, "
-        f"because training on G takes much shorter steps; if the model is too weak, {_LIFT}"
+        f"because training on G takes much shorter steps; if the model is too weak, {_REMEDY}"
     )
 
 
@@ -166,5 +166,5 @@ def _describe_late_rise(
     return (
         f"the step limit clipped honest updates to {100 * fmean(shares):.0f} % of their norm in "
         f"the last {plural(late_count, 'round')}, while the score on G still rose from "
-        f"{percent(before_ppm)} to {percent(outcome.final_score)}; raise rounds, or {_LIFT}"
+        f"{percent(before_ppm)} to {percent(outcome.final_score)}; raise rounds, or {_REMEDY}"
     )

@@ -29,14 +29,14 @@ def warn_of_loose_bound(
     is_filtered = scenario.selection is not None or scenario.admission is not None
     is_plain_mean = scenario.training.scheme == "fedavg" and plan.takes_mean and not is_filtered
     honest_norms = [row.origin.norm for row in updates if not row.origin.poisoned]
-    norms = [each for each in honest_norms if 0 < each < math.inf]
+    norms = [norm for norm in honest_norms if 0 < norm < math.inf]
     if proof is None or scenario.has_guide or not is_plain_mean or not norms:
         return
     typical = median(norms)
     needed = typical
     if plan.privacy is not None and plan.privacy.level == "hospital":
         needed = plan.privacy.longest(parameter_count(plan.model))  # a lower bound is refused
-    bound = math.hypot(*(each.norm_bound for each in proof.layers)) or proof.norm_bound
+    bound = math.hypot(*(layer.norm_bound for layer in proof.layers)) or proof.norm_bound
     if bound > LOOSE_FACTOR * needed:
         verb = "is" if proof.adaptive is None else "starts at"
         guide = ", or set proof.guide to root" if may_add_guide(scenario) else ""

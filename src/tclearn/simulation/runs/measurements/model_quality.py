@@ -39,8 +39,8 @@ class Comparison:
 
     def mean_score(self, models: Sequence[Tallies]) -> int | None:
         """The mean score of some models, in millionths; None if none has a score."""
-        scores = [self.task.score(self.score, each) for each in models]
-        defined = [each for each in scores if each is not None]
+        scores = [self.task.score(self.score, tallies) for tallies in models]
+        defined = [score for score in scores if score is not None]
         return sum(defined) // len(defined) if defined else None
 
     def is_clearly_worse(self, model: Tallies, rivals: Sequence[Tallies]) -> bool:
@@ -50,7 +50,7 @@ class Comparison:
         if own_ppm is None or rival_ppm is None or rival_ppm - own_ppm <= CLEAR_LOSS_PPM:
             return False
         models = model, *rivals
-        replicates = [jackknife(self.task, self.score, each, self.samples) for each in models]
+        replicates = [jackknife(self.task, self.score, tallies, self.samples) for tallies in models]
         if None in replicates:
             return False  # too few patients for a standard error
         scores = np.array(replicates)
@@ -91,7 +91,7 @@ def _list_better_models(
     alone = (on_test.baselines or {}).get("local", ())
     alternatives = {
         "the first model": [tally(spec, first, comparison.samples, comparison.score)],
-        "the mean of the hospitals training alone": [each.tallies for each in alone],
+        "the mean of the hospitals training alone": [baseline.tallies for baseline in alone],
     }
     for name, models in alternatives.items():
         score_ppm = comparison.mean_score(models)

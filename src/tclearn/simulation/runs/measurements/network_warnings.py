@@ -83,9 +83,9 @@ def _warn_of_crossings(
 
 
 def _warn_of_crashed_relays(scenario: Scenario, links: Links, end_us: int) -> Iterator[str]:
-    crashed = {each.hospital for each in links.disturbances.crashes if each.at_us < end_us}
+    crashed = {crash.hospital for crash in links.disturbances.crashes if crash.at_us < end_us}
     if crashed and links.graph is not None and (relays := crashed & find_relays(links.graph)):
-        names = join_names([each for each in scenario.hospitals if each in relays])
+        names = join_names([name for name in scenario.hospitals if name in relays])
         yield (
             f"routes led through {names} even during a crash, as if the router had stayed up; "
             "network.relays_when_crashed=false takes it down too"

@@ -53,7 +53,9 @@ def write_performance(
     metrics, test_set = list_metrics(spec, reported, cohort.target_names), cohort.test_set
     final_model = outcome.on_test.rows
     models = outcome.on_test.baselines or {}
-    baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
+    baselines = {
+        name: [model.rows for model in group if model.rows] for name, group in models.items()
+    }
     own_models: dict[str | None, dict[str, list[Evaluation]]] = {
         site.name: {
             key: [baselines[name][position]]
@@ -85,7 +87,7 @@ def write_performance(
                 )
             )
     if scenario.keeps_blocks:
-        scores = [replace(each, row_count=None) for each in scores]
+        scores = [replace(site_score, row_count=None) for site_score in scores]
     tables = {
         SCORES_FILE: csv_text(tabulate_scores(scores)),
         PREDICTIONS_FILE: csv_text(tabulate_predictions(final_model, cohort, metrics[0])),
@@ -145,7 +147,7 @@ def group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]
         sites = cohort.sites[cohort.test_set.source_rows]
         if 1 < len(present := np.unique(sites)) <= SITES_MAX:
             yield from (
-                (cohort.site_names[each], np.flatnonzero(sites == each)) for each in present
+                (cohort.site_names[site], np.flatnonzero(sites == site)) for site in present
             )
 
 

@@ -1,4 +1,8 @@
-"""Measures on the test set T what new records gained and what unlearning cost, from a ledger."""
+"""Measures on the test set T what new records gained and what unlearning cost, from a ledger.
+
+Patient records can arrive or be withdrawn during a run. *Unlearning* removes the influence of
+withdrawn records from the model.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
@@ -107,7 +111,8 @@ def _withdrawn_count(timeline: Timeline) -> int:
     own = (*timeline.train, *timeline.local, *timeline.experts)
     sets = (*own, timeline.global_set, timeline.test_set)
     return sum(
-        len(np.unique(number_patients(each.samples)[each.withdrawn_from < NEVER])) for each in sets
+        len(np.unique(number_patients(dataset.samples)[dataset.withdrawn_from < NEVER]))
+        for dataset in sets
     )
 
 
@@ -118,8 +123,10 @@ def _years(
     if section is None or not last or score(moments[0].model, last) is None:
         return
     length = section.rounds_per_year
-    ends = {each.round: each for each in moments if 0 < each.round <= last}
-    ends = {number: each for number, each in ends.items() if number % length == 0 or number == last}
+    ends = {moment.round: moment for moment in moments if 0 < moment.round <= last}
+    ends = {
+        number: moment for number, moment in ends.items() if number % length == 0 or number == last
+    }
     unused = scenario.data.model_copy(
         update={"arrivals": section.model_copy(update={"used": False})}
     )

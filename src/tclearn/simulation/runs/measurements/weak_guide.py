@@ -1,4 +1,8 @@
-"""Warns of a reference update (guide) that has too little data, or has learned nothing."""
+"""Warns of a reference update (guide) that has too little data, or has learned nothing.
+
+The guide is an update that is trained on a small public *root set*; the hospitals' updates are
+compared with it.
+"""
 
 from collections.abc import Iterator
 from typing import Final

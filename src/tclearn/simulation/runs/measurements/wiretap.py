@@ -201,17 +201,17 @@ def to_wire_value(value: object) -> Value:
     if isinstance(value, Format):
         return value.number
     if is_dataclass(value) and not isinstance(value, type):
-        names = (each.name for each in fields(value) if each.init)  # the others are caches
+        names = (field.name for field in fields(value) if field.init)  # the others are caches
         parts = {name: to_wire_value(getattr(value, name)) for name in names}
         return {KIND: type(value).__name__, **parts}
     if isinstance(value, Enum):
         return str(value.value)
     if isinstance(value, Mapping):
-        return {str(name): to_wire_value(each) for name, each in value.items()}
+        return {str(name): to_wire_value(item) for name, item in value.items()}
     if isinstance(value, (set, frozenset)):
-        return [to_wire_value(each) for each in sorted(value)]
+        return [to_wire_value(item) for item in sorted(value)]
     if isinstance(value, (list, tuple)):
-        return [to_wire_value(each) for each in value]
+        return [to_wire_value(item) for item in value]
     if value is None or isinstance(value, (bool, int, bytes, str)):
         return value
     raise SimulationError(f"expected a part of a message, found {type(value).__name__}")

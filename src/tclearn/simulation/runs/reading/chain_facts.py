@@ -1,4 +1,7 @@
-"""What the tables of a run lack about its slots, read in one pass over the reference replica."""
+"""Reads the facts about a run's slots that its tables lack.
+
+They come from one pass over the reference replica, the copy of the ledger that stands for the run.
+"""
 
 from dataclasses import dataclass, field
 

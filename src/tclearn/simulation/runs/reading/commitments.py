@@ -1,4 +1,8 @@
-"""Compares the commitments of a recorded genesis with those of one rebuilt from its inputs."""
+"""Compares the commitments of a recorded genesis with those of one rebuilt from its inputs.
+
+A *commitment* is a digest in the genesis block that pins an input, such as the data or the first
+model, without containing it.
+"""
 
 from collections.abc import Iterator
 

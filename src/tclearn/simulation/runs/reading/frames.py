@@ -25,13 +25,13 @@ _PER_UNIT: Final = 1_000_000
 
 def with_units(table: pd.DataFrame) -> pd.DataFrame:
     """Add a column in the usual unit for each one in millionths: `x_score_fraction`, `x_s`."""
-    more = {}
+    converted = {}
     for name in table.columns:
         if name.endswith("_score"):
-            more[f"{name}_fraction"] = table[name].astype("float64") / _PER_UNIT
+            converted[f"{name}_fraction"] = table[name].astype("float64") / _PER_UNIT
         elif name.endswith("_us"):
-            more[f"{name.removesuffix('_us')}_s"] = table[name] / _PER_UNIT
-    return table.assign(**more)
+            converted[f"{name.removesuffix('_us')}_s"] = table[name] / _PER_UNIT
+    return table.assign(**converted)
 
 
 def read_table(path: Path, columns: Mapping[str, Kind], others: Kind | None = None) -> pd.DataFrame:

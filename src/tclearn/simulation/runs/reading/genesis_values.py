@@ -15,17 +15,17 @@ def split_value(value: object) -> Mapping[str, object] | None:
     if isinstance(value, QuorumSet | PublicKey):
         return None
     if is_dataclass(value):
-        return {each.name: getattr(value, each.name) for each in fields(value) if each.compare}
-    if isinstance(value, tuple) and all(hasattr(each, "node") for each in value):
-        return {each.node: each for each in value}
+        return {field.name: getattr(value, field.name) for field in fields(value) if field.compare}
+    if isinstance(value, tuple) and all(hasattr(entry, "node") for entry in value):
+        return {entry.node: entry for entry in value}
     return value if isinstance(value, Mapping) else None
 
 
 def describe_value(value: object) -> str:
     """A value of a genesis on one line."""
     if (parts := split_value(value)) is not None:
-        present = {name: each for name, each in parts.items() if each is not None}
-        words = (f"{printable(name)} {_describe_part(each)}" for name, each in present.items())
+        present = {name: part for name, part in parts.items() if part is not None}
+        words = (f"{printable(name)} {_describe_part(part)}" for name, part in present.items())
         return ", ".join(words) or "none"
     match value:
         case QuorumSet():

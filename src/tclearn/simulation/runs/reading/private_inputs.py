@@ -58,7 +58,7 @@ class PrivateInputs:
         """Drop the withdrawal list at a scenario path, or else all; False if none is in use."""
         entries = list(self.scenario.withdraw)
         in_use = [number for number in self._lists if entries[number].file is not None]
-        for number in [each for each in in_use if each in path] or in_use:
+        for number in [index for index in in_use if index in path] or in_use:
             entries[number] = entries[number].model_copy(update={"patients": "0 %"})
             self.problems.append(f"{self._lists[number][1]} cannot be used: {reason}")
         self.scenario = self.scenario.model_copy(update={"withdraw": tuple(entries)})

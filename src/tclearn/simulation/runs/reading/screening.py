@@ -73,16 +73,16 @@ def train_and_screen(
     weights = train(spec, initial_weights(spec, seed), volunteers, TRAINING, seed)
     rows = sample_rows(len(people.screened), count, seed)
     patients = Samples(people.screened.features[rows], people.screened.labels[rows])
-    more: dict[str, Any] = {}
+    extra_results: dict[str, Any] = {}
     if joined is not None:
         agreed = people.rows[stream(seed, "joined").random(len(people.rows)) < AGREE]
         write_new({joined: joined_table(dataset, agreed)}, "--join")
-        more["joined"] = len(agreed)
+        extra_results["joined"] = len(agreed)
     screening = screen_cohort(
         spec, weights, volunteers.features[:], patients, seed, advance, dataset.class_names
     )
     with TemporaryDirectory() as folder:
         years = run_vault_trial(people, Path(folder), seed)
     if years is not None:
-        more["vaults"] = asdict(years)
-    return f"{people.name}, {model}", screening, more
+        extra_results["vaults"] = asdict(years)
+    return f"{people.name}, {model}", screening, extra_results

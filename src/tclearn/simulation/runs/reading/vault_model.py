@@ -1,4 +1,7 @@
-"""The researcher's side of a vault: encrypt the model of a run for one owner."""
+"""The researcher's side of a vault: encrypt the model of a run for one owner.
+
+A *vault* holds one person's encrypted visits in a cloud; that person is its owner.
+"""
 
 from pathlib import Path
 

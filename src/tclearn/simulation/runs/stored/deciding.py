@@ -1,4 +1,7 @@
-"""The ways in which a setting can decide a result, by the names that a study's rows store."""
+"""The ways in which a setting can decide a result, by the names that a study's rows store.
+
+Such a setting dominates the result, although the user may never have chosen it.
+"""
 
 from collections import Counter
 from collections.abc import Iterable

@@ -1,4 +1,7 @@
-"""The rollbacks of a replica and what they withdrew, from the ledger alone."""
+"""The rollbacks of a replica and what they withdrew, from the ledger alone.
+
+A rollback, or *recall*, returns the coalition to an earlier model and withdraws the later ones.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -61,9 +64,11 @@ class Rollback:
     def records(self) -> dict[NodeId, int]:
         """By author, the most training records behind a withdrawn update."""
         authors = sorted(
-            {node for each in self.withdrawn for node in each.records}, key=natural_sort_key
+            {node for model in self.withdrawn for node in model.records}, key=natural_sort_key
         )
-        return {node: max(each.records.get(node, 0) for each in self.withdrawn) for node in authors}
+        return {
+            node: max(model.records.get(node, 0) for model in self.withdrawn) for node in authors
+        }
 
 
 def restored_heights(replica: Path) -> Mapping[int, int]:
@@ -113,10 +118,10 @@ def _build_rollback(
 ) -> Rollback:
     core = block.core
     accepted = core.type is RecordType.ROLL_BACK
-    withdrawn = tuple(each for each in lineage if accepted and each.height > notice.height)
+    withdrawn = tuple(model for model in lineage if accepted and model.height > notice.height)
     since = before.trust_at(withdrawn[0].height).since if withdrawn else core.height + 1
-    keys = [each.nodes for each in before.memberships if each.since >= since]
-    users = sorted({node for each in keys for node in each}, key=natural_sort_key)
+    keys = [membership.nodes for membership in before.memberships if membership.since >= since]
+    users = sorted({node for key_of in keys for node in key_of}, key=natural_sort_key)
     return Rollback(
         notice=notice,
         height=core.height,
@@ -129,14 +134,14 @@ def _build_rollback(
         rounds_lost=before.round_count - withdrawn[0].round + 1 if withdrawn else 0,
         users=tuple(users),
         new_keys=tuple(
-            node for node in users if len({each[node] for each in keys if node in each}) > 1
+            node for node in users if len({key_of[node] for key_of in keys if node in key_of}) > 1
         ),
     )
 
 
 def _group_votes(block: Block) -> dict[str, tuple[NodeId, ...]]:
     by_basis: dict[str, tuple[NodeId, ...]] = {}
-    for verdict in sorted(block.seal.verdicts, key=lambda each: natural_sort_key(each.node)):
+    for verdict in sorted(block.seal.verdicts, key=lambda verdict: natural_sort_key(verdict.node)):
         basis = next((name for name, _ in verdict.scores if name in (CHECKED, TRUSTED)), "for")
         basis = basis if verdict.accept else "against"
         by_basis[basis] = (*by_basis.get(basis, ()), verdict.node)

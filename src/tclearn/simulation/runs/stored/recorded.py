@@ -68,11 +68,11 @@ def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, byte
             name = _add_copy(file, _read_checkpoints(file, scenario), files)
             _, name_suffix = file_part(section[path[-1]])
             section[path[-1]] = f"{INPUTS_FOLDER}/{name}{name_suffix}"
-    for index, each in enumerate(scenario.withdraw):
-        if each.fraction_ppm is None:
-            place = private_file(run, str(each.hospital), _list_name(index))
+    for index, withdrawal in enumerate(scenario.withdraw):
+        if withdrawal.fraction_ppm is None:
+            place = private_file(run, str(withdrawal.hospital), _list_name(index))
             tree["withdraw"][index]["patients"] = place
-    return as_yaml(tree), {name: each for name, each in files.items() if each is not None}
+    return as_yaml(tree), {name: content for name, content in files.items() if content is not None}
 
 
 def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
@@ -263,10 +263,10 @@ def _add_copy(file: Path, checkpoints: Mapping[str, bytes], files: dict[str, byt
     copies = {name: content, **read_sought(file), **checkpoints}
     folder = ""
     number = 1
-    while any(_collides(folder + path, each, files) for path, each in copies.items()):
+    while any(_collides(folder + path, content, files) for path, content in copies.items()):
         number += 1
         folder = f"{number}/"
-    files |= {folder + path: each for path, each in copies.items()}
+    files |= {folder + path: content for path, content in copies.items()}
     return folder + name
 
 

@@ -35,7 +35,7 @@ def count_undecided(accounts: Accounts | None) -> int:
 
 def loss_rows(accounts: Accounts) -> Lines:
     """Yield a line for each cause of lost rounds but plain rejections, and one on suspects."""
-    losses = (each for each in accounts.losses if each.rounds and each.cause is not Cause.REJECTED)
+    losses = (loss for loss in accounts.losses if loss.rounds and loss.cause is not Cause.REJECTED)
     for loss in losses:
         yield "lost", f"{plural(loss.rounds, 'round')}: {describe_loss(loss)}"
     omissions = [

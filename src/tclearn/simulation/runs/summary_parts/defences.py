@@ -1,4 +1,8 @@
-"""The results of a run's adaptive bound and of its search for a poisoner."""
+"""The results of a run's adaptive bound and of its search for a poisoner.
+
+The adaptive bound is a limit on the norm of updates that changes between rounds. The search tests
+groups of hospitals to find one that poisons the model, and suspends the suspects.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

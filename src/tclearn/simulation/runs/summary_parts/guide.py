@@ -1,4 +1,8 @@
-"""The guided steps of a run, and the poison that they contain."""
+"""The guided steps of a run, and the poison that they contain.
+
+The *guide* is a reference update, trained on a small public root set. A guided step takes its
+length from the guide.
+"""
 
 from dataclasses import dataclass
 

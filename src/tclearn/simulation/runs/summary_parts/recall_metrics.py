@@ -47,7 +47,7 @@ class DrilledRecall:
 
 @dataclass(frozen=True, slots=True)
 class Drill:
-    """The recalls of a run."""
+    """The recalls of a run, measured as in a fire drill: how fast and how well they worked."""
 
     recalls: tuple[DrilledRecall, ...]
     """The accepted recalls."""

@@ -1,4 +1,7 @@
-"""The results of a run's arrivals and withdrawals; `record_scores` measures them."""
+"""Summarises how the arrival and withdrawal of patient records changed a run's model.
+
+`measurements.record_scores` measures these results.
+"""
 
 from dataclasses import dataclass
 from typing import Annotated

@@ -1,4 +1,7 @@
-"""How selection treated each hospital in a run, and how much poison it let through."""
+"""How selection treated each hospital in a run, and how much poison it let through.
+
+*Selection* ranks the updates of a round, and leaves the lowest-ranked ones out of the average.
+"""
 
 from collections import Counter
 from collections.abc import Mapping

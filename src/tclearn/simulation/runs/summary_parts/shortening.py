@@ -1,4 +1,8 @@
-"""The honest hospitals whose updates selection has shortened a lot, and whether size is why."""
+"""Finds the honest hospitals whose updates lost much of their length to clipping.
+
+A selection rule that clips shortens long updates. A hospital with more data takes more training
+steps, so its size alone can make its updates long.
+"""
 
 import math
 from collections import defaultdict

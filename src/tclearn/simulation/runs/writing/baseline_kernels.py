@@ -3,6 +3,8 @@
 These fits use OpenBLAS and NumPy, which choose kernels by the processor and cannot be pinned once
 they are loaded. Many steps of a fit amplify their rounding. No block depends on a baseline, so the
 kernels are recorded with the results, and not in the launch.
+
+A *kernel* is a numerical routine that is written for one type of processor.
 """
 
 from dataclasses import replace

@@ -105,13 +105,13 @@ def _copy_coalition(inputs: RunInputs) -> Coalition:
     coalition = inputs.coalition
     if coalition.data is None or not coalition.data.secrets:
         return coalition
-    founded = bootstrap(
+    rebuilt = bootstrap(
         inputs.scenario,
         secrets=dict(coalition.data.secrets),
         recorded=coalition.genesis_content,
         random_secret=coalition.random_secret,
     )
-    return replace(founded, genesis=coalition.genesis)
+    return replace(rebuilt, genesis=coalition.genesis)
 
 
 def _copy_run(run: Path, copy: Path) -> None:

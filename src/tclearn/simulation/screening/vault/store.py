@@ -55,7 +55,9 @@ class Vault:
             raise VaultError(f"{self.folder} has no visits; see tclearn vault add")
         absent, cells = [], []
         coded = tuple(
-            each for each in model.columns if each.rule.gaps.numbers and not each.is_categorical
+            column
+            for column in model.columns
+            if column.rule.gaps.numbers and not column.is_categorical
         )
 
         def visit_terms() -> Iterator[Ciphertexts]:
@@ -66,7 +68,7 @@ class Vault:
                 columns = {term.column for term in lacking}
                 absent.append(tuple(sorted(columns)))
                 # A column that was stored in another form counts as missing altogether.
-                yield tuple(each for each in terms if each[0].column not in columns)
+                yield tuple(pair for pair in terms if pair[0].column not in columns)
                 advance()
 
         evaluator = CkksEvaluator(PARAMETERS, EvaluationKeys(public.relinearisation, b""))

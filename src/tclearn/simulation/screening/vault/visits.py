@@ -1,4 +1,4 @@
-"""Read visits from a table, one per row."""
+"""Reads a person's visits to a doctor from a table, one per row."""
 
 import math
 from collections.abc import Mapping, Sequence
