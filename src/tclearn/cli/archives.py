@@ -30,7 +30,7 @@ def open_archives(
         for name, value in options.items():
             if value and MAY_BE_PACKED in getattr(parameters[name].annotation, "__metadata__", ()):
                 paths = [value] if isinstance(value, Path) else value
-                paths = [_open(unpacked, each) for each in paths]
+                paths = [_open(unpacked, path) for path in paths]
                 unpacked_options[name] = paths[0] if isinstance(value, Path) else paths
         if unpacked_options == options:
             yield lambda: function(**options)
@@ -57,7 +57,7 @@ def _restore_output_paths(output: Output) -> Output:
 
 def _restore_json_paths(value: object) -> object:
     if isinstance(value, dict):
-        return {_restore_json_paths(key): _restore_json_paths(each) for key, each in value.items()}
+        return {_restore_json_paths(key): _restore_json_paths(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
         return list(map(_restore_json_paths, value))
     return restore_paths(value) if isinstance(value, str) else value

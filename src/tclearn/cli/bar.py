@@ -42,7 +42,7 @@ class Bar(Progress):
             speed_estimate_period=_SPEED_PERIOD_S,
             get_time=monotonic,
         )
-        self._shows_remaining = any(isinstance(each, TimeRemainingColumn) for each in columns)
+        self._shows_remaining = any(isinstance(column, TimeRemainingColumn) for column in columns)
         self._prints_lines = not is_animated and not hidden
         self._last_line_s = monotonic()
 

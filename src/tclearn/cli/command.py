@@ -161,7 +161,7 @@ def command(
 
 def epilog(*examples: str) -> str:
     """Format examples for the help; click does not rewrap a paragraph marked by a backspace."""
-    return "\n".join(["\b", "Examples:", *(f"  tclearn {each}" for each in examples)])
+    return "\n".join(["\b", "Examples:", *(f"  tclearn {example}" for example in examples)])
 
 
 @contextmanager

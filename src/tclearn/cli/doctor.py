@@ -40,7 +40,7 @@ def examine(*, load: bool = True) -> Output:
     needed = _packages()
     optional = {part: _packages(part) for part in PARTS}
     all_versions = needed | {
-        name: state for each in optional.values() for name, state in each.items()
+        name: state for packages in optional.values() for name, state in packages.items()
     }
     signers = providers()
     signer, obstacle = _signer()
@@ -69,7 +69,7 @@ def examine(*, load: bool = True) -> Output:
         "ml_kem": ml_kem,
         "obstacle": obstacle,
         "address_limit": address_limit,
-        "providers": [_describe_provider(each) for each in signers],
+        "providers": [_describe_provider(provider) for provider in signers],
     }
     rows = [
         (name, (state or bad("missing"), bad("  cannot be loaded") if name in broken else ""))
@@ -134,17 +134,17 @@ def _describe_provider(provider: ProviderStatus) -> dict[str, object]:
 def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
     rows = [
         (
-            each.name,
-            each.version or unsure("not installed"),
-            ", ".join(algorithm.value for algorithm in each.algorithms),
+            provider.name,
+            provider.version or unsure("not installed"),
+            ", ".join(algorithm.value for algorithm in provider.algorithms),
         )
-        for each in signers
+        for provider in signers
     ]
     yield Table(("signatures by", "version", "algorithms"), rows)
-    for each in signers:
-        if each.reason:
-            yield from ("", f"{each.name}: {each.reason}")
-        if each.name == "liboqs" and not each.available:
+    for provider in signers:
+        if provider.reason:
+            yield from ("", f"{provider.name}: {provider.reason}")
+        if provider.name == "liboqs" and not provider.available:
             yield "It is optional."
 
 

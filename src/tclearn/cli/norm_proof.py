@@ -83,7 +83,9 @@ def demo(length: int, bound: int) -> Output:
         _try_submission(params, name, sent)
         for name, sent in _forge_submissions(params, honest).items()
     ]
-    all_correct = accepted.reason is None and all(each.reason is not None for each in forgeries)
+    all_correct = accepted.reason is None and all(
+        forgery.reason is not None for forgery in forgeries
+    )
     soundness_bits = security(params).soundness_bits
     data = {
         "verdict": "as expected" if all_correct else "not as expected",
@@ -100,12 +102,12 @@ def demo(length: int, bound: int) -> Output:
         "honest": {"accepted": accepted.reason is None, "reason": accepted.reason},
         "cheats": [
             {
-                "name": each.name,
-                "refused": each.reason is not None,
-                "reason": each.reason,
-                "verify_us": each.time_us,
+                "name": forgery.name,
+                "refused": forgery.reason is not None,
+                "reason": forgery.reason,
+                "verify_us": forgery.time_us,
             }
-            for each in forgeries
+            for forgery in forgeries
         ],
     }
     title = (
@@ -122,12 +124,12 @@ def demo(length: int, bound: int) -> Output:
     ]
     rows = [
         (
-            each.name,
-            bad("accepted") if each.reason is None else good("refused"),
-            _milliseconds(each.time_us),
-            (each.reason or "")[:REASON_CHARACTERS],
+            forgery.name,
+            bad("accepted") if forgery.reason is None else good("refused"),
+            _milliseconds(forgery.time_us),
+            (forgery.reason or "")[:REASON_CHARACTERS],
         )
-        for each in forgeries
+        for forgery in forgeries
     ]
     table = Table(("cheat", "result", "time", "because"), rows)
     return Output(

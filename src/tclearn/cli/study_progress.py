@@ -54,7 +54,7 @@ class StudyProgress(Progress):
     def _reset(self, runs_max: int | None) -> None:
         self._runs_max = runs_max
         self._expected_cost = {
-            e.number: _estimate_family_cost(e, runs_max) for e in self._plan.families
+            family.number: _estimate_family_cost(family, runs_max) for family in self._plan.families
         }
         self._cost_done: dict[int, float] = {}
         self._finished_sources: Counter[int] = Counter()

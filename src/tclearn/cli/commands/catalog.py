@@ -36,7 +36,7 @@ def list_(
 ) -> Output:
     """List built-in scenarios and studies, starting with the introductory ones."""
     scenarios, studies = (
-        {each.name: each.description for each in entries(library)}
+        {entry.name: entry.description for entry in entries(library)}
         for library in (SCENARIOS, STUDIES)
     )
     data = {
@@ -87,7 +87,9 @@ def show(
 ) -> Output:
     """Print a scenario or a study, optionally with all defaults."""
     libraries = (STUDIES,) if study else (SCENARIOS, STUDIES)
-    shipped = [each / f"{scenario}.yaml" for each in libraries if is_shipped(scenario, each)]
+    shipped = [
+        library / f"{scenario}.yaml" for library in libraries if is_shipped(scenario, library)
+    ]
     notes = [f"{scenario} is also a study: tclearn show {scenario} --study"] if shipped[1:] else []
     load_validated = partial(_load_valid, scenario, overrides or (), study=study)
     if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
@@ -128,13 +130,13 @@ def examples(
     from tclearn.ledger.errors import StoreError
     from tclearn.osutil.files import write_new
 
-    source = next((each for each in EXAMPLES if each.is_dir()), None)
+    source = next((folder for folder in EXAMPLES if folder.is_dir()), None)
     if source is None:
         raise StoreError("the examples are missing; install tclearn again")
     files = {
-        folder / each.name: each.read_bytes()
-        for each in sorted(source.iterdir())
-        if each.suffix in (".py", ".txt", ".yaml")
+        folder / path.name: path.read_bytes()
+        for path in sorted(source.iterdir())
+        if path.suffix in (".py", ".txt", ".yaml")
     }
     new = {
         path: content

@@ -208,7 +208,7 @@ def seal(
         path = out or file.with_name(f"{file.stem}-sealed{file.suffix}")
         arrays = read_arrays(file)
         images = find_images(file, arrays)
-        arrays |= {name: embed_signature(each, signer) for name, each in images.items()}
+        arrays |= {name: embed_signature(image, signer) for name, image in images.items()}
         write_new({path: encode_arrays(arrays)})
     else:
         path = out or signature_path(file)
@@ -266,7 +266,7 @@ def unseal(
     path = out or file.with_name(f"{file.stem}-original{file.suffix}")
     arrays, key = read_arrays(file), public_key(signer)
     arrays |= {
-        name: verify_and_restore(each, key) for name, each in find_images(file, arrays).items()
+        name: verify_and_restore(image, key) for name, image in find_images(file, arrays).items()
     }
     write_new({path: encode_arrays(arrays)})
     return Output([f"{path}: the original images"], {"file": str(path)})

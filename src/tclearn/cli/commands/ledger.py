@@ -199,9 +199,9 @@ def diff(
             f"{first} and {second} have no replica name in common; give the folders of two replicas"
         )
     pairs += list_unpaired(*targets)
-    diverge = any(each.height is not None for each in pairs)
+    diverge = any(pair.height is not None for pair in pairs)
     status = choose_status(has_failed=diverge, is_decided=all(pair.compared for pair in pairs))
-    messages = list(dict.fromkeys(each.sentence for each in pairs))
+    messages = list(dict.fromkeys(pair.sentence for pair in pairs))
     return Output(messages, {"replicas": list(map(asdict, pairs))}, status)
 
 

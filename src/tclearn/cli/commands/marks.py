@@ -175,13 +175,13 @@ def extract(
     marks, claim = find_marks(model, key, bits=bits, run=run, original=original)
     rows = [
         (
-            each.key,
-            "found" if each.found else "not found",
-            f"{each.errors} of {each.bits}",
-            f"{each.p_value:.1e}",
-            "-" if each.owner is None else f"{each.registration}, {each.owner}",
+            mark.key,
+            "found" if mark.found else "not found",
+            f"{mark.errors} of {mark.bits}",
+            f"{mark.p_value:.1e}",
+            "-" if mark.owner is None else f"{mark.registration}, {mark.owner}",
         )
-        for each in marks
+        for mark in marks
     ]
     parts: list[Part] = [Table(("key", "mark", "wrong bits", "p-value", "registered"), rows)]
     if claim is not None:

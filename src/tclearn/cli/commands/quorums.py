@@ -10,7 +10,7 @@ from tclearn.formatting.parts import Output
 from ..command import Commands, command, group
 
 
-class _FileFirst(Commands):
+class _DefaultsToOf(Commands):
     """Reads ``quorums FILE`` as ``quorums of FILE``."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
@@ -25,7 +25,7 @@ commands = group(
     "quorums quickstart",
     "quorums nodes.json --merge-by org",
     "quorums suggest --organisations 3,3,3,3 --survive 2",
-    cls=_FileFirst,
+    cls=_DefaultsToOf,
 )
 
 LimitOption = Annotated[

@@ -94,8 +94,8 @@ def threshold(
             return Output(status=signal_status(stop.signal()), notes=[str(advice)])
     data = {**result.to_json(), **files}
     measured = result.thresholds.values()
-    differs = any(each.agrees is False for each in measured)
-    is_decided = not quick and all(each.decided for each in measured)
+    differs = any(threshold.agrees is False for threshold in measured)
+    is_decided = not quick and all(threshold.decided for threshold in measured)
     status: int = choose_status(has_failed=differs, is_decided=is_decided)
     if result.extent == "stopped":
         status = signal_status(stop.signal())

@@ -79,7 +79,7 @@ def add(
     from tclearn.simulation.screening.vault.store import Vault
     from tclearn.simulation.screening.vault.visits import read_visits
 
-    declared = (each.partition("=") for each in category or ())
+    declared = (declaration.partition("=") for declaration in category or ())
     categories = {
         normalise_text(name): _names(values, "--category") for name, _, values in declared
     }
@@ -300,5 +300,5 @@ def _facts(facts: dict[str, Path | str | int | list[str]], warning: str = "") ->
         )
         for name, value in facts.items()
     ]
-    data = {name: str(each) if isinstance(each, Path) else each for name, each in facts.items()}
+    data = {name: str(value) if isinstance(value, Path) else value for name, value in facts.items()}
     return Output([Facts(rows), *([unsure(warning)] if warning else [])], data)

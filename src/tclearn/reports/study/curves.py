@@ -35,8 +35,10 @@ def curve_parts(results: StudyFacts) -> Iterator[Part]:
     axes = axes_of(results)
     methods = lay_out(results).methods
     lines = lines_axis([axis for axis in axes if axis[0] in methods], "")
-    scores = [each for curve in curves for each in (*curve["mean"], *curve["low"], *curve["high"])]
-    known = [each for each in _as_shares(scores) if each is not None]
+    scores = [
+        score for curve in curves for score in (*curve["mean"], *curve["low"], *curve["high"])
+    ]
+    known = [share for share in _as_shares(scores) if share is not None]
     y = ChartAxis("", min(known), max(known), percent=True)
     for part in draw_selectable(
         "learning", axes, (lines,), lambda where: _draw(results, where, lines, y)
@@ -80,4 +82,4 @@ def _draw_line(name: str, curve: Curve, number: int) -> Line:
 
 
 def _as_shares(scores_ppm: Sequence[float | None]) -> tuple[float | None, ...]:
-    return tuple(None if each is None else each / 1e6 for each in scores_ppm)
+    return tuple(None if score is None else score / 1e6 for score in scores_ppm)

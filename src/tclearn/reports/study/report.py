@@ -213,7 +213,7 @@ def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
             yield key, summary[key]
     environment = summary.get("environment")
     if isinstance(environment, Mapping):
-        yield "versions", ", ".join(f"{name} {each}" for name, each in environment.items())
+        yield "versions", ", ".join(f"{name} {version}" for name, version in environment.items())
 
 
 def _tabulate_cells(results: StudyFacts) -> Part:

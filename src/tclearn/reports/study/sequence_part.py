@@ -22,7 +22,7 @@ PROPERTIES: Final = ("agreement", "validity", "consistency", "termination")
 
 def failure_sections(study: StudyResults) -> Iterator[PageSection]:
     """Yield the section with diagrams of failed replications, for a study without training."""
-    failed_cells = sorted(_choose_cells(study.facts), key=lambda each: not each[2])
+    failed_cells = sorted(_choose_cells(study.facts), key=lambda choice: not choice[2])
     if not failed_cells or study.facts.fidelity != "protocol":
         return
     part: Part
@@ -45,7 +45,7 @@ def _choose_cells(results: StudyFacts) -> Iterator[tuple[str, CellResult, bool]]
             for cell in results.cells
             if any(cell.measures.get(of, {}).get(status) for status in _list_failures(of, cell))
         ]
-        surprising = [each for each in failed if _contradicts_theory(results, of, each)]
+        surprising = [cell for cell in failed if _contradicts_theory(results, of, cell)]
         if failed:
             yield of, min(surprising or failed, key=_measure_size), bool(surprising)
 

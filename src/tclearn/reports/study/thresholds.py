@@ -49,7 +49,7 @@ def threshold_parts(results: StudyFacts | Mapping[str, Any]) -> Iterator[Part]:
 
 
 def _draw_thresholds(results: StudyFacts) -> Iterator[Part]:
-    axes = [each for each in axes_of(results) if each[0] != FAULTY]
+    axes = [axis for axis in axes_of(results) if axis[0] != FAULTY]
     counts = next((values for name, values in axes if name == HOSPITALS), [])
     if len(counts) > 1 and all(map(is_number, counts)) and results.unit == "hospital":
         lines = next(
@@ -71,7 +71,8 @@ def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart |
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         thresholds = sorted(
-            select_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
+            select_at(results.thresholds, point),
+            key=lambda threshold: position(threshold, HOSPITALS),
         )
         theory = [threshold for threshold in thresholds if threshold.theory is not None]
         name = line_name(results, lines, value) or "measured"
@@ -79,14 +80,16 @@ def _draw_lines(results: StudyFacts, where: Where, lines: str | None) -> Chart |
         drawn.append(
             Line(
                 name=theory_name(drawn),
-                x=tuple(position(each, HOSPITALS) for each in theory),
-                y=tuple((each.theory or 0) / position(each, HOSPITALS) for each in theory),
+                x=tuple(position(threshold, HOSPITALS) for threshold in theory),
+                y=tuple(
+                    (threshold.theory or 0) / position(threshold, HOSPITALS) for threshold in theory
+                ),
                 role=series(number),
                 look="theory",
             )
         )
 
-    sizes = [each for each in values_of(results, HOSPITALS) if isinstance(each, int | float)]
+    sizes = [size for size in values_of(results, HOSPITALS) if isinstance(size, int | float)]
     third = Line(
         name="a third", x=(min(sizes), max(sizes)), y=(1 / 3, 1 / 3), role="neutral", look="theory"
     )
@@ -117,15 +120,20 @@ def _draw_points(
 ) -> Iterator[Line]:
     """Yield the tolerated shares of one series, with a line for each symbol."""
     for symbol in _SYMBOLS:
-        if alike := [threshold for threshold in thresholds if _choose_symbol(threshold) == symbol]:
+        if with_symbol := [
+            threshold for threshold in thresholds if _choose_symbol(threshold) == symbol
+        ]:
             yield Line(
                 name=name,
-                x=tuple(position(each, HOSPITALS) for each in alike),
-                y=tuple((each.held or 0) / position(each, HOSPITALS) for each in alike),
+                x=tuple(position(threshold, HOSPITALS) for threshold in with_symbol),
+                y=tuple(
+                    (threshold.held or 0) / position(threshold, HOSPITALS)
+                    for threshold in with_symbol
+                ),
                 role=series(number),
                 look="points",
                 symbol=symbol,
-                notes=tuple(map(annotate_threshold, alike)),
+                notes=tuple(map(annotate_threshold, with_symbol)),
                 size=size,
             )
             name = ""  # the legend has each series once

@@ -58,7 +58,7 @@ def _group_curves(cells: Sequence[CellResult]) -> dict[str, list[CellResult]]:
     """The cells that differ only in their number of liars, by the name of their line."""
     curves: dict[str, list[CellResult]] = {}
     varying = {
-        name for each in cells for name in each.axes if each.axes[name] != cells[0].axes[name]
+        name for cell in cells for name in cell.axes if cell.axes[name] != cells[0].axes[name]
     }
     for cell in cells:
         words = (value_words(cell.axes[name]) for name in cell.axes if name in varying - {FAULTY})

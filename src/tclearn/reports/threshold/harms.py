@@ -12,7 +12,7 @@ VICTIMS: Final = {
     "backdoor": "attack success rate (target class '{}')",
 }
 """The description of each harm's error rate; `{}` stands for the class label."""
-_DEEDS: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
+_HARM_PHRASES: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}
 _PLURALS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
 _REASONS: Final[Mapping[NoBackdoor, str]] = {
     "no-classes": "the model does not predict one class for each patient",
@@ -33,7 +33,7 @@ def state_harms(scores: ModelScores | None, conjunction: str = "but") -> str:
     deeds = []
     for harm in serious:
         verb = "can" if harm.is_serious and harm.finding == "shown" else "may"
-        deeds.append(f"{verb} {_DEEDS[harm.kind].format(harm.label)}")
+        deeds.append(f"{verb} {_HARM_PHRASES[harm.kind].format(harm.label)}")
     count = count_harming(scores)
     return f", {conjunction} {plural(count, 'attacker')} {join_names(deeds)}" if count else ""
 

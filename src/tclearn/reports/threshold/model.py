@@ -49,8 +49,10 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
         yield plural(len(drop.hospitals), "attacker"), _describe_cost(drop, scores)
         yield from (("", line) for line in _describe_details(drop, scores))
     if not scores.drops:  # a stored result may have only the mean scores
-        for count in sorted({count for each in scores.attacked.values() for count in each}):
-            least = min(each[count] for each in scores.attacked.values() if count in each)
+        for count in sorted({count for by_count in scores.attacked.values() for count in by_count}):
+            least = min(
+                by_count[count] for by_count in scores.attacked.values() if count in by_count
+            )
             yield plural(count, "attacker"), f"the lowest test score is {percent_of_one(least)}"
 
     yield from explain_silence(scores)
@@ -108,7 +110,7 @@ def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     """Yield a heading and the YAML of the plans that break the model or frame a hospital."""
     if scores is None:
         return
-    breaking = [each for each in scores.drops if each.value > scores.margin]
+    breaking = [drop for drop in scores.drops if drop.value > scores.margin]
     for drop in breaking or scores.drops[-1:]:
         if drop.faults:
             attackers = plural(len(drop.hospitals), "attacker")

@@ -174,7 +174,7 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
 
     try:
         result = load_run(run)
-        chain = choose_reference(run)  # this fork is no news, so nothing is said
+        chain = choose_reference(run)  # the fork is expected here, so it is not announced
         replica = read_replica(chain)
         audit = None if replica is None else audit_run(run)
         tree = None if replica is None else read_tree(run, replica, audit)

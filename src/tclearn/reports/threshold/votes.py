@@ -42,7 +42,9 @@ def chart_votes(votes: RealVotes, hospital_count: int) -> LineChart:
             role=series(number),
             low=tuple(point.low for point in points),
             high=tuple(point.high for point in points),
-            notes=tuple(f"{plural(e.liars, 'attacker')}: {_describe_share(e)}" for e in points),
+            notes=tuple(
+                f"{plural(point.liars, 'attacker')}: {_describe_share(point)}" for point in points
+            ),
         )
         lines.append(line)
     return LineChart(
