@@ -1,7 +1,7 @@
 """The environment that determines a result's bytes: sources, libraries and processor.
 
-Equal environments promise equal results; different ones promise nothing and are not a fault. A run
-states its environment in its launch, and a study in its identity.
+Equal environments give equal results. Different ones may not, which is no error. The environment is
+stored with each run, and is part of a study's identity.
 """
 
 import os

@@ -1,4 +1,7 @@
-"""An expert's answer file: a table with the columns `height` and `rating`."""
+"""Reads an expert's ratings of models from a table with the columns `height` and `rating`.
+
+A model is identified by its height: the number of its block on the ledger.
+"""
 
 import re
 from pathlib import Path

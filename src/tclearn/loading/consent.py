@@ -32,26 +32,26 @@ class PatientIndex:
     """The number of each row's patient, from 0."""
     ids: TableIds
     blocks: Labels
-    homes: Labels
+    hospital_numbers: Labels
     """The number of the hospital that each row's patient belongs to."""
     sites: Labels | None
 
 
 def assign_hospitals(dataset: Dataset, division: Division, patients: Labels) -> Labels:
     """The hospital of each row. Patients of G and T are dealt to the hospitals of their site."""
-    homes = np.full(len(dataset), -1, np.int64)
+    hospital_numbers = np.full(len(dataset), -1, np.int64)
     for number, (train, local) in enumerate(division.hospitals):
-        homes[train] = homes[local] = number
-    sites = np.zeros_like(homes) if dataset.sites is None else dataset.sites
+        hospital_numbers[train] = hospital_numbers[local] = number
+    sites = np.zeros_like(hospital_numbers) if dataset.sites is None else dataset.sites
     for site in np.unique(sites):
         site_hospitals, public = (
-            np.unique(homes[(sites == site) & (homes >= 0)]),
-            (sites == site) & (homes < 0),
+            np.unique(hospital_numbers[(sites == site) & (hospital_numbers >= 0)]),
+            (sites == site) & (hospital_numbers < 0),
         )
-        homes[public] = (
+        hospital_numbers[public] = (
             site_hospitals[patients[public] % len(site_hospitals)] if len(site_hospitals) else 0
         )
-    return homes
+    return hospital_numbers
 
 
 def withdrawal_rounds(
@@ -68,15 +68,19 @@ def withdrawal_rounds(
     for number, withdrawal in sorted(
         enumerate(scenario.withdraw), key=lambda pair: pair[1].from_round
     ):
-        home = (
+        hospital_number = (
             None if withdrawal.hospital is None else scenario.hospitals.index(withdrawal.hospital)
         )
         if withdrawal.fraction_ppm is None:
-            withdrawn = _find_listed(scenario, number, index, home, remarks)
+            withdrawn = _find_listed(scenario, number, index, hospital_number, remarks)
         else:
             arrived = 1 if calendar is None else calendar.arrived(withdrawal.from_round)
             current = (index.blocks < arrived) & (rounds == NEVER)
-            pool = np.unique(index.patients[current & (home is None or index.homes == home)])
+            pool = np.unique(
+                index.patients[
+                    current & (hospital_number is None or index.hospital_numbers == hospital_number)
+                ]
+            )
             count = -(-len(pool) * withdrawal.fraction_ppm // PPM)
             withdrawn = stream(seed, "withdraw", number).permutation(pool)[:count]
         rounds[np.isin(index.patients, withdrawn) & (rounds == NEVER)] = withdrawal.from_round
@@ -119,18 +123,22 @@ class _Patient(NamedTuple):
     id: str
     row: int | None
     """The first row; None if all rows were dropped."""
-    is_own: bool
+    is_local: bool
     """False if hospitals are sites, and the patient is not from the site that supplied the list."""
 
 
 def _find_listed(
-    scenario: Scenario, number: int, index: PatientIndex, home: int | None, remarks: list[str]
+    scenario: Scenario,
+    number: int,
+    index: PatientIndex,
+    hospital_number: int | None,
+    remarks: list[str],
 ) -> Rows:
     """The patients of a list. Where several sites use an id, it means the hospital's own."""
     data, path = scenario.data, ("withdraw", number, "patients")
     by_site = data.partition == "by-site" and data.wards == 1
     similar = defaultdict(list)
-    for patient in _list_patients(index, home if by_site else None):
+    for patient in _list_patients(index, hospital_number if by_site else None):
         similar[without_leading_zeros(patient.id)].append(patient)
     rows, inexact, dropped = [], [], []
     for place, listed in listed_ids(scenario.withdraw[number], data.patient):
@@ -161,27 +169,31 @@ def _find_listed(
     return index.patients[rows]
 
 
-def _list_patients(index: PatientIndex, home: int | None) -> Iterator[_Patient]:
-    """Yield all patients of the files; `home` is the hospital whose site alone counts."""
-    kept = set()
+def _list_patients(index: PatientIndex, hospital_number: int | None) -> Iterator[_Patient]:
+    """Yield all patients of the files; given a hospital, only those of its site are local."""
+    ids_with_rows = set()
     for row in np.unique(index.patients, return_index=True)[1].tolist():
-        is_own = home is None or index.homes[row] == home
-        patient = _Patient(str(index.ids.of_rows[row]), row, bool(is_own))
-        kept |= {
+        is_local = hospital_number is None or index.hospital_numbers[row] == hospital_number
+        patient = _Patient(str(index.ids.of_rows[row]), row, bool(is_local))
+        ids_with_rows |= {
             (patient.id, None),
             (patient.id, None if index.sites is None else index.sites[row]),
         }
         yield patient
-    own_site = None if home is None or index.sites is None else index.sites[index.homes == home][0]
+    local_site = (
+        None
+        if hospital_number is None or index.sites is None
+        else index.sites[index.hospital_numbers == hospital_number][0]
+    )
     for patient_id, site in index.ids.dropped:
-        if (patient_id, site) not in kept:
-            yield _Patient(patient_id, None, own_site is None or site in (None, own_site))
+        if (patient_id, site) not in ids_with_rows:
+            yield _Patient(patient_id, None, local_site is None or site in (None, local_site))
 
 
 def _choose_patient(entry: str, candidates: Sequence[_Patient], path: Path, place: str) -> _Patient:
     """The patient with exactly this id, or else the only one with it up to leading zeros."""
-    own = [candidate for candidate in candidates if candidate.is_own]
-    matches = [patient for patient in own if patient.id == entry] or own
+    local_candidates = [candidate for candidate in candidates if candidate.is_local]
+    matches = [patient for patient in local_candidates if patient.id == entry] or local_candidates
     if not matches:
         raise DataMismatchError(path, f"{place} names no patient of this hospital's site")
     if len({match.id for match in matches}) > 1:

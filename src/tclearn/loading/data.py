@@ -362,13 +362,18 @@ def pair_hospitals(scenario: Scenario, dataset: Dataset) -> list[int]:
     hospitals, data = scenario.hospitals, scenario.data
     in_order = list(range(len(hospitals)))
     try:
-        of_sites = name_hospitals_by_site(dataset.hospital_sites, data.wards)
+        site_hospitals = name_hospitals_by_site(dataset.hospital_sites, data.wards)
     except ScenarioError:  # hospitals need not be named after their sites
         return in_order
-    others = [number for number, name in enumerate(of_sites) if name not in hospitals]
-    if len(of_sites) != len(hospitals) or (others and not data.behaviour.pairs_hospitals_by_name):
+    others = [number for number, name in enumerate(site_hospitals) if name not in hospitals]
+    if len(site_hospitals) != len(hospitals) or (
+        others and not data.behaviour.pairs_hospitals_by_name
+    ):
         return in_order
-    return [of_sites.index(name) if name in of_sites else others.pop(0) for name in hospitals]
+    return [
+        site_hospitals.index(name) if name in site_hospitals else others.pop(0)
+        for name in hospitals
+    ]
 
 
 def _partition(data: DataSection) -> Partition:
@@ -400,5 +405,5 @@ def _as_misfit_error() -> Iterator[None]:
     try:
         yield
     except SplitError as error:
-        parameter, sentence = error.args
-        raise DataMismatchError(_KEYS[parameter], sentence) from None
+        parameter, message = error.args
+        raise DataMismatchError(_KEYS[parameter], message) from None

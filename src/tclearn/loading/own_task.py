@@ -41,9 +41,9 @@ class OwnTask(Task):
         if not isinstance(plugin.made, type):
             plugin.refuse("a class", f"{plugin.made!r:.60}")
         with seeded(0):
-            self._own = plugin()
+            self._user_task = plugin()
         self._preparations: list[_Preparation] = []
-        scores = getattr(self._own, "scores", ())
+        scores = getattr(self._user_task, "scores", ())
         if not isinstance(scores, tuple | list) or not all(
             isinstance(score, str) and re.match(NAME_PATTERN, score) and score != DOSING.reported
             for score in scores
@@ -52,7 +52,7 @@ class OwnTask(Task):
         for method in ("output_shape", "loss", *(("tally", "score") if scores else ())):
             if not self._has(method):
                 plugin.fail(f"{plugin.name} needs a method '{method}'")
-        self._own_scores = tuple(scores)
+        self._custom_scores = tuple(scores)
         self.name = reference.rpartition("/")[2]
         self.scores = tuple(dict.fromkeys((*scores, *Task.scores)))
         self.reported = self.scores[0]
@@ -108,7 +108,7 @@ class OwnTask(Task):
         return torch.tensor(predictions)
 
     def tally(self, name: str, outputs: torch.Tensor, targets: torch.Tensor) -> Tallies:
-        if name not in self._own_scores:
+        if name not in self._custom_scores:
             with seeded(0):
                 return super().tally(name, outputs, targets)
         tallies = self._call_for_array("tally", name, outputs.clone(), targets.clone())
@@ -117,7 +117,7 @@ class OwnTask(Task):
         return tallies.reshape(len(outputs), -1)
 
     def score(self, name: str, tallies: Tallies) -> int | None:
-        if name not in self._own_scores:
+        if name not in self._custom_scores:
             return super().score(name, tallies)
         if not np.isfinite(tallies).all():  # an attacker's model must not end the run
             return 0
@@ -141,10 +141,10 @@ class OwnTask(Task):
         return wrong[rows].astype(targets.dtype)
 
     def _has(self, method: str) -> bool:
-        return callable(getattr(self._own, method, None))
+        return callable(getattr(self._user_task, method, None))
 
     def _call(self, method: str, *arguments: object) -> Any:
-        call = partial(getattr(self._own, method), *arguments)
+        call = partial(getattr(self._user_task, method), *arguments)
         with nullcontext() if method == "loss" else seeded(0):
             return self._plugin.calling(call, f"in {method}", LEARNING_SECONDS_MAX)
 

@@ -1,4 +1,7 @@
-"""Records the digests of a scenario's files in advance, so that workers read the same versions."""
+"""Records the digests of a scenario's files in advance, so that workers read the same versions.
+
+Such a recorded digest is a "pin". Reading a pinned file fails if it has changed since.
+"""
 
 import hashlib
 from collections.abc import Collection, Iterable, Iterator

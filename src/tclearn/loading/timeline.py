@@ -1,4 +1,7 @@
-"""Distributes the split data of a scenario over its rounds: arrivals, drift and withdrawals."""
+"""Distributes the split data of a scenario over its rounds: arrivals, drift and withdrawals.
+
+A "block" here is a batch of records that arrive together, not a block of the ledger.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -33,15 +36,17 @@ def assign_blocks(scenario: Scenario, dataset: Dataset, division: Division, seed
     section, calendar = scenario.data.arrivals, _calendar(scenario)
     if section is None or calendar is None:
         return np.zeros(len(dataset), np.int64)
-    first = section.first_ppm / PPM
+    first_fraction = section.first_ppm / PPM
     if dataset.days is not None:
-        return blocks_by_date(dataset.days, first, section.blocks_per_year)
+        return blocks_by_date(dataset.days, first_fraction, section.blocks_per_year)
     if section.rate_ppm is None:
-        later = (1 - first) / max(1, calendar.arrived(scenario.rounds) - 1)
+        later_fraction = (1 - first_fraction) / max(1, calendar.arrived(scenario.rounds) - 1)
     else:
-        later = section.rate_ppm / PPM / section.blocks_per_year
+        later_fraction = section.rate_ppm / PPM / section.blocks_per_year
     shift, rng = section.drift.population_ppm / PPM, stream(seed, "arrivals")
-    return blocks_by_rate(group_patients(dataset), division, (first, later), shift, rng)
+    return blocks_by_rate(
+        group_patients(dataset), division, (first_fraction, later_fraction), shift, rng
+    )
 
 
 def build_timeline(
@@ -65,18 +70,18 @@ def build_timeline(
     # Patients who share an image stay in one set, but each withdraws alone.
     patients = group_patients(dataset, join_copies=False).of_rows
     ids = ids or TableIds((patients + 1).astype(np.str_))
-    homes = assign_hospitals(dataset, division, patients)
-    index = PatientIndex(patients, ids, blocks, homes, dataset.sites)
+    hospital_numbers = assign_hospitals(dataset, division, patients)
+    index = PatientIndex(patients, ids, blocks, hospital_numbers, dataset.sites)
     rounds, remarks = withdrawal_rounds(scenario, index, calendar, seed)
     first = first_block(division, blocks)
     division, experts = _separate_experts(scenario, division, group_patients(dataset).of_rows, seed)
     _check_first_block(scenario, first_block(division, blocks), rounds)
-    ready = fit_on_division(dataset, first, preparation)
+    fitted = fit_on_division(dataset, first, preparation)
     drift = 0.0 if section is None else section.drift.scanner / section.blocks_per_year
-    direction = stream(seed, "drift").normal(size=(2, len(ready.names)))
+    direction = stream(seed, "drift").normal(size=(2, len(fitted.names)))
 
     def records(rows: Rows) -> RecordSet:
-        features = ready.lazy_features(rows)
+        features = fitted.lazy_features(rows)
         if drift:
             features = apply_drift(features[:], blocks[rows].astype(np.float64) * drift, direction)
         gaps = dataset.gaps(rows).mean(axis=1)

@@ -256,9 +256,9 @@ class _Reader:
         for event in self._events:
             if isinstance(event, SequenceEndEvent):
                 break
-            here = (*path, len(entries))
-            self._lines[here] = _line(event)
-            entries.append(self._value(event, here))
+            entry_path = (*path, len(entries))
+            self._lines[entry_path] = _line(event)
+            entries.append(self._value(event, entry_path))
         return entries
 
     def _mapping(self, path: Path) -> dict[str, Tree]:
@@ -270,13 +270,13 @@ class _Reader:
             if not isinstance(event, ScalarEvent):
                 raise self._error(_line(event), "expected text as a key")
             key = normalise_text(event.value)
-            here = (*path, key)
+            entry_path = (*path, key)
             if key in entries:
-                first = self._lines[here]
-                sentence = f"{dotted(here)}: duplicate of the key in line {first}; remove one"
-                raise self._error(_line(event), sentence)
-            self._lines[here] = _line(event)
-            entries[key] = self._value(next(self._events), here)
+                first = self._lines[entry_path]
+                message = f"{dotted(entry_path)}: duplicate of the key in line {first}; remove one"
+                raise self._error(_line(event), message)
+            self._lines[entry_path] = _line(event)
+            entries[key] = self._value(next(self._events), entry_path)
         return entries
 
     def _refuse_references(self, event: Event) -> None:
@@ -288,8 +288,8 @@ class _Reader:
             tag = str(event.tag).replace(_YAML_TAG, "!!")
             raise self._error(_line(event), f"tags are not supported; remove '{tag}'")
 
-    def _error(self, line: int, sentence: str) -> ScenarioError:
-        return ScenarioError(f"{self._place(line)}: {sentence}")
+    def _error(self, line: int, message: str) -> ScenarioError:
+        return ScenarioError(f"{self._place(line)}: {message}")
 
 
 def _line(event: Event) -> int:

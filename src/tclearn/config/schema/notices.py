@@ -1,4 +1,4 @@
-"""The notices of a scenario file: governance requests and their rounds."""
+"""The governance requests of a scenario file, called "notices", and the rounds they start in."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Annotated, Final, Literal, TypeAlias

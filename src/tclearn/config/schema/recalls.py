@@ -1,4 +1,4 @@
-"""The `recall` section of a scenario: how hospitals watch the models that they have accepted."""
+"""The `recall` section: how hospitals monitor accepted models, and when they request a rollback."""
 
 from collections.abc import Mapping
 from typing import Annotated, Literal

@@ -167,13 +167,13 @@ def parse_delay(text: str, unit: str = "ms") -> int:
     Raises:
         ScenarioError: The value is not a delay, or the unit is unknown.
     """
-    number, own = _split(text)
+    number, written_unit = _split(text)
     if number is None:
         raise ScenarioError(f"expected a delay such as '50 ms', found '{sanitise_input(text)}'")
-    parsed_unit = time_unit(own or unit)
+    parsed_unit = time_unit(written_unit or unit)
     if parsed_unit is None:
-        problem = _unknown_unit(number, own or unit, _DURATION)
-        raise ScenarioError(problem if own else f"in the heading: {problem}")
+        problem = _unknown_unit(number, written_unit or unit, _DURATION)
+        raise ScenarioError(problem if written_unit else f"in the heading: {problem}")
     delay_us = float(number) * (0.001 if parsed_unit == "ns" else _DURATION.units[parsed_unit])
     if delay_us > DURATION_MAX_US:
         raise ScenarioError(
@@ -184,7 +184,9 @@ def parse_delay(text: str, unit: str = "ms") -> int:
 
 def time_unit(word: str) -> str | None:
     """Return the unit of time that a word spells, if any."""
-    return next((unit for unit, more in _SPELLINGS.items() if word.lower() in (unit, *more)), None)
+    return next(
+        (unit for unit, spellings in _SPELLINGS.items() if word.lower() in (unit, *spellings)), None
+    )
 
 
 def split_unit(heading: str) -> tuple[str, str]:

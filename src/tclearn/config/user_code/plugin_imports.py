@@ -106,8 +106,8 @@ class _Repeatable(ModuleType):
 def repeatable_builtins() -> dict[str, Any]:
     """The built-in names for a user's file, with an `__import__` that guards these modules."""
 
-    def imported(name: str, *how: Any, **more: Any) -> Any:
-        return _repeatable(builtins.__import__(name, *how, **more))
+    def imported(name: str, *args: Any, **kwargs: Any) -> Any:
+        return _repeatable(builtins.__import__(name, *args, **kwargs))
 
     return {**vars(builtins), "__import__": imported}
 

@@ -77,8 +77,8 @@ class PluginError(ScenarioError):
     """The file and the line; empty if the error is in no line of the code."""
 
 
-def _error_at(place: str, sentence: str) -> PluginError:
-    error = PluginError(f"{place}: {sentence}")
+def _error_at(place: str, message: str) -> PluginError:
+    error = PluginError(f"{place}: {message}")
     error.place = place
     return error
 
@@ -149,34 +149,34 @@ class Plugin:
         except _TimeLimitExceeded as error:
             if not sets_timer:
                 raise  # the limit is that of an outer call
-            sentence = f"did not finish within {seconds:g} s of CPU time"
-            raise _error_at(self.place_of(error), f"{sentence}, {where}") from None
+            message = f"did not finish within {seconds:g} s of CPU time"
+            raise _error_at(self.place_of(error), f"{message}, {where}") from None
         except KeyboardInterrupt as error:
             error.add_note(f"{self.place_of(error)}: did not finish, {where}")
             raise
         except (Exception, SystemExit) as error:
             raise_if_out_of_memory(error)
-            sentence = f"{_describe_error(error)}, {where}"
+            message = f"{_describe_error(error)}, {where}"
             if isinstance(error, FileNotFoundError) and str(Path(self.file).parent) in str(error):
-                sentence += (
+                message += (
                     "; copy it there: a run keeps only code, and the checkpoints that it names"
                 )
             if isinstance(error, IndexError) and str(error) == _OUTSIDE_EMBEDDING:
-                sentence += "; ids must fit their embedding, and need data.prepare.scale: false"
+                message += "; ids must fit their embedding, and need data.prepare.scale: false"
             if isinstance(error, RuntimeError) and _OTHER_FLOAT.search(str(error)):
-                sentence += f"; {FLOAT32_ADVICE}"
-            raise _error_at(self.place_of(error), sentence) from error
+                message += f"; {FLOAT32_ADVICE}"
+            raise _error_at(self.place_of(error), message) from error
         finally:
             pin_torch()  # the code may have chosen its own threads or algorithms
 
-    def fail(self, sentence: str, line: int | None = None) -> Never:
+    def fail(self, message: str, line: int | None = None) -> Never:
         """Raise an error at a line of the file, by default that of the definition.
 
         Raises:
             PluginError: Always.
         """
         place = self.place if line is None else f"{Path(self.file).name}:{line}"
-        raise _error_at(place, sentence)
+        raise _error_at(place, message)
 
     def refuse(self, expected: str, actual: str) -> Never:
         """Raise an error for an unexpected return value.
@@ -290,9 +290,9 @@ def content_digest(file: Path, size_max: int) -> Digest:
     Raises:
         ScenarioError: A file cannot be read.
     """
-    own = sha256(read_content(file, size_max))
+    file_digest = sha256(read_content(file, size_max))
     siblings = {path: sha256(content) for path, content in read_siblings(file).items()}
-    return digest("tclearn/own-files/v1", [own, siblings]) if siblings else own
+    return digest("tclearn/own-files/v1", [file_digest, siblings]) if siblings else file_digest
 
 
 def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
@@ -357,10 +357,10 @@ def _describe_missing(
     """The message for a missing name, with the line of a similar one or the names defined."""
     sought = (plugin_ref.name,) if plugin_ref.name else agreed
     near = [match for name in sought for match in get_close_matches(name, lines, n=1, cutoff=0.5)]
-    there = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
+    advice = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
     what = " or ".join(f"'{sanitise_input(name)}'" for name in sought)
     place = f"{Path(plugin_ref.file).name}:{lines[near[0]] if near else 1}"
-    return f"{place}: expected a class or function {what}, found none; {there}"
+    return f"{place}: expected a class or function {what}, found none; {advice}"
 
 
 def _describe_error(error: BaseException) -> str:
