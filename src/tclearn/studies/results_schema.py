@@ -384,7 +384,9 @@ class ThresholdResult(_StoredRecord):
     def tolerated_failures(self) -> list[ProbeResult]:
         """The probes that count as tolerated although some of their runs failed."""
         held = (e for e in self.probes if self.held is not None and e["faulty"] <= self.held)
-        return [each for each in held if "drop" not in each and each["held"] < each["replications"]]
+        return [
+            probe for probe in held if "drop" not in probe and probe["held"] < probe["replications"]
+        ]
 
     @property
     def held_probe(self) -> ProbeResult | None:

@@ -166,7 +166,9 @@ def _state_ledger(results: StudyFacts) -> str:
 
 def _state_level(results: StudyFacts) -> str:
     """Name the most frequent failure that a threshold has tolerated."""
-    tolerated = [(each, probe) for each in results.thresholds for probe in each.tolerated_failures]
+    tolerated = [
+        (entry, probe) for entry in results.thresholds for probe in entry.tolerated_failures
+    ]
     if not tolerated:
         return ""
 
