@@ -1,5 +1,8 @@
 """The one encoding that is hashed and signed: a strict, deterministic subset of CBOR.
 
+In CBOR, every value begins with a *head*. It has the value's *major type*, and an *argument*: the
+integer itself, or the length of a string, array or map.
+
 Every value has exactly one encoding and every accepted input is the encoding of exactly one value:
 ``decode(data)`` succeeds only where ``encode(decode(data)) == data``. There are integers of
 [-2**64, 2**64 - 1], bytes, UTF-8 text, arrays, maps with text keys, booleans and null. There are no
@@ -183,7 +186,7 @@ _sorted_few_keys = lru_cache(_sorted_keys)  # records of one kind have the same 
 class _DecoderState:
     """The state of one call of `decode`."""
 
-    room: int
+    containers_left: int
     """The number of arrays and maps that may still follow."""
     known: DecodeCache | None
     """The cache of items that need not be decoded again."""
@@ -227,7 +230,7 @@ def is_cut_short(data: bytes) -> bool:
     return False
 
 
-def _decode(data: bytes, start: int, depth: int, reading: _DecoderState) -> tuple[Value, int]:
+def _decode(data: bytes, start: int, depth: int, state: _DecoderState) -> tuple[Value, int]:
     """Read the value at an offset; return it and the offset after it."""
     head = data[start]
     major = head >> 5
@@ -254,45 +257,45 @@ def _decode(data: bytes, start: int, depth: int, reading: _DecoderState) -> tupl
         return -1 - argument, offset
     if depth == DEPTH_MAX:
         raise EncodingError(f"offset {start}: expected at most {DEPTH_MAX} nested arrays and maps")
-    reading.room -= 1
-    if reading.room < 0:
+    state.containers_left -= 1
+    if state.containers_left < 0:
         raise EncodingError(f"offset {start}: expected at most {CONTAINERS_MAX} arrays and maps")
     if major == _MAP:
-        return _decode_map(data, offset, argument, depth + 1, reading)
-    return _decode_array(data, offset, argument, depth + 1, reading)
+        return _decode_map(data, offset, argument, depth + 1, state)
+    return _decode_array(data, offset, argument, depth + 1, state)
 
 
 def _decode_array(
-    data: bytes, offset: int, count: int, depth: int, reading: _DecoderState
+    data: bytes, offset: int, count: int, depth: int, state: _DecoderState
 ) -> tuple[list[Value], int]:
     items = []
-    cache = reading.known
+    cache = state.known
     for _ in range(count):
         if cache is not None and data[offset] >> 5 == _MAP:
-            item, offset = _decode_once(data, offset, depth, reading, cache)
+            item, offset = _decode_once(data, offset, depth, state, cache)
         else:
-            item, offset = _decode(data, offset, depth, reading)
+            item, offset = _decode(data, offset, depth, state)
         items.append(item)
     return items, offset
 
 
 def _decode_once(
-    data: bytes, offset: int, depth: int, reading: _DecoderState, cache: DecodeCache
+    data: bytes, offset: int, depth: int, state: _DecoderState, cache: DecodeCache
 ) -> tuple[Value, int]:
     """Read an item of an array, from the cache if possible; return it and the offset after it."""
     item = cache.find(data, offset, depth)
-    room = reading.room
-    if item is not None and item.container_count <= room:
-        reading.room -= item.container_count
+    left_before = state.containers_left
+    if item is not None and item.container_count <= left_before:
+        state.containers_left -= item.container_count
         return item.value, offset + len(item.encoding)
-    value, end = _decode(data, offset, depth, reading)
+    value, end = _decode(data, offset, depth, state)
     if end <= len(data) and end - offset in ITEM_SIZES:
-        cache.keep(CachedItem(data[offset:end], value, depth, room - reading.room))
+        cache.keep(CachedItem(data[offset:end], value, depth, left_before - state.containers_left))
     return value, end
 
 
 def _decode_map(
-    data: bytes, offset: int, count: int, depth: int, reading: _DecoderState
+    data: bytes, offset: int, count: int, depth: int, state: _DecoderState
 ) -> tuple[dict[str, Value], int]:
     entries: dict[str, Value] = {}
     previous = b""
@@ -309,7 +312,7 @@ def _decode_map(
             if encoded <= previous:
                 raise _decoding_error(data, offset, end, "a key that sorts after the last one")
             previous = encoded
-            entries[key], offset = _decode(data, end, depth, reading)
+            entries[key], offset = _decode(data, end, depth, state)
     except UnicodeDecodeError:
         raise _decoding_error(data, offset, end, "text in UTF-8") from None
     return entries, offset

@@ -183,6 +183,6 @@ def _check_size(what: str, value: Digest) -> None:
         raise MerkleError(f"{what}: expected {DIGEST_SIZE} bytes, found {len(value)}")
 
 
-def _check_root(of: str, *, expected: Digest, actual: Digest) -> None:
+def _check_root(what: str, *, expected: Digest, actual: Digest) -> None:
     if actual != expected:
-        raise MerkleError(f"root of {of}: expected {expected.hex()}, found {actual.hex()}")
+        raise MerkleError(f"root of {what}: expected {expected.hex()}, found {actual.hex()}")

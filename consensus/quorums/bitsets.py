@@ -126,7 +126,7 @@ class CompiledQuorumSets:
             (masks[digest], nodes) for digest, nodes in claims.items()
         )
         """Each declared quorum set with the bits of the nodes that declare it."""
-        self._own = {node: masks[digest] for node, digest in digests.items()}
+        self._mask_by_node = {node: masks[digest] for node, digest in digests.items()}
         """By node, the quorum set that it declares."""
         self._all_declare_the_same = len(masks) == 1
 
@@ -141,7 +141,7 @@ class CompiledQuorumSets:
 
     def mask_of(self, node: NodeId) -> SliceMask:
         """The quorum set that a node declares."""
-        return self._own[node]
+        return self._mask_by_node[node]
 
     def members(self, nodes: Iterable[NodeId]) -> int:
         """The bit mask of the given nodes. Unknown nodes are ignored."""
@@ -156,7 +156,7 @@ class CompiledQuorumSets:
 
     def convinces(self, node: NodeId, members: int) -> bool:
         """Whether ``members`` contains a quorum that satisfies the quorum set of ``node``."""
-        own = self._own[node]
+        own = self._mask_by_node[node]
         # The quorum is a subset of the members, so they must contain a slice of the node.
         # Counting the validators first spares the call of `is_slice` for a flat quorum set.
         has_enough_validators = (own.validators & members).bit_count() >= own.threshold

@@ -346,7 +346,7 @@ def _scales(parameters: CkksParameters) -> tuple[float, ...]:
 
 
 def _encode(parameters: CkksParameters, values: ArrayLike, operand: Encrypted | None = None) -> Any:
-    """Encode numbers as a plaintext of the top level, or of the level of the operand `operand`."""
+    """Encode numbers as a plaintext of the top level, or of the level of `operand`."""
     numbers = np.asarray(values, np.float64)
     if numbers.ndim != 1 or not 0 < len(numbers) <= parameters.slots:
         raise HomomorphicError(

@@ -1,5 +1,8 @@
 """Vectors of integers as plaintexts, and plaintexts as summands of ciphertexts.
 
+*Packing* writes several integers into one coefficient, as digits, to save ciphertexts. *Scaling*
+moves a plaintext to the high bits of a ciphertext's coefficients, above the noise.
+
 A plaintext interleaves 32 elements of the norm proof's ring: coefficient i of element k is at
 32 i + k. Multiplying it by X^32 then multiplies each element by X, so that one challenge can act on
 a commitment and on ciphertexts alike.

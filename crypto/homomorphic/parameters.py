@@ -1,5 +1,9 @@
 """The parameters of encrypted sums, and every bound that follows from them.
 
+Every ciphertext contains *noise*, which would reveal something about single updates when a sum is
+decrypted. Each member therefore adds much larger noise to its decryption share, called *flooding*.
+A *response* is the masked secret that a proof about a ciphertext sends.
+
 The width of a response bounds the noise of a proven ciphertext. The flooding has to hide that
 noise, and has to fit below a step of the plaintext. This decides how densely integers are packed.
 

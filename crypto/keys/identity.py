@@ -1,4 +1,8 @@
-"""The names of nodes, and their natural order."""
+"""The names of nodes, and their natural order.
+
+A node is a member of the coalition, such as ``hospital-2``. Its name is part of every statement
+that it signs. Names consist of lower-case ASCII letters, digits and hyphens.
+"""
 
 import re
 from functools import lru_cache

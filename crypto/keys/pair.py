@@ -1,4 +1,8 @@
-"""Key pairs as values, for ``crypto.keys.signature``."""
+"""Key pairs as values, for ``crypto.keys.signature``.
+
+These classes only hold the key material and check its length. `signature` generates keys, signs and
+verifies. A *provider* is the library that does the work, such as OpenSSL.
+"""
 
 from dataclasses import dataclass, field
 

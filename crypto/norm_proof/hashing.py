@@ -1,5 +1,7 @@
 """The hash H and the stream of bytes behind every challenge: SHAKE-256 with a label.
 
+The proof is non-interactive: its random *challenges* are hashes of the prover's earlier messages.
+
 Long streams (the projections, the matrices, the masks) are stretched from 32 bytes of SHAKE-256 by
 AES-256. A pseudorandom stream suffices, because the prover's values are fixed before the seed that
 tests them is drawn. In the ideal cipher model, where seeds count as queries, the soundness error

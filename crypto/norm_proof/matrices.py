@@ -1,5 +1,8 @@
 """The public matrices A, S, A_0 and B', and products with them, in the transform domain.
 
+The *transform domain* is the Fourier transform of `ring`, in which polynomials are multiplied value
+by value. `witness` explains the *slack*, and `prover` the *garbage terms*.
+
 All follow from a seed and the parameters, so no party can choose them. A opens the block
 commitments, S the commitment to the slack, (A_0, B') the commitment to the garbage terms. The
 identity blocks of the matrices are not stored.

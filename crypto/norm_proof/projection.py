@@ -1,5 +1,8 @@
 """The random projections R', and the linear forms that represent them in an equation over R_q.
 
+A random projection to 256 numbers roughly preserves a vector's norm. A short projection therefore
+shows that the vector is short enough for its equations modulo q to hold over the integers too.
+
 R' is a matrix of 256 rows, the same for all blocks. Each entry is the difference of two random
 bits. The bits are turned into numbers only chunk by chunk, and as float32: products in single
 precision are quick, and exact for integers below 2^24.

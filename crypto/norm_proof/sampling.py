@@ -1,5 +1,7 @@
 """The prover's randomness: a stream derived from secret bytes, and distributions over it.
 
+`accept_response` is the rejection sampling that keeps a proof from revealing the secret.
+
 The stream expands a key and a counter (`hashing.expand_bytes`), so a prover is a function of its
 arguments. Gaussians are rounded Box-Muller samples: neither constant in time nor exact beyond
 double precision. Soundness does not depend on this module.

@@ -1,5 +1,7 @@
 """Editions of the proof: the steps are the same; equations, hashes and the width of masks differ.
 
+An *edition* is a numbered set of the constants that define the proof.
+
 New proofs use the latest edition. Older editions can be verified, because ledgers are kept for
 years. Source: docs/spec/norm-proof.md, protocol.
 """

@@ -1,5 +1,9 @@
 """The witness of a proof: an opening, moved by the centre, with slack that makes the norm exact.
 
+The *witness* is the prover's secret. An *opening* is a committed vector with its randomness, and
+the *centre* is a public vector that is subtracted from it. The *slack* is the four integers whose
+squares fill the gap to a bound.
+
 Four integers per layer fill its squared norm up to B^2 (Lagrange), so that the statement is an
 equation; four more do so for the randomness. They have a commitment t_a of their own under another
 matrix: sums of commitments to values never open anything about slack.

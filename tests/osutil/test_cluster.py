@@ -93,7 +93,7 @@ def test_a_stopped_study_leaves_the_worker_to_the_next(address, engine):
 
 
 def test_a_call_that_waits_in_a_thread_moves_to_a_later_worker(address, engine, monkeypatch):
-    monkeypatch.setattr(cluster_worker, "_TURN_S", 0.5)
+    monkeypatch.setattr(cluster_worker, "_LOCK_TIMEOUT_S", 0.5)
     with occupy_worker(engine):
         waiting = engine.submit(abs, -1)
         with worker_of(address):

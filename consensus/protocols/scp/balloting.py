@@ -406,9 +406,8 @@ class Balloting:
 
     def _move_to(self, ballot: Ballot) -> None:
         if self.b is None or self.b.counter != ballot.counter:
-            self._quorum_at_counter = (
-                False  # each counter waits for its own quorum before its timer starts
-            )
+            # Each counter waits for its own quorum before its timer starts.
+            self._quorum_at_counter = False
         self.b = ballot
         self._moved = True
         # A statement gives h and c the value of b, so they cannot stay when that changes.

@@ -47,10 +47,11 @@ class _Slot:
 
     slot: int
     begun: Begin
+    """The input that opened the slot."""
     nomination: Nomination
     balloting: Balloting
     combined: int = 0
-    """The number of candidates in the composite value."""
+    """How many confirmed candidates have been combined into the value for the ballots."""
 
 
 Snapshot = tuple[
@@ -182,7 +183,7 @@ class ScpNode:
         return _Slot(event.slot, event, nominations, ballots)
 
     def _learn(self, quorum_set: QuorumSet) -> tuple[Output, ...]:
-        """Learn a claimed quorum set; an insane one never counts."""
+        """Store a quorum set that statements may claim, unless it is malformed."""
         try:
             check_sane(quorum_set)
         except QuorumSetError:

@@ -1,5 +1,9 @@
 """Sanity, order and contradictions of one node's statements in one slot.
 
+A statement is *sane* if its fields are consistent with each other. It is *newer* if it replaces the
+sender's previous statement. Two statements *contradict* if no correct node signs both, which makes
+them evidence of misbehaviour. `balloting` explains the letters.
+
 Source: draft-mazieres-dinrg-scp-05, sections 3.2 and 3.5 to 3.8; stellar-core ``isStatementSane``,
 ``isNewerStatement``. The rules of `contradicts` are derived from the transitions of `balloting`: no
 node that follows them signs two such statements, whatever the others do. They do not cover
@@ -126,7 +130,7 @@ def is_newer(old: ScpStatement, new: ScpStatement) -> bool:
 
 @lru_cache(_MOVES_MAX)
 def move(old: ScpStatement, new: ScpStatement) -> tuple[bool, bool]:
-    """Whether ``new`` replaces ``old``, and whether the two contradict each other."""
+    """Compare two statements of one node: whether ``new`` is newer, and whether they contradict."""
     return is_newer(old, new), contradicts(old, new)
 
 

@@ -1,5 +1,8 @@
 """The phases of balloting, and the invariants of each.
 
+It also converts between a node's ballots and the statement that announces them, in both directions.
+A node restores its ballots from its last statement after a crash.
+
 Source: Mazières 2015, section 6.2; the letters are those of `balloting`.
 """
 

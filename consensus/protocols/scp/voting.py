@@ -48,7 +48,7 @@ ParsedT = TypeVar("ParsedT", bound=ParsedStatement)
 _SINGLETON = SliceMask(threshold=0, validators=0, inner_sets=(), blocking=1)
 """The quorum set {self} of each sender of EXTERNALIZE: satisfied wherever its sender is."""
 
-_MANY = 1 << 62
+_UNLIMITED_SHORTFALL = 1 << 62
 """More nodes than exist: the shortfall while no query was made."""
 
 
@@ -102,17 +102,17 @@ class Tally(Generic[StatementT, ParsedT]):
         self._heard: dict[int, Group[StatementT, ParsedT]] = {}
         """The groups by the `id` of their `Group.heard`, which avoids hashing a statement."""
         # The remaining fields only serve to skip queries: see `rest`.
-        self._one_by_one = names_each_once(own)
+        self._names_each_once = names_each_once(own)
         """Whether one more node lowers the shortfall of a query by at most one."""
         self._version = 0
-        """A counter that rises whenever the owner may have new queries."""
+        """A counter that rises whenever earlier results of queries become invalid."""
         self._recorded = 0
         """The number of statements recorded so far."""
         self._watched_version = -1
         """The version at the last `watch`."""
         self._unanswered = 0
         """The number of queries since `watch` that were not found to be false."""
-        self._least_shortfall = _MANY
+        self._least_shortfall = _UNLIMITED_SHORTFALL
         """The smallest shortfall of the false queries since `watch`."""
 
     def group(self, statement: StatementT) -> Group[StatementT, ParsedT]:
@@ -163,7 +163,7 @@ class Tally(Generic[StatementT, ParsedT]):
         self._claims[claim] = self._claims.get(claim, 0) | bit
 
     def _open(self, group: Group[StatementT, ParsedT]) -> None:
-        """Open a group; if it causes new queries, earlier results are invalid."""
+        """Register a new group. If it causes new queries, invalidate the earlier results."""
         terms = group.meaning.terms
         known = [other.meaning.terms for other in self.groups.values()]
         # If a single group has all the terms, the union need not be built.
@@ -263,7 +263,7 @@ class Tally(Generic[StatementT, ParsedT]):
         """Start to observe the queries that a new statement causes, until `rest`."""
         self._watched_version = self._version
         self._unanswered = 0
-        self._least_shortfall = _MANY
+        self._least_shortfall = _UNLIMITED_SHORTFALL
 
     def rest(self, group: Group[StatementT, ParsedT]) -> None:
         """If all queries were false, note how long they stay false for statements of this group.
@@ -274,7 +274,7 @@ class Tally(Generic[StatementT, ParsedT]):
         if self._version == self._watched_version and not self._unanswered:
             group.quiet_version = self._version
             # A node that the quorum set names twice may make up more than one of the shortfall.
-            messages_needed = self._least_shortfall if self._one_by_one else 1
+            messages_needed = self._least_shortfall if self._names_each_once else 1
             group.quiet_until = self._recorded + messages_needed - 1
 
 

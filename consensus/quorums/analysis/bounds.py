@@ -1,5 +1,8 @@
 """Lower bounds on the size of a quorum, from the smallest slices of its members.
 
+The searches use these bounds to skip branches that cannot give a small enough quorum. A *level* is
+a quorum set or one of its inner sets, and sets of nodes are bit masks (see `fbas`).
+
 If every node appears once in a quorum set, the cheapest entries at every level give its cheapest
 slice. If a node appears twice, entries overlap and no bound is claimed.
 """

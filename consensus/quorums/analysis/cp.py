@@ -16,9 +16,9 @@ MODULE: Final = "ortools"
 """The import name of OR-tools."""
 
 GAIN: Final = "finds small splitting sets when the smallest one has many nodes"
-"""The benefit of OR-tools, as the end of the advice to install it."""
+"""Completes the message that advises the user to install OR-tools."""
 
-_SLICE_FIRST: Final = 1.0
+_FIRST_TIME_SLICE: Final = 1.0
 """Deterministic time (roughly seconds) until the first check of the deadline; it then doubles."""
 
 
@@ -54,7 +54,7 @@ def minimise_true(clauses: Sequence[Clause], counted: Sequence[int], deadline: D
     solver = cp_model.CpSolver()
     solver.parameters.num_workers = 1  # several would make the result depend on their timing
     solver.parameters.catch_sigint_signal = False
-    limit = _SLICE_FIRST
+    limit = _FIRST_TIME_SLICE
     best = Optimum(None, 0, closed=False)
     while not deadline():
         solver.parameters.max_deterministic_time = limit

@@ -17,7 +17,7 @@ from .errors import SolverMissingError
 
 _T = TypeVar("_T")
 
-_PATIENCE = 400
+_STEPS_BEFORE_SOLVER = 400
 """Steps of the search in Python, a few milliseconds to a second, before a solver is loaded."""
 
 
@@ -77,7 +77,7 @@ def by_engine(
     by_python: Callable[[Deadline], _T],
     by_solver: Callable[[Deadline], _T],
     deadline: Deadline,
-    patience: int = _PATIENCE,
+    patience: int = _STEPS_BEFORE_SOLVER,
 ) -> _T:
     """Answer by a solver; with `Engine.AUTO`, only if the search in Python takes long.
 

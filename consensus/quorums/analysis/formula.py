@@ -1,5 +1,8 @@
 """Encodes two quorums and the Byzantine nodes that they share in conjunctive normal form.
 
+A solver that satisfies this formula has found a way to split the network. A *class* is a group of
+interchangeable nodes (see `symmetry`).
+
 Nodes are counted by class. For each class, the unary numbers p and s count the nodes that support
 the first and the second quorum, and d counts the Byzantine ones that support both. Byzantine nodes
 need no slice of their own. A class of n nodes has room for both quorums if p + s - d is at most n.
@@ -206,9 +209,8 @@ def _require_quorum(
             conditions = _encode_level(clauses, level, parts, side, conditions_by_level)
 
         for index, supports in enumerate(supporters):
-            unless_byzantine = byzantine_count[
-                index : index + 1
-            ]  # empty if the class has no Byzantine nodes
+            # This is empty if the class has no Byzantine nodes.
+            unless_byzantine = byzantine_count[index : index + 1]
             if conditions is None:
                 # Nothing satisfies this node, so it supports a quorum only by lying.
                 clauses.add([-supports, *unless_byzantine])

@@ -77,7 +77,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
         UndecidedError: The deadline expired.
     """
     classes = Classes.of(trust)
-    plain = demands_without_repeats(trust)
+    repeat_free_demands = demands_without_repeats(trust)
     # The smaller of two disjoint quorums has at most half of the nodes that both can have.
     size_max = sum(map(_joint_count_max, classes.parts, classes.takes)) // 2
     stack = [(0, trust.members, 0)]
@@ -95,7 +95,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
             continue  # they leave no second quorum
         if inside:
             return shrink_quorum(trust, classes, inside), shrink_quorum(trust, classes, rest)
-        if chosen.bit_count() + missing_nodes_bound(plain, chosen) > size_max:
+        if chosen.bit_count() + missing_nodes_bound(repeat_free_demands, chosen) > size_max:
             continue  # this would be the larger quorum; another branch finds the smaller one
         class_index = next_class(trust, classes, chosen, available, decided)
         if class_index is not None:

@@ -93,13 +93,13 @@ def minimal_quorum_masks(
     Raises:
         UndecidedError: The deadline expired.
     """
-    plain = () if size_max is None else demands_without_repeats(trust)
+    repeat_free_demands = () if size_max is None else demands_without_repeats(trust)
     stack = [(0, trust.members, 0)]
     while stack:
         check(deadline)
         chosen, available, decided = stack.pop()
         if size_max is not None:
-            size_min = chosen.bit_count() + missing_nodes_bound(plain, chosen)
+            size_min = chosen.bit_count() + missing_nodes_bound(repeat_free_demands, chosen)
             if size_min > size_max:
                 continue
         available = closure(trust, available)

@@ -15,9 +15,9 @@ MODULE: Final = "pysat"
 """The import name of python-sat."""
 
 GAIN: Final = "analyses large networks without symmetry in seconds"
-"""The benefit of python-sat, as the end of the advice to install it."""
+"""Completes the message that advises the user to install python-sat."""
 
-_SLICE: Final = 2000
+_CONFLICTS_PER_CHECK: Final = 2000
 """Conflicts between two checks of the deadline, about 20 ms."""
 
 
@@ -52,7 +52,7 @@ class Sat:
         """
         while True:
             check(deadline)
-            self._solver.conf_budget(_SLICE)
+            self._solver.conf_budget(_CONFLICTS_PER_CHECK)
             answer = self._solver.solve_limited(assumptions=assumptions)
             if answer is None:
                 continue  # the budget of conflicts ran out before there was an answer

@@ -25,7 +25,7 @@ from .quorums import Classes
 from .splitting_by_solver import minimum_splitting_by_cp, minimum_splitting_by_sat, splitting_by_sat
 from .symmetry import SetFamily, class_thresholds, collect_family, find_symmetry_classes, prefix
 
-_PATIENCE = 40
+_STEPS_BEFORE_SOLVER = 40
 """Steps before a solver is used; each step is one search for disjoint quorums."""
 
 _STEPS_MAX = 300
@@ -61,7 +61,7 @@ def minimal_splitting_sets(
 
     if not solver_wanted(engine, sat.MODULE, sat.GAIN):
         return by_python(deadline)
-    return by_engine(engine, by_python, by_solver, deadline, _PATIENCE)
+    return by_engine(engine, by_python, by_solver, deadline, _STEPS_BEFORE_SOLVER)
 
 
 def minimum_splitting_set(
@@ -86,7 +86,7 @@ def minimum_splitting_set(
         by_solver = partial(minimum_splitting_by_sat, fbas)
     else:
         return by_python(deadline)
-    return by_engine(engine, by_python, by_solver, deadline, _PATIENCE)
+    return by_engine(engine, by_python, by_solver, deadline, _STEPS_BEFORE_SOLVER)
 
 
 def splits(trust: TrustStructure, byzantine: int, deadline: Deadline = never) -> bool:

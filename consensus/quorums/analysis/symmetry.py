@@ -198,18 +198,20 @@ def class_thresholds(
     It yields None if one of these levels has other entries too, or names a node twice. That
     level's threshold does not say how many nodes of the class are needed.
     """
-    alone: dict[int, set[int]] = {part: set() for part in parts}
+    thresholds_by_part: dict[int, set[int]] = {part: set() for part in parts}
     mixed = 0
     for level in _levels(trust):
         if not level.layers:
             continue
         validators = level.layers[0]
-        is_one_class = validators in alone and len(level.layers) == 1 and not level.inner
+        is_one_class = (
+            validators in thresholds_by_part and len(level.layers) == 1 and not level.inner
+        )
         if is_one_class:
-            alone[validators].add(level.threshold)
+            thresholds_by_part[validators].add(level.threshold)
         else:
             mixed |= validators
-    for part, thresholds in alone.items():
+    for part, thresholds in thresholds_by_part.items():
         if part & mixed:
             yield None
         else:

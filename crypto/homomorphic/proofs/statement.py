@@ -1,4 +1,8 @@
-"""The public statement of the proofs about ciphertexts, and the hashes that bind them to it."""
+"""The public statement of the proofs about ciphertexts, and the hashes that bind them to it.
+
+A *statement* is everything that prover and verifier both know. The challenges of a proof derive
+from its digest, so the proof is invalid for any other key, ciphertext or context.
+"""
 
 import hashlib
 from collections.abc import Iterable

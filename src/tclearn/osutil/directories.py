@@ -16,6 +16,7 @@ NUMBERED_MAX: Final = 10_000
 LOCK_FILE: Final = "lock"
 """The file that the writer of a directory keeps locked."""
 REMEDY: Final = "give another directory with --out"
+"""The advice that ends every error about a directory of results."""
 
 
 def iter_numbered_paths(path: Path) -> Iterator[Path]:

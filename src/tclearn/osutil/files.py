@@ -92,7 +92,7 @@ def write_unclaimed(
     A file that has this content already is not written a second time.
 
     Args:
-        is_replaceable: Tells from the path and content of an existing file whether it may go.
+        is_replaceable: Tells from the path and content of an existing file whether to overwrite it.
 
     Returns:
         The file that has the content.

@@ -14,7 +14,11 @@ from .signals import write_stderr
 
 @contextmanager
 def library_call(*, allow_code: bool = False) -> Iterator[None]:
-    """Set the permission for code, threads and determinism, and report what a file system lacks."""
+    """Apply a command's process-wide settings for the duration of the block.
+
+    These are the permission to run user code, the thread counts and deterministic training. If a
+    file system lacks a feature, such as locks, a notice goes to standard error.
+    """
     with (
         code_allowed(allow_code),
         pinned_inputs({}),

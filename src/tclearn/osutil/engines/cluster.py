@@ -66,7 +66,7 @@ def start(scheduler: Scheduler | None, workers: int) -> "DaskEngine":
     if not caller_uses_dask:  # or its log may be all that says why no job starts
         _silence()
     if scheduler is None:
-        engine = _start_here(distributed, workers)
+        engine = _start_local_cluster(distributed, workers)
     else:
         engine = _connect(distributed, scheduler)
     try:
@@ -77,7 +77,7 @@ def start(scheduler: Scheduler | None, workers: int) -> "DaskEngine":
     return engine
 
 
-def _start_here(distributed: Any, workers: int) -> "DaskEngine":
+def _start_local_cluster(distributed: Any, workers: int) -> "DaskEngine":
     cluster = None
     try:
         with _interrupts_ignored():
@@ -115,7 +115,7 @@ def _reason(error: BaseException) -> str:
     return str(error).partition("\n")[0] or type(error).__name__
 
 
-def connect_client(distributed: Any, whereto: Any, security: Any = None) -> Any:
+def connect_client(distributed: Any, target: Any, security: Any = None) -> Any:
     """Return a client of a scheduler or a cluster.
 
     The library gives its event loop ten seconds to start, and fails an assertion after that.
@@ -126,7 +126,7 @@ def connect_client(distributed: Any, whereto: Any, security: Any = None) -> Any:
     for _ in range(STARTS_MAX):
         with suppress(AssertionError):
             return distributed.Client(
-                whereto, timeout=CONNECT_S, set_as_default=False, security=security
+                target, timeout=CONNECT_S, set_as_default=False, security=security
             )
     raise EngineError(
         "the event loop of distributed did not start in time: this machine is overloaded; "

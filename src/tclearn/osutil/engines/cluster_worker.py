@@ -19,7 +19,7 @@ from .engine import WorkersLost, await_result
 from .local import LocalEngine
 from .versions import check_versions, describe_versions
 
-_TURN_S: Final = 10
+_LOCK_TIMEOUT_S: Final = 10
 """How many seconds a call waits for the process before the scheduler may reassign it."""
 
 _CALLING: Final = threading.Lock()
@@ -49,7 +49,7 @@ def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
             _end_process()
             raise Reschedule
 
-    if not _CALLING.acquire(timeout=_TURN_S):
+    if not _CALLING.acquire(timeout=_LOCK_TIMEOUT_S):
         raise Reschedule
     try:
         return await_result(_local_engine(), submit(), submit, drop_if_cancelled)
