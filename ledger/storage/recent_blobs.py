@@ -68,6 +68,6 @@ class RecentBlobs:
         self._store.use_key(key)
 
     def forget(self, name: Digest) -> None:
-        """Remove a content that no record names."""
+        """Delete a file that no record of the ledger refers to."""
         self._recent.drop(name)
         self._store.forget(name)

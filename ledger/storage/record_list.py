@@ -1,5 +1,8 @@
 """The file with which a hospital opens its newest commitment to training records.
 
+With each update, a hospital publishes only a salted Merkle root over the records that it trained
+on. This file lists those records and salts, so that an auditor can recompute the root.
+
     hospitals/<hospital>/records.json
 
 The folder is private: it has the ids of patients. Each commitment replaces the file, and with it

@@ -1,5 +1,8 @@
 """The file with the secrets behind a hospital's random salts.
 
+A *salt* is random data that is hashed together with a record, so that nobody can test a guessed
+record against a published root.
+
     hospitals/<hospital>/salts.json
 
 Each round replaces the file, and with it the secret of the round before. Source:

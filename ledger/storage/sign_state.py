@@ -1,5 +1,8 @@
 """Double-signing protection: a signature is on disk before it is released.
 
+A *guard* is a private file of one node, which records what the node has signed. It keeps the node
+from contradicting itself after a crash.
+
 `SignState` guards a node's signatures in a slot. It allows consensus statements that do not
 contradict each other (`consensus.proofs.forensics`), and one of each other kind. A repeated request
 returns the earlier signature. It is also the node's write-ahead log: statements survive a crash
@@ -166,7 +169,7 @@ class SignState(Guard):
         self._justifications: dict[tuple[int, str], _Justification] = {}
         """By slot and name, the newest justification that is on the disk with its statement."""
         self._staged: dict[tuple[int, str], _Justification] = {}
-        """The justifications that wait for their statement, and replace none until then."""
+        """Justifications that are not yet on disk; they are written with the next statement."""
         self._floor = 0
         super().__init__(path, _SIGN_FORMAT, durable=durable)
         with self._journal.changing():
@@ -377,7 +380,7 @@ class SignState(Guard):
             yield from map(_SIGNED_STATEMENT.write, statements.values())
 
     def _restore(self, value: Any) -> None:
-        """Take in a stored record, which is one that this class would have written."""
+        """Load a stored record, and check that this class could have written it."""
         keys = value if type(value) is dict else ()
         if "floor" in keys:
             floor = _FLOOR.read(value).floor
@@ -421,7 +424,7 @@ class SignState(Guard):
 class WitnessState(Guard):
     """The size and root of each log that a witness has last cosigned.
 
-    As `SignState`, it is closed by any error while writing.
+    Like `SignState`, it is closed by any error while writing.
     """
 
     def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:

@@ -1,5 +1,8 @@
 """The stores of one hospital, on disk or in memory. Both keep their content when reopened.
 
+A `LedgerStore` holds the hospital's copy of the chain. `Blobs` holds the large files that blocks
+refer to by digest, such as models. A *guard* records what the hospital has signed (`sign_state`).
+
 Stores in memory last for one run. Studies use them, because they keep only the measurements.
 """
 
@@ -40,7 +43,7 @@ class Blobs(Protocol):
         ...
 
     def forget(self, name: Digest) -> None:
-        """Remove a content that no record names."""
+        """Delete a file that no record of the ledger refers to."""
         ...
 
 
@@ -243,7 +246,7 @@ class MemoryBlobs:
         """Do nothing: memory is private."""
 
     def forget(self, name: Digest) -> None:
-        """Remove a content that no record names."""
+        """Delete a file that no record of the ledger refers to."""
         self._contents.pop(name, None)
 
 
@@ -290,7 +293,7 @@ class MemoryJournal:
             self.rewrite(records())
 
     def rewrite(self, records: Iterable[Value]) -> None:
-        """Keep these records alone."""
+        """Replace all records with these."""
         self._records = [encode(record) for record in records]
 
     def close(self) -> None:
