@@ -486,9 +486,9 @@ def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_kn
         (0.9, 0.3, "With it, the model scores 90.0 % under disguised label flips"),
         (0.9, 0.3, "50.0 % under the worst attack found, so the gain is 40.0 points (30.0"),
         (0.9, 0.3, "The full search was not run against this defence."),
-        (0.6, -0.1, "none helped clearly"),
-        (0.501, None, "none helped clearly"),
-        (0.5, None, "none helped."),
+        (0.6, -0.1, "its gain is unclear"),
+        (0.501, None, "its gain is unclear"),
+        (0.5, None, "it did not help."),
     ],
 )
 def test_a_setting_is_advised_only_if_it_clearly_helped(after, low, words):

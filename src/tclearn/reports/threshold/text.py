@@ -256,9 +256,9 @@ def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> Iterator
         caveat = "The full search was not run against this defence."
         yield f"{caveat} To find its threshold, repeat the command with ", options
     elif trial.after <= trial.before:
-        yield f"Of {tried} tried, none helped."
+        yield f"Of {tried} tried, {name} was chosen, but it did not help."
     else:
-        yield f"Of {tried} tried, none helped clearly. With {name}, the gain is {gain}."
+        yield f"Of {tried} tried, {name} was chosen, but its gain is unclear: {gain}."
 
 
 def _as_options(settings: Sequence[str]) -> Span:
