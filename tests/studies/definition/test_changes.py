@@ -168,6 +168,16 @@ def test_a_note_gives_the_defaults_that_a_new_distribution_takes(base, way):
     assert any("mean: 40 ms" in str(note.message) for note in notes)
 
 
+@pytest.mark.parametrize("way", ["run --set", "study --set"])
+def test_a_note_names_an_implied_kind_as_the_user_would_set_it(base, way):
+    base.write_text("scenario: x\nhospitals: 4\nrounds: 1\nmodel: logistic\n", "utf-8")
+    with pytest.warns(DroppedSettingWarning) as notes:
+        WAYS[way]("model.hidden", [8])
+    (note,) = {str(each.message) for each in notes}
+    assert "model.kind to mlp" in note
+    assert "scenario." not in note
+
+
 @pytest.mark.parametrize("kind", ["model.kind=logistic", "model=logistic", "model.kind=cnn"])
 @pytest.mark.parametrize("order", [1, -1])
 def test_a_key_does_not_overrule_the_kind_that_an_override_names(base, kind, order):
