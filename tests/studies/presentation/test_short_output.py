@@ -1,5 +1,6 @@
 """A study fits one screen, and what it leaves out cannot flatter."""
 
+import re
 import shlex
 from pathlib import Path
 
@@ -9,6 +10,8 @@ from docs.generators.results import KEPT
 from tclearn.formatting.terminal import plain
 from tclearn.reports.study.measures import find_scale
 from tclearn.studies.estimation.summary import summarise_rows
+from tclearn.studies.estimation.threshold_claims import judge_theory
+from tclearn.studies.measures import MEASURES
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.fewest import fewest_table
 from tclearn.studies.presentation.headline import describe_finding, list_key_results
@@ -60,6 +63,13 @@ def change_first_threshold(**changes):
 @pytest.mark.parametrize("name", sorted(path.stem for path in KEPT.glob("*.json")))
 def test_a_study_of_the_library_fits_a_screen(name):
     assert len(plain(short_parts(read_published(name), Path("out"))).splitlines()) <= 28
+
+
+@pytest.mark.parametrize("of", [of for of, each in MEASURES.items() if each.kind == "number"])
+def test_the_name_of_a_metric_fits_between_the_mean_and_is(of):
+    subject = re.split(r" (?:of|on|that|per|spent|sent|under|during) ", MEASURES[of].heading)[0]
+    assert not re.search(r"[^s]s$", subject), "a plural needs 'number of'"
+    assert not re.search(r"^(?:mean|average) |'s ", subject)
 
 
 def test_protocols_with_equal_thresholds_share_their_rows():
@@ -148,6 +158,14 @@ def test_a_tolerated_failure_is_not_denied(held, outcome):
     results = results.model_copy(update={"thresholds": [unbroken]})
     assert describe_finding(results).startswith(outcome)
     assert next(list_key_results(results))[0] == f"{outcome} with"
+
+
+@pytest.mark.parametrize("held", [99, 100])
+def test_an_early_pass_does_not_deny_a_tolerated_failure(held):
+    probes = [{"faulty": 1, "held": held, "replications": 100}]
+    results = change_first_threshold(probes=probes, provisional="few runs", agrees=False)
+    found = judge_theory({}, results.thresholds, results).found
+    assert ("no failure" in found) == (held == 100)
 
 
 def test_an_undecided_threshold_is_not_the_best():

@@ -107,14 +107,16 @@ def _list_tests(claim: ThresholdClaim, faulty: str) -> Iterator[tuple[str, _Test
 def _describe(threshold: ThresholdResult) -> str:
     if not threshold.decided:
         return f"{name_place(threshold)}: {threshold.note}"
-    bracket = _name_bracket(threshold.interval, is_provisional=bool(threshold.provisional))
+    so_far = "tolerated so far" if threshold.tolerated_failures else "no failure yet"
+    bracket = _name_bracket(threshold.interval, so_far if threshold.provisional else "")
     untried = ", other numbers untried" if threshold.has_untried_numbers else ""
     return f"{name_place(threshold)}: {bracket}{untried}"
 
 
-def _name_bracket(bracket: Sequence[int | None], *, is_provisional: bool = False) -> str:
+def _name_bracket(bracket: Sequence[int | None], so_far: str = "") -> str:
+    """Describe a threshold's limits; `so_far` replaces "holds" if that is provisional."""
     held, broken = bracket
     if broken is None:
-        return f"{'no failure yet' if is_provisional else 'not broken'} with up to {held}"
-    holds = "no failure yet" if is_provisional else "holds"
+        return f"{so_far or 'not broken'} with up to {held}"
+    holds = so_far or "holds"
     return f"broken with {broken}" if held is None else f"{holds} with {held}, broken with {broken}"

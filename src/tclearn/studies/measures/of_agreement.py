@@ -106,7 +106,7 @@ AGREEMENT: Final = {
     ),
     # A run knows no prices; `incentives.price_fork` fills these two in for a cell that has some.
     "attack_cost": Measure(
-        "attacker's cost of a fork",
+        "cost of a fork to the attacker",
         NUMBER,
         "higher",
         detail="It has the unit of the study's incentives, and no value without a fork.",
