@@ -17,6 +17,9 @@ def name_sites(
 ) -> Names:
     """Return the sites in order, under the names that a run prints.
 
+    `semantics` selects the behaviour of the release that made a run, so that stored runs can be
+    replayed. `of_table` says that the sites come from a table's column, not from folders or arrays.
+
     Raises:
         DataError: A site to merge does not occur, or two spellings may be one site.
     """

@@ -53,7 +53,7 @@ class TextRows:
         """Yield the rows that are not blank.
 
         Raises:
-            DataError: The quotes of one do not fit.
+            DataError: A row is not valid CSV, for example because a quote is not closed.
         """
         end = self.start
         text = io.BytesIO(self.data)

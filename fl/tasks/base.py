@@ -74,7 +74,11 @@ class Task(ABC):
         """Return the mean loss of a batch; equal arguments give equal results."""
 
     def unseeded_loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
-        """Like `loss`, but a random loss is redrawn; the caller must seed the global generators."""
+        """Return the mean loss of a batch, without fixing the seed as `loss` does.
+
+        The two differ only for a custom loss that draws random numbers. Here it draws new ones in
+        each call, so the caller must seed the global generators.
+        """
         return self.loss(outputs, targets)
 
     def fit(self, targets: Targets) -> "Task":

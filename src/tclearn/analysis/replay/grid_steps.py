@@ -30,6 +30,7 @@ def are_models_near(spec: ModelSpec, ours: bytes, theirs: bytes) -> bool:
         return False
     if first.keys() != second.keys():
         return False
+    # `UPDATE_WEIGHTS` is no part of the model: it records each update's weight in the aggregate.
     return all(_are_near(first[name], second[name]) for name in first.keys() - {UPDATE_WEIGHTS})
 
 

@@ -1,4 +1,13 @@
-"""Attacks on training data and updates. Poisoning alone does not make a hospital Byzantine."""
+"""Attacks on training data and updates. Poisoning alone does not make a hospital Byzantine.
+
+In `requires`, each pair is a key of the fault and what the scenario must provide if that key is
+set; `turns` means sequential training. The *step limit* is the largest norm that an update may have
+in sequential training.
+
+`evades` concerns the search for a poisoner among masked updates. In that search, a *direction
+proof* shows that an update does not oppose a given direction, and a *group test* is a round that
+sums the updates of only some hospitals.
+"""
 # ruff: noqa: D102 (overrides are described in BaseFault)
 
 from collections.abc import Iterable, Iterator, Mapping

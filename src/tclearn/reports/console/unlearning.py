@@ -48,6 +48,7 @@ def _row(name: str, model: AttackedModel) -> tuple[str, ...]:
 
 
 def _verdict(excess: AttackExcess | None) -> str:
+    """Say whether the attack does significantly better than on the retrained model."""
     if excess is None:
         return "no interval: all seeds gave the same difference; raise --seeds"
     outcome = "the attack finds withdrawn patients" if excess.is_shown else "nothing found"

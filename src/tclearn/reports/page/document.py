@@ -2,6 +2,9 @@
 
 Its Content-Security-Policy blocks every request, and every script whose digest it does not name.
 Content from a run or a study is always text, never markup or script.
+
+A *stated* value is one that the run reports and the audit has not checked; the report marks it as
+not audited. The footer (`Page.repeat`) lists the commands and versions that reproduce the results.
 """
 
 import json

@@ -2,6 +2,9 @@
 
 The ledger's thresholds come from consensus-only runs, so a scenario is kept only after a full run
 of it has failed in the same way. The user's own scenario is tried first, and then simpler ones.
+
+A halt has two possible attacks: silence, or `ACTIVE_ATTACK`, in which the attackers keep sending
+false votes. `members.keys` holds the scenario keys that consensus depends on, such as `protocol`.
 """
 
 from collections import defaultdict
@@ -123,7 +126,8 @@ def _list_attempts(
     # Full runs are slow, so each has only the rounds that its failure needs.
     rounds = 1
     if row.attack == ACTIVE_ATTACK:
-        # The liars count their own true votes and decide, so they must not pass the block on.
+        # The liars falsify only the votes that they send, so they still decide the block. They
+        # then fall silent, because the honest hospitals could otherwise catch up from them.
         rounds = 2
         faults += fill_fault({"kind": "silence", "from_round": 2}, attackers)
         faults += _divide_votes(members, attackers)
@@ -140,7 +144,8 @@ def _list_attempts(
 
     # A short time limit must not be mistaken for a halt. The simplified scenario has an hour.
     runs = [run for run in runs if run.time_limit_us >= 2 * _HEAL_US]
-    # The trial's seed draws the same random graph, and so the same relays.
+    # `row.seed` is the seed of the consensus-only run that halted. If the network is a random
+    # graph, that seed gives the same graph, so that the same hospitals relay the messages.
     further_seeds = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
     for seed in dict.fromkeys((scenario.seed, row.seed or scenario.seed, *further_seeds)):
         yield runs[0].model_copy(update={"seed": seed})
@@ -156,6 +161,7 @@ def _plan_fork(
     quorum sets.
     """
     with suppress(SimulationError):  # the coalition is too large to tell
+        # Without `deletion`, the attackers cannot lie about their quorum sets.
         plan = plan_split(_read_sets(members), None, deletion=False)
         if members.keys["protocol"]["name"] == "scp" and len(plan.liars) > len(liars):
             faults = [without_none(fault.model_dump(mode="json")) for fault in plan.faults]
@@ -190,9 +196,10 @@ def _shows_halt(outcome: Outcome, honest_names: Set[str]) -> bool:
 
 
 def _shows_refusal(outcome: Outcome, honest_names: Set[str]) -> bool:
+    """Whether no model was accepted; with liars, all honest verdicts must have favoured one."""
     has_liars = len(honest_names) < len(outcome.instances)
-    was_wanted = {True} in _collect_verdicts(outcome, honest_names).values()
-    return not outcome.accepted_count and (was_wanted or not has_liars)
+    all_honest_accepted = {True} in _collect_verdicts(outcome, honest_names).values()
+    return not outcome.accepted_count and (all_honest_accepted or not has_liars)
 
 
 def _shows_adoption(outcome: Outcome, honest_names: Set[str]) -> bool:

@@ -29,9 +29,10 @@ _ROLES: Final = (
 
 
 def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[AttackPlan]:
-    """Yield a plan for each allowed withholding fault by the first leaders.
+    """Yield a plan for each withholding fault that the scenario allows.
 
-    In one more plan, the first hospitals of `by_harm` are silent.
+    The attackers are the leaders of the first rounds. In one more plan, the first hospitals of
+    `by_harm`, which ranks all hospitals by their likely harm as attackers, are silent.
     """
     if leaders := _take_team(space, space.leaders):
         for role in keep_fitting(_ROLES, space.scenario):

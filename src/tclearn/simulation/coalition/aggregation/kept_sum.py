@@ -1,7 +1,8 @@
 """The stored form of an encrypted sum whose decryption a leader has requested.
 
 The updates are kept as files by their digests, as those of a proposal are (`kept_proposal`), and
-the rest in the hospital's log of decrypted sums. After a crash it asks for the same sum again.
+the rest in the leader's log of decrypted sums. After a crash, the leader asks for the same sum
+again. The *holders* are the hospitals that have a share of the decryption key.
 """
 
 from collections.abc import Sequence
@@ -23,7 +24,7 @@ from .base import Contribution
 
 @dataclass(frozen=True, slots=True)
 class _StoredUpdate:
-    """An encrypted update."""
+    """A contribution to the sum; `payload` is the digest of the file with its ciphertexts."""
 
     author: NodeId
     update: Digest
@@ -33,11 +34,12 @@ class _StoredUpdate:
     payload: Digest
     payload_signature: bytes
     data: DataStatement | None = None
+    """The statement on its training data that the author signed with the update."""
 
 
 @dataclass(frozen=True, slots=True)
 class _StoredAttempt:
-    """The holders that were asked."""
+    """One attempt to decrypt the sum, with the holders that were asked."""
 
     number: int
     responders: tuple[NodeId, ...]
@@ -74,7 +76,7 @@ def write_sum(
 
 
 def forget_sum(content: bytes, blobs: Blobs) -> None:
-    """Remove the encrypted updates of a sum that is not needed any more: no record names them."""
+    """Delete the encrypted updates of a sum that is no longer needed; no block refers to them."""
     for part in _STORED_SUM.read(decode(content)).parts:
         blobs.forget(part.payload)
 

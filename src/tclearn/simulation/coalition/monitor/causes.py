@@ -38,11 +38,12 @@ class SlotEvents:
     abstentions: dict[NodeId, str] = field(default_factory=dict)
     """The reason of each hospital that chose to send no update."""
     received: list[ReceivedUpdates] = field(default_factory=list)
-    """The leader's updates at the end of its wait and, while too few, after each later one."""
+    """The leader's reports of the updates that it has. The first is made when its wait for updates
+    ends. While it has too few, each late update adds another report."""
     hidden_count: int = 0
     """The number of updates that a malicious leader has hidden."""
     omitted: set[NodeId] = field(default_factory=set)
-    """The suspects that the leader left out of its masked sum."""
+    """The authors that the leader left out of its masked sum for having blocked an earlier one."""
     is_abandoned: bool = False
     """Whether the leader could build no candidate from the updates that it had."""
     silent_holders: frozenset[NodeId] = frozenset()
@@ -83,7 +84,8 @@ class DecidedSlot:
         if core.type is RecordType.REJECTED:
             return self._name_rejecters(Cause.REJECTED)
         if core.type is not RecordType.ACCEPTED and ends_round(self.before, self.after):
-            return SlotLoss(Cause.UNOPENED_SUM)  # evidence has taken the place of the model
+            # The round ended with proof of misconduct instead of a model.
+            return SlotLoss(Cause.UNOPENED_SUM)
         return None
 
     def find_due(self) -> Set[NodeId]:
@@ -107,7 +109,11 @@ class DecidedSlot:
 
     @property
     def _received(self) -> ReceivedUpdates | None:
-        """The updates that were in time; those after the wait count only if they saved the slot."""
+        """The updates that reached the leader in time; None if it reported none.
+
+        Updates that came after the leader's wait count too, unless the block is empty and some
+        hospital timed out waiting for the candidate.
+        """
         reports = self.events.received
         if not reports:
             return None

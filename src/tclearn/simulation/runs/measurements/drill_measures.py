@@ -2,6 +2,9 @@
 
 A *recall* rolls the model back to an earlier version. Measuring it like a fire drill shows how soon
 the alarm came after the attack began, and what the rollback cost or repaired.
+
+An *alarm* is a line of the run's trace: the hospital `at` has found a reason (`ground`) for a
+recall when its ledger was at `height`.
 """
 
 from collections.abc import Callable
@@ -33,13 +36,15 @@ def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcom
     for rollback in rollbacks(directory.ledger(outcome.scored_instance)):
         evidence, author = rollback.notice.recall, rollback.notice.author
         earlier = [line for line in alarms if line["height"] < rollback.height]
+        # An accepted rollback answers all earlier alarms, a rejected one only its author's.
         answered = [line for line in earlier if rollback.accepted or line["at"] == author]
         alarms = [line for line in alarms if line not in answered]
         if evidence is not None and rollback.accepted:
-            since = (
+            # Only alarms after the block of the restored model concern the withdrawn models.
+            alarm_times_us = (
                 line["time_us"] for line in answered if line["height"] > rollback.notice.height
             )
-            times = min(since, default=rollback.time_us), recorded_us[rollback.height]
+            times = min(alarm_times_us, default=rollback.time_us), recorded_us[rollback.height]
             recalls.append(_measure_recall(rollback, evidence, directory, coalition, *times))
         rejected += evidence is not None and not rollback.accepted
     waiting = {line["at"] for line in alarms if not _is_rekeyed(line, outcome)}
@@ -47,7 +52,10 @@ def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcom
 
 
 def _is_rekeyed(alarm: dict[str, Any], outcome: Outcome) -> bool:
-    """Whether an alarm was answered by a new key; without a forged model, no recall follows."""
+    """Whether an alarm reports a stolen key that its hospital has replaced since.
+
+    This settles the alarm, because no recall follows unless a model contains the thief's update.
+    """
     rekeyed = (row.rekeyed for row in outcome.rounds if row.height > alarm["height"])
     return alarm["ground"] == RecallGround.LEAKED_KEY and alarm["at"] in rekeyed
 
@@ -62,9 +70,9 @@ def _measure_recall(
 ) -> DrilledRecall:
     def is_poisoned(model: Ancestor) -> bool:
         return any(
-            fault.active(model.round) and not (fault.stolen_key and node in model.rekeyed)
-            for node in model.records
-            for fault in coalition.poisonings.get(node, ())
+            fault.active(model.round) and not (fault.stolen_key and author in model.rekeyed)
+            for author in model.records
+            for fault in coalition.poisonings.get(author, ())
         )
 
     def change(measure: Callable[[Coalition, Weights], int | None]) -> tuple[int, int] | None:

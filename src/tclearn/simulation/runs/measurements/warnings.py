@@ -26,7 +26,9 @@ The module of each warning has its limits as constants. A run warns in these cas
 - A fault never acted.
 - Fewer than a third of the hospitals could spoil every decryption of a sum.
 
-G is the shared validation set.
+G is the shared validation set. The *floor* is the score on G that the first accepted model must
+reach, and the *step limit* bounds the norm of an update. The *guide* is the reference update, which
+is trained on a small public *root set*.
 """
 
 from collections import Counter
@@ -62,7 +64,8 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
     """Yield a warning for each sign that the run's model or settings are poor."""
     is_finished = outcome.ending is Ending.FINISHED
     has_result = is_finished or outcome.accepted_count > 0
-    yield from (f"data: {remark}" for remark in coalition.cohort.marker_remarks)
+    missing_value_remarks = coalition.cohort.marker_remarks
+    yield from (f"data: {remark}" for remark in missing_value_remarks)
     has_no_model = is_finished and not outcome.accepted_count and not scenario.faults
     rejections = [*warn_of_rejected_rounds(scenario, outcome)] if outcome.accepted_count else []
     deciding = find_deciding_settings(scenario, coalition.cohort, outcome)
@@ -83,6 +86,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield from warn_of_hospitals(scenario, outcome.accounts)
     if outcome.on_test is not None:
         yield from outcome.on_test.describe_failures()
+    # `without` holds the scores of the baselines. Only older `data.semantics` measure no gains.
     has_baselines = outcome.on_test is not None and outcome.on_test.without
     if has_baselines and not scenario.data.behaviour.measures_gains:
         yield from note_weak_baselines(scenario)
