@@ -176,7 +176,8 @@ def test_without_verdicts_a_healed_partition_divides_only_for_an_attack(reunites
     views = LeaderViews(replace(trial, reunites_sides=reunites))
     views.open(1, 0)
     views.open(2, 1000)
-    assert (views.two(1), views.two(2)) == (True, is_divided)
+    assert views.has_two_values(1)
+    assert views.has_two_values(2) == is_divided
 
 
 def test_the_command_of_a_trial_keeps_its_semantics():
