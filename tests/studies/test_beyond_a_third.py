@@ -78,7 +78,7 @@ def test_a_search_finds_the_halts_of_few_twins_and_names_the_partition(engine, t
     facts = run_study(study, tmp_path, quick=quick).facts
     assert facts.thresholds[0].interval == [0, 1]
     assert [cell.partition for cell in facts.cells] == [None, "lasting"]
-    assert any("its own partition" in sentence for sentence in list_conditions(facts))
+    assert any("from its partition" in sentence for sentence in list_conditions(facts))
 
 
 def test_a_search_finds_the_few_crashed_hospitals_that_a_quorum_leaves_behind(engine, tmp_path):
