@@ -22,7 +22,11 @@ _RARE: Final = f"free text or categories of fewer than {CATEGORY_SIZE_MIN} patie
 
 
 def find_rare_categories(dataset: Dataset, column: int, rows: Rows) -> set[int]:
-    """Return the numbers of a column's rare categories in some rows; in free text all are rare."""
+    """Return the numbers of a column's rare categories in some rows; in free text all are rare.
+
+    A column is free text if most of its rows have a rare value, and most of its values, more than
+    `_LABELS_MAX` of them, consist of several words.
+    """
     rows = rows[~np.isnan(dataset.measurements[rows, column])]
     codes = dataset.measurements[rows, column].astype(np.int64)
     patients = rows if dataset.patients is None else dataset.patients[rows]

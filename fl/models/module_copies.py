@@ -14,7 +14,10 @@ _CONSTRUCTION_MARKS: Final = frozenset({"_is_buffer", "_is_hf_initialized"})
 
 
 def is_copyable(module: nn.Module) -> bool:
-    """Whether a deep copy behaves like the module, and shares nothing with it."""
+    """Whether a deep copy behaves like the module, and shares nothing with it.
+
+    It does not if the module holds a local function such as a `lambda`, or a parameter with a hook.
+    """
     try:
         _Inspector().dump(module)
         copy.deepcopy(module)

@@ -127,7 +127,10 @@ def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
 
 
 def _mask_missing(values: Floats, rule: ColumnRule) -> Floats:
-    """Return the values without the numbers or dates that mark a missing value."""
+    """Return the values without the numbers or dates that mark a missing value.
+
+    In a column of dates, a marker matches every spelling of its day.
+    """
     markers = list(rule.gaps.numbers)
     if rule.dates is not None and rule.is_strict:
         markers = list_marked_days(rule.gaps, rule.dates)

@@ -152,6 +152,8 @@ def list_learners(
 ) -> list[Learner]:
     """List the models of all baselines. All but the purely local ones get the root set.
 
+    A dosing policy is not tuned, and its pooled baseline does not get the local validation sets.
+
     Args:
         by_site: Whether the hospitals are sites, so that each needs its own model with G.
         given_rows: By hospital, the public rows that came from it; it keeps them if it is alone.
@@ -210,7 +212,11 @@ def list_learners(
 
 
 def _has_one_class(parts: Sequence[Samples]) -> bool:
-    """Whether the second commonest class is too rare to appear in every fold."""
+    """Whether the second commonest class is too rare to appear in every fold.
+
+    Such a hospital trains with the scenario's settings. That favours its baseline, because the
+    features are centred on the shared validation set.
+    """
     counts = np.bincount(np.concatenate([part.labels for part in parts]), minlength=2)
     return bool(np.sort(counts)[-2] < FOLD_COUNT)
 

@@ -157,6 +157,9 @@ def train_with_hold_out(
 ) -> torch.Tensor:
     """Tune each model on its first fold, and train it on all rows; float32[S, n_params].
 
+    A single round is not tuned. For the cool-down, a custom loop is called again with the number
+    of the last round.
+
     Args:
         trainees: The models. Their weights, rates and round counts are changed in place.
         folds: For each model, the fold of each of its rows. Fold 0 is held out for tuning.

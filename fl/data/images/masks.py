@@ -192,6 +192,8 @@ def _read_as_stored(summaries: Sequence[_MaskSummary]) -> list[_Values]:
 def _read_as_shown(summaries: Sequence[_MaskSummary]) -> list[_Values]:
     """Return the values of each mask, with 0 for its background.
 
+    Black is normally the background, but it is a label if it is drawn on a transparent one.
+
     Raises:
         DataError: Black is the background of one mask, and drawn on that of another, or a
             number is a label in one and the index of a colour in another.

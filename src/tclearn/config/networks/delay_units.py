@@ -2,6 +2,7 @@
 
 The first of these that states a unit decides: the row's column `unit`, the heading, a row of units,
 the titles and comments above. Without any, the unit is the millisecond.
+A cell of a duration type, in a workbook or in Parquet, keeps its own unit.
 """
 
 import re

@@ -63,7 +63,10 @@ def find_implied_kind(
 def find_required_defaults(
     section: Mapping[str, Tree], path: YamlPath, grammar: JsonSchema
 ) -> dict[str, Tree]:
-    """Return the values of the default section that a section of this kind needs, and lacks."""
+    """Return the values of the default section that a section of this kind needs, and lacks.
+
+    For example, a new latency distribution takes a missing `mean` or `deviation` from the default.
+    """
     default = default_at(path, grammar)
     if not isinstance(default, dict):
         return {}

@@ -43,7 +43,11 @@ _NOMINATION_ROUNDS_MAX: Final = 32
 
 
 def fit_to_network(scenario: Scenario) -> ProtocolSection:
-    """The protocol of an expanded scenario, with longer default timeouts for a late candidate."""
+    """The protocol of an expanded scenario, with longer default timeouts for a late candidate.
+
+    Latency lengthens them only if `STATEMENT_COUNT` consecutive messages may outlast the default
+    vote timeout. The vote timeout also allows for SCP leaders that a split cuts off.
+    """
     protocol = scenario.protocol
     links = resolve_links(scenario.network, scenario.hospitals, scenario.seed)
     network = bound_network(links, scenario.hospitals)

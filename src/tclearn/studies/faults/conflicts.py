@@ -2,7 +2,8 @@
 
 A hospital is *unfit* for the study's fault if, for example, it already has a conflicting one or has
 crashed. The study chooses unfit hospitals last. If it must choose one, its fault replaces the
-scenario's, so that two attacks never cancel each other.
+scenario's, so that two attacks never cancel each other. The same holds for a hospital that
+`placement` names, or that fails at random or with its group.
 """
 
 from collections.abc import Sequence
