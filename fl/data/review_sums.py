@@ -120,7 +120,8 @@ def _drift(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) ->
     """How far the worst column is beyond what is tolerated, mapped to [0, 1).
 
     The distance is that between (mean, deviation) and the median of these over G and the other
-    hospitals, which a minority cannot move far.
+    hospitals, which a minority cannot move far. If it exceeds the tolerance by x standard
+    deviations, the result is x / (1 + x).
     """
     values = global_set.features[:].astype(np.float64)
     global_moments = np.array([values.mean(axis=0), values.std(axis=0)])

@@ -5,6 +5,10 @@ audited at level L2 before it is chosen. The others are only skimmed, so the cho
 replica for each branch of the ledger. It is no audit of the run: damage to a replica that was never
 a candidate goes unnoticed.
 
+Only replicas with the genesis that most founding members share are candidates. The longest
+certified chain wins or, after a fork, the branch whose model the run scored. Among its replicas,
+an intact one with a cosigned checkpoint is preferred.
+
 The last certificate alone would not do, because it covers no earlier verdict. An audit of all
 replicas would make every command as slow as the audit.
 """

@@ -90,6 +90,9 @@ def identify_target(path: Path) -> AuditTarget:
 def identify_run(run: Path) -> AuditTarget:
     """Find the replicas of a run. If several folders hold one replica, all but one are duplicates.
 
+    The folder with the owner's name is the replica, or else the largest one. A duplicate never
+    stands in for another hospital's missing replica.
+
     Raises:
         StoreError: When ``run`` is not a run directory.
     """

@@ -1,7 +1,8 @@
 """Tells apart *twins*: the two replicas that an equivocating attacker has kept under one key.
 
 Signatures cannot distinguish them. If their folder names don't either, each folder is presumed to
-be the twin that it matches in the summary, an anchor or an earlier report.
+be the twin that it matches in the summary, an anchor or an earlier report. The audit reports that
+guess, and its result is then `INCOMPLETE`. A copy that was kept elsewhere may match either twin.
 """
 
 from collections.abc import Iterator, Mapping

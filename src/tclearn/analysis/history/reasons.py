@@ -106,7 +106,10 @@ def explain_wait(
 
 
 def describe_wait(wait: Wait, subject: str = "It") -> str:
-    """Say what a waiting hospital needs, whom it hears, and why the others are missing."""
+    """Say what a waiting hospital needs, whom it hears, and why the others are missing.
+
+    The missing hospitals include those that only another hospital's slices require.
+    """
     if wait.lacks_late_votes:
         return (
             f"{subject} refuses the decided block, whose votes do not satisfy its quorum set; "

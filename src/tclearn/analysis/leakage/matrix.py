@@ -202,7 +202,11 @@ def _observers(
     leavers: frozenset[NodeId],
     years: BreakYears,
 ) -> Iterator[tuple[str, Knowledge, _Session]]:
-    """Yield each observer's name, its prior knowledge, and the sessions that it can decrypt."""
+    """Yield each observer's name, its prior knowledge, and the sessions that it can decrypt.
+
+    Groups of colluders take hospitals in the order of their names. If the run has several
+    Byzantine hospitals, these form one more group.
+    """
     coalition, suite = inputs.coalition, _suite(inputs.scenario)
 
     def members(group: frozenset[NodeId]) -> _Session:

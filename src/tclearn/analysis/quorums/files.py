@@ -2,7 +2,8 @@
 
 Files of nodes are recognised by their structure: stellarbeat's and MobileCoin's list of nodes
 (alone, or under ``nodes``), stellar-core's ``nodes``, python-fbas' ``validators`` and ``qsets``.
-Other text fields are kept as attributes, and the rest is ignored.
+Other text fields are kept as attributes, and the rest is ignored. A node that is marked as not
+validating counts as working. Duplicate nodes and cyclic quorum sets are errors.
 """
 
 import json

@@ -2,6 +2,7 @@
 
 The rules are those of stellar-core's "Configuring your quorum set". The file holds one node's
 quorum set, so every validator is assumed to use the same. No message quotes the node's seed.
+If the quorum set omits the file's own validator, that validator is added with a note.
 """
 
 import re

@@ -128,7 +128,10 @@ def list_unseen_poison(families: Sequence[Family]) -> Iterator[Problem]:
 
 
 def _asks_for_real_verdicts(axes: Sequence[Axis], families: Sequence[Family]) -> bool:
-    """Whether the study's `accepted_rate` depends on something that consensus-only runs omit."""
+    """Whether the study's `accepted_rate` depends on something that consensus-only runs omit.
+
+    An axis of `training.scheme` does not count, nor does one of data that are divided `by-site`.
+    """
     asking = [family for family in families if family.question.of == "accepted_rate"]
     swept = {expand_path(setting.path, setting.value) for setting in list_settings(axes)}
     swept.discard("training.scheme")  # it matters only with poisoning

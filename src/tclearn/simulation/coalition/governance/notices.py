@@ -189,8 +189,8 @@ class NoticePool:
     def _imposes_trust(self, core: Core, state: ChainState) -> bool:
         """Whether a request changes the quorum sets of other hospitals without their consent.
 
-        They consent by announcing the change. Each voter checks the sets of all, because a single
-        victim would be outvoted.
+        They consent by announcing the change, even if they then vote against the request. Each
+        voter checks the sets of all, because a single victim would be outvoted.
         """
         notice = core.body
         if not isinstance(notice, MembershipNotice) or notice.quorum_sets is None:

@@ -1,7 +1,8 @@
 """The time that a run still needs, from the measured time of its first rounds.
 
 The times of the baselines and of scoring on the test set follow from the speed of training in those
-rounds. Nothing here enters a trace or a chain.
+rounds. The estimate leaves out screening, rollback drills and the measurement of unlearning.
+Nothing here enters a trace or a chain.
 """
 
 from collections.abc import Callable, Iterator

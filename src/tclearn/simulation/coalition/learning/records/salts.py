@@ -3,8 +3,10 @@
 Without a salt, anybody could confirm a guessed record by hashing it. By default the salts derive
 from the seed and the data (`SeedSalts`), so they can always be computed again. With
 `data.random_salts` they are random, and each round's secret replaces the previous one
-(`RandomSalts`). Nobody can then show that a patient who has withdrawn was in an earlier round. A
-*keyed* digest is an HMAC of a record under a secret key.
+(`RandomSalts`). Nobody can then show that a patient who has withdrawn was in an earlier round.
+
+A *keyed* digest is an HMAC of a record under a secret key. Each hospital's `records.json` holds
+such digests, so that file and the seed are not enough to confirm a guessed record.
 
 Source: docs/reference/governance.md.
 """
