@@ -214,8 +214,9 @@ def list_learners(
 def _has_one_class(parts: Sequence[Samples]) -> bool:
     """Whether the second commonest class is too rare to appear in every fold.
 
-    Such a hospital trains with the scenario's settings. That favours its baseline, because the
-    features are centred on the shared validation set.
+    Unless the hospitals are sites, such a hospital trains with the scenario's settings instead of a
+    linear fit. That favours its baseline, because the features are centred on the shared validation
+    set.
     """
     counts = np.bincount(np.concatenate([part.labels for part in parts]), minlength=2)
     return bool(np.sort(counts)[-2] < FOLD_COUNT)

@@ -2,7 +2,8 @@
 
 Signatures cannot distinguish them. If their folder names don't either, each folder is presumed to
 be the twin that it matches in the summary, an anchor or an earlier report. The audit reports that
-guess, and its result is then `INCOMPLETE`. A copy that was kept elsewhere may match either twin.
+guess, and its result is then at best `INCOMPLETE`. A copy that was kept elsewhere may match either
+twin.
 """
 
 from collections.abc import Iterator, Mapping

@@ -1,4 +1,4 @@
-"""Counts `silence` and `bias` faults as having acted if a slot was decided without the vote.
+"""Counts `silence`, `bias` and `collude` as having acted if a slot was decided without the vote.
 
 A trial ends as soon as the correct hospitals have decided, and a faulty one may by chance not yet
 have the candidate. Studies discard runs in which a fault never acted. Without this correction they

@@ -2,7 +2,8 @@
 
 The simulator delivers a message at once, when its last byte has arrived. A real host sees the first
 bytes much earlier. It then asks nobody for the same blocks, and declines a second copy. This module
-gives the hosts that knowledge.
+gives the hosts that knowledge. Latency gives no such early sign, so a distant host may still
+receive the same blocks more than once.
 """
 
 from collections import defaultdict

@@ -4,8 +4,9 @@ The runs may only narrow a threshold down to a range of numbers of faulty hospit
 is met if every number in that range satisfies it, refuted if none does, and otherwise undecided.
 
 If a number is tolerated, all smaller ones are assumed to be tolerated too. `located: never` is met
-only if the property held with all hospitals but one faulty. A provisional number can match theory,
-but a bound that depends on it is undecided.
+only if the property held with all hospitals but one faulty. A bound that depends on a provisional
+number is undecided. Such a number can still match theory, except in an early pass, which can only
+refute theory.
 """
 
 from collections.abc import Callable, Iterator, Sequence
