@@ -77,7 +77,7 @@ class Played:
                 signatures.append(sign(*values, **keys)) or signatures[-1]
             )
 
-        signing = [(Signer, name) for name in vars(Signer) if name.startswith("sign")]
+        signing = [(Signer, name) for name in vars(Signer) if name.split("_")[0] == "sign"]
         with ExitStack() as stack:
             for owner, name in (*signing, (Cosigner, "_cosign")):
                 stack.enter_context(patch.object(owner, name, counting(getattr(owner, name))))
