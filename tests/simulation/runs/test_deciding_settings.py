@@ -1,6 +1,8 @@
 """Runs and studies name a setting that decided their result, and are silent otherwise."""
 
 import csv
+import math
+import re
 
 import numpy as np
 import pytest
@@ -12,7 +14,10 @@ from tclearn.fl.aggregation.tolerance import uses_faulty
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.exact_learning import learn
-from tclearn.simulation.runs.measurements.deciding_settings import find_deciding_settings
+from tclearn.simulation.runs.measurements.deciding_settings import (
+    describe_equal_weights,
+    find_deciding_settings,
+)
 from tclearn.simulation.runs.measurements.pooling_advice import advise
 from tclearn.simulation.runs.measurements.warnings import list_warnings
 from tclearn.simulation.runs.stored.deciding import Deciding
@@ -106,6 +111,22 @@ def test_a_rule_is_said_to_use_f_exactly_if_f_changes_its_result(name):
 def test_equal_weights_are_named_if_the_hospitals_differ_much_in_size(sizes, settings, applies):
     write_sites(sizes)
     assert find(*BY_SITE, *settings) == ({Deciding.WEIGHTS} if applies else set())
+
+
+@pytest.mark.parametrize(
+    ("withdrawals", "step"), [("[]", 1), ("[{patients: 5 %, from_round: 2}]", 10)]
+)
+def test_the_sizes_in_a_warning_do_not_reveal_how_many_patients_withdrew(withdrawals, step):
+    write_sites([903, 47, 43, 41])
+    settings = *BY_SITE, "selection={}", f"withdraw={withdrawals}"
+    scenario = parse(f"scenario: s{SCENARIO}", "s.yaml", overrides=settings)
+    cohort = bootstrap(scenario).cohort
+    sizes = [len(share.train) for share in cohort.shares]
+    exact = min(sizes), max(sizes)
+    assert all(size % 10 for size in exact)
+
+    stated = re.findall(r"\d+", describe_equal_weights(scenario, cohort))
+    assert list(map(int, stated)) == [math.ceil(size / step) * step for size in exact]
 
 
 @pytest.mark.parametrize(

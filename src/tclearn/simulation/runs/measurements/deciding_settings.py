@@ -10,6 +10,7 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.formatting.humanize import plural
+from tclearn.ledger.format.data_blocks import rounded_count
 
 from ...coalition.learning.training.update_log import UpdateOutcome
 from ...coalition.outcome import Outcome
@@ -51,6 +52,8 @@ def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
     sizes = [len(share.train) for share in cohort.shares]
     if harmonic_mean(sizes) >= _EFFECTIVE_SHARE_MIN * fmean(sizes):
         return ""
+    if scenario.keeps_blocks:  # exact sizes would reveal arrivals and withdrawals
+        sizes = list(map(rounded_count, sizes))
     rows = f"{min(sizes):,} to {max(sizes):,} rows"
     return f"'{scenario.equalising_section}' gives equal weights to hospitals of {rows}"
 
