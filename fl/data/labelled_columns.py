@@ -22,7 +22,7 @@ from ..readers.codebook import (
 )
 from ..readers.codes import plain_code
 from ..readers.header import looks_like_number
-from ..readers.missing_values import as_number
+from ..readers.missing_values import MissingValues, as_number
 from ..readers.table import Table, is_text
 from ..readers.text import fold_text, format_names, quote_cell, split_words
 from ..readers.value_labels import find_used_labels, read_codes, read_labels
@@ -115,6 +115,8 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         unknown -= markers  # they stay in their cells, so that "" need not be declared too
         absent = unknown | markers
         certain -= absent | doubtful
+        # Only for old runs, which kept an outlying code as a number, but ignored its label.
+        # New runs judge the codes of all files together, in `_empty_outlying`.
         if not spec.semantics.empties_outlying_codes and _has_range(certain):
             absent |= find_outlying_codes(declared, certain)
     else:
@@ -134,7 +136,9 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
 def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[_Coding]:
     """Treat a code such as 999 = "Not tested" as missing if it lies outside all sites' values."""
     values = {value for coding in codings for value in coding.certain}
-    if name == spec.label and not _has_range(values):
+    positive = MissingValues(spec.positive)  # matches every spelling of a number
+    are_positive = not spec.negative and all(value in positive for value in values)
+    if name == spec.label and (are_positive or not _has_range(values)):
         return codings  # the code may be the outcome's second class
     gaps, emptied = spec.gaps(name), []
     for coding in codings:
@@ -142,8 +146,17 @@ def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[
             code for code in find_outlying_codes(coding.declared, values) if code not in gaps
         }
         meanings = {code: label for code, label in coding.meanings.items() if code not in outlying}
-        emptied.append(replace(coding, meanings=meanings, unknown=coding.unknown | outlying))
+        missing = {code for code in outlying if not _is_declared_value(code, name, spec)}
+        emptied.append(replace(coding, meanings=meanings, unknown=coding.unknown | missing))
     return emptied
+
+
+def _is_declared_value(code: str, name: str, spec: TableSpec) -> bool:
+    """Whether the scenario gives a code a meaning, by naming it or by declaring categories."""
+    named = spec.named_values(name)
+    if name in spec.outcomes:
+        named |= {*spec.negative, *spec.censored, *spec.absent}
+    return name in spec.categories or code in MissingValues(named)
 
 
 def _has_range(values: set[str]) -> bool:

@@ -107,6 +107,30 @@ def test_an_outcome_with_two_codes_keeps_a_distant_one():
     assert load(path, "label={column: x, positive: 1}").labels[:2].tolist() == [0, 1]
 
 
+@pytest.mark.parametrize(
+    ("task", "data"),
+    [
+        ("classification", "label: {column: x, positive: [1], negative: [2, 9]}"),
+        ("classification", "label: {column: x, positive: [9], negative: [1, 2]}"),
+        ("classification", "label: {column: x, positive: [1, 2]}"),
+        ("classification", "label: outcome, test: {x: 9}"),
+        ("classification", "label: outcome, columns.categories: [x], missing.values: ['']"),
+        ("survival", "targets: [crp, x], event: [1], censored: [2, 9], missing.drop_rows: [x]"),
+        ("multi-label", "targets: [x], findings: {present: [1], absent: [2, 9]}"),
+    ],
+)
+def test_an_outlying_code_stays_a_value_if_the_scenario_makes_it_one(task, data):
+    labelled({9: "Not performed"}, [9, 1, 2])
+    text = f"scenario: x\ntask: {task}\ndata: {{source: a.sav, {data}}}"
+    now, before = (
+        read_data(parse(text, "x.yaml", overrides=overrides).data)
+        for overrides in ([], ["data.semantics=11"])
+    )
+    assert len(now) == ROWS
+    for field in ("labels", "targets", "reserved", "measurements"):
+        np.testing.assert_equal(getattr(now, field), getattr(before, field))
+
+
 @pytest.mark.parametrize("label", ["Not performed", "Not done"])
 def test_an_outcome_keeps_both_classes(label):
     path = labelled({0: label, 1: "Surgery"}, [0, 1])
