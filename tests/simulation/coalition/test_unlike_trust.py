@@ -107,3 +107,15 @@ def test_a_fault_that_comes_later_excuses_no_lost_round(tmp_path):
     crashes = [{"kind": "crash", "hospital": [*"ef"], "at": "50 min"}]
     done = run(tmp_path, **keys, rounds=6, network={"links": slow}, faults=crashes)
     assert done.verdicts["learning"] == "violated"
+
+
+@pytest.mark.parametrize(("semantics", "is_late"), [(12, False), (11, True)])
+def test_a_hospital_that_needs_a_crashed_one_is_not_late_beside_a_liar(
+    tmp_path, semantics, is_late
+):
+    keys = core_with(e=any_of(1, "d")) | {"rounds": 4, "training": {"scheme": "fedavg"}}
+    liar = {"kind": "equivocate", "hospital": "c", "until_round": 1}  # no quorum is correct
+    faults = [{"kind": "crash", "hospital": "d"}, liar]
+    done = run(tmp_path, **keys, faults=faults, data={"semantics": semantics})
+    assert list_ended(done.outcome) == "abc"
+    assert bool(done.outcome.accounts.hospitals["e"].late) == is_late

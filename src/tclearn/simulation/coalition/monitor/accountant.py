@@ -22,8 +22,8 @@ from tclearn.ledger.format.notice import QualityNotice
 from tclearn.ledger.state import ChainState
 
 from ...adversaries.fault_log import FaultLog, Occasion
-from ...adversaries.fault_model import find_lost_keys
-from ...adversaries.reach import collect_hospitals, find_dependent, tampers
+from ...adversaries.fault_model import find_lost_keys, stopping_hospitals
+from ...adversaries.reach import collect_hospitals, find_dependent, meets_every_quorum, tampers
 from ..accounts import Accounts, Cause, HospitalAccount, LossAccount, ReceivedUpdates, SlotLoss
 from ..learning.training.update_log import Origin, UpdateOutcome, UpdateRow
 from ..outcome import RoundRow
@@ -192,9 +192,8 @@ class Accountant:
         self._open.pop(self._forgotten_slot, None)
         if after.head in self._settled:
             return self._settled[after.head]  # a resumed run reads its ledger again
-        absent = {
-            NodeId(name) for name in self._without_quorum if self._heights[name] < before.height
-        }
+        stuck = {*self._without_quorum, *self._find_blocked_by_stopped(followed)}
+        absent = {NodeId(name) for name in stuck if self._heights[name] < before.height}
         if self._scenario.data.behaviour.counts_lost_keys_as_absent:
             notices = self._scenario.notices
             absent.update(find_lost_keys(notices, before.memberships, before.round_count + 1))
@@ -233,6 +232,17 @@ class Accountant:
             # Reviewers may stop a poisoner by its data, before it has sent any update.
             self.faults.note(Occasion.POISONED_UPDATE, body.owner, slot)
         return account
+
+    def _find_blocked_by_stopped(self, followed: FollowedBlock) -> Set[NodeId]:
+        """The members that need a peer that has stopped for good, while the others can go on."""
+        if not self._scenario.data.behaviour.excuses_hospitals_behind_stopped_peers:
+            return frozenset()
+        sets = followed.before.members.quorum_sets
+        down = self._timeline.find_absent(followed.span)
+        stopped = stopping_hospitals(self._scenario.faults) & down
+        if not stopped or meets_every_quorum(stopped, sets):
+            return frozenset()
+        return find_dependent(stopped, sets)
 
     def _excuse_dependent(
         self, decided: DecidedSlot, loss: SlotLoss | None
